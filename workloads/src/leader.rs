@@ -9,7 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Judgement, Recovery, Scope, Stats, Verdict, View, models,
+    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
+    Verdict, View, models,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
@@ -17,6 +18,8 @@ use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
+use crate::properties::averages::mean;
+use crate::properties::outages::Outages;
 use crate::settings::paced;
 
 /// The name on the command line. The only operation has the same name.
@@ -134,6 +137,27 @@ impl Checker for SameLeader {
             }
         }
         judgement
+    }
+
+    /// A node is without a leader if it knows none, or one that is down. Each new epoch is an election.
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let outages = Outages::of(&run.history.events);
+        let is_without = |read: &Operation| {
+            read.output[1].as_str().is_none_or(|leader| outages.kill(leader, read.invoked_ns).is_some())
+        };
+        let without_ms =
+            mean(run.load(NAME).filter(|read| runs(read)).map(is_without)) * run.load_ns as f64 / 1e6;
+        let epochs: BTreeSet<u64> = run.load(NAME).filter_map(|read| read.output[0].as_u64()).collect();
+        let messages = run.messages_per(epochs.len().saturating_sub(1), |sent| sent.election);
+        vec![
+            Figure::cost(
+                "leaderless_ms",
+                "time without a leader per fault",
+                Unit::Milliseconds,
+                without_ms / outages.all.len() as f64,
+            ),
+            Figure::cost("messages_per_election", "messages per election", Unit::Count, messages),
+        ]
     }
 }
 

@@ -1,19 +1,22 @@
 //! The workloads: what clients invoke on a target, and how the results are checked. Each workload is a module.
 //! [`properties`] holds the checkers that belong to single workloads.
 
-mod broadcast;
 mod counter;
+mod detection;
 mod echo;
 mod election;
 mod events;
 mod keys;
 mod leader;
 mod lock;
+mod lookup;
+mod mutex;
 mod nodes;
 mod presence;
 pub mod properties;
 mod queue;
 mod register;
+mod replicated;
 mod sensors;
 mod sequence;
 mod settings;
@@ -25,17 +28,20 @@ mod watch;
 
 use ordalia_workload::WorkloadInfo;
 
-pub use broadcast::Broadcast;
 pub use counter::Counter;
+pub use detection::Detection;
 pub use echo::Echoes;
 pub use election::Election;
 pub use events::Events;
 pub use leader::Leader;
 pub use lock::Lock;
+pub use lookup::Lookup;
+pub use mutex::Mutex;
 pub use nodes::Nodes;
 pub use presence::Presence;
 pub use queue::Queue;
 pub use register::Register;
+pub use replicated::{Data, Replicated};
 pub use sensors::Sensors;
 pub use sequence::Sequence;
 pub use store::Store;
@@ -180,11 +186,67 @@ pub static ALL: &[WorkloadInfo] = &[
         checkers: &[],
     },
     WorkloadInfo {
-        name: broadcast::NAME,
+        name: Data::Broadcast.name(),
         about: "Maelstrom's broadcast: at the end all nodes have every message",
-        make: |settings| Box::new(Broadcast::new(settings)),
-        requires: broadcast::REQUIRES,
+        make: |settings| Box::new(Replicated::new(Data::Broadcast, settings)),
+        requires: Data::Broadcast.requires(),
         checkers: &[],
+    },
+    WorkloadInfo {
+        name: Data::Causal.name(),
+        about: "like broadcast, and no node delivers a message before its causes",
+        make: |settings| Box::new(Replicated::new(Data::Causal, settings)),
+        requires: Data::Causal.requires(),
+        checkers: replicated::CAUSAL_ORDER,
+    },
+    WorkloadInfo {
+        name: Data::GSet.name(),
+        about: "Maelstrom's g-set: at the end all nodes have every element",
+        make: |settings| Box::new(Replicated::new(Data::GSet, settings)),
+        requires: Data::GSet.requires(),
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: Data::GCounter.name(),
+        about: "Maelstrom's g-counter: at the end all nodes have the sum of all additions",
+        make: |settings| Box::new(Replicated::new(Data::GCounter, settings)),
+        requires: Data::GCounter.requires(),
+        checkers: replicated::FINAL_SUM,
+    },
+    WorkloadInfo {
+        name: Data::PnCounter.name(),
+        about: "Maelstrom's pn-counter: like g-counter, with negative additions too",
+        make: |settings| Box::new(Replicated::new(Data::PnCounter, settings)),
+        requires: Data::PnCounter.requires(),
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: mutex::MUTEX,
+        about: "all clients compete for a few locks; measures waiting time, fairness and messages",
+        make: |settings| Box::new(Mutex::new(settings)),
+        requires: lock::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: mutex::DEADLOCK,
+        about: "like mutex, but clients take two locks in any order",
+        make: |settings| Box::new(Mutex::with_deadlocks(settings)),
+        requires: lock::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: detection::NAME,
+        about: "failure detectors suspect crashed nodes in time, and others only with a reason",
+        make: |settings| Box::new(Detection::new(settings)),
+        requires: detection::REQUIRES,
+        checkers: detection::CHECKERS,
+    },
+    WorkloadInfo {
+        name: lookup::NAME,
+        about: "keys of a distributed hash table are not lost, and move only when they must",
+        make: |settings| Box::new(Lookup::new(settings)),
+        requires: lookup::REQUIRES,
+        checkers: lookup::CHECKERS,
     },
 ];
 

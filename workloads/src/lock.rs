@@ -9,7 +9,7 @@ use ordalia_checker::models::LeaseLock;
 use ordalia_checker::{Availability, Checker, Recovery};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
-use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 use ordalia_workload::generators::{self, ClientGenerator};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand_chacha::ChaCha8Rng;
@@ -21,7 +21,7 @@ use crate::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 pub(crate) const NAME: &str = "lock";
 
 /// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["acquire", "release"];
+pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
 
 /// The workload.
 #[derive(Clone, Debug)]
@@ -57,6 +57,18 @@ fn release(last: &Event) -> Option<Op> {
     Some(Op { f: "release", key: last.key.clone(), value: token })
 }
 
+/// One thread acquires and releases these locks, one after the other.
+pub(crate) fn take_each(
+    mut numbers: impl Iterator<Item = u64> + Clone + Send + 'static,
+) -> Box<dyn Generator> {
+    let take = move |ended: Option<&Event>| {
+        ended
+            .and_then(release)
+            .or_else(|| Some(Op { f: "acquire", key: Some(key(numbers.next()?)), value: Value::Null }))
+    };
+    Box::new(generators::on_threads(|thread| thread == 0, generators::per_client(move |_| take.clone())))
+}
+
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
         self.done += 1;
@@ -89,14 +101,7 @@ impl Workload for Lock {
 
     /// Acquires and releases each of the locks used last.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let mut last = self.keys.last();
-        let take = move |ended: Option<&Event>| {
-            ended.and_then(release).or_else(|| {
-                let key = key(last.next()?);
-                Some(Op { f: "acquire", key: Some(key), value: Value::Null })
-            })
-        };
-        Box::new(generators::on_threads(|thread| thread == 0, generators::per_client(move |_| take.clone())))
+        take_each(self.keys.last())
     }
 
     fn request(&self, op: &Op) -> Body {
@@ -106,15 +111,15 @@ impl Workload for Lock {
     fn request_of(&self, op: &Op, process: u64) -> Body {
         let (key, owner) = (request_key(op), owner(process));
         Body::of(&match op.f {
-            "release" => RecipeRequest::Release { key, owner, token: op.value.as_u64().unwrap_or_default() },
-            _ => RecipeRequest::Acquire { key, owner },
+            "release" => LockRequest::Release { key, owner, token: op.value.as_u64().unwrap_or_default() },
+            _ => LockRequest::Acquire { key, owner },
         })
     }
 
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
         match (op.f, reply.answer()) {
-            ("acquire", Some(RecipeAnswer::Acquired { token })) => Completion::ok(token.into()),
-            ("release", Some(RecipeAnswer::Released)) => Completion::ok(op.value.clone()),
+            ("acquire", Some(LockAnswer::Acquired { token })) => Completion::ok(token.into()),
+            ("release", Some(LockAnswer::Released)) => Completion::ok(op.value.clone()),
             _ => Completion::unanswered(op, reply),
         }
     }

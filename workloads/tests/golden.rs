@@ -33,6 +33,9 @@ fn answer(request: &Body, number: u64) -> Reply {
         RecipeRequest::Holders { .. } => RecipeAnswer::Holding { owners: vec!["c0.1".into()] },
         RecipeRequest::Join { .. } => RecipeAnswer::Joined,
         RecipeRequest::Leave { .. } => RecipeAnswer::Left,
+        RecipeRequest::Members { key } if key.0 == "nodes" => {
+            RecipeAnswer::MembersAre { owners: vec!["n1".into()] }
+        }
         RecipeRequest::Members { .. } => RecipeAnswer::MembersAre { owners: vec!["c0.1".into()] },
     };
     let of_tree = |request: &CoordinationRequest| match request {
@@ -79,7 +82,7 @@ fn answer(request: &Body, number: u64) -> Reply {
         (.., Ok(request)) => Body::of(&of_tree(&request)),
         (other, ..) => Body::of(&json!({
             "type": format!("{other}_ok"), "value": number, "messages": [number], "echo": request.get("echo"),
-            "leader": "n1", "epoch": number,
+            "owner": "n1", "hops": 1, "leader": "n1", "epoch": number,
         })),
     })
 }

@@ -11,9 +11,9 @@ pub mod properties;
 pub use initial::{NoValue, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_verdict::{
-    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Findings, Gap, History,
-    Judgement, Progress, Recovery, Scope, Stats, TestVerdict, Verdict, View, certificate, clients, gaps,
-    recoveries, wording,
+    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Figure, Findings, Gap,
+    History, Judgement, Measured, Progress, Recovery, Scope, Stats, TestVerdict, Unit, Verdict, View,
+    certificate, clients, gaps, recoveries, wording,
 };
 
 /// The checkers of this crate: the name in a verdict, and a short description.

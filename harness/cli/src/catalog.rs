@@ -3,9 +3,13 @@
 use ordalia::Catalog;
 use ordalia::catalog::{MixedEntry, SystemEntry};
 use ordalia_coordination::Coordination;
-use ordalia_elections::Bully;
+use ordalia_dht::Dht;
+use ordalia_dissemination::{CausalBroadcast, Gossip};
+use ordalia_elections::{Bully, Ring};
 use ordalia_etcd::Etcd;
+use ordalia_failure_detector::FailureDetector;
 use ordalia_maelstrom::{Broadcast, Echo};
+use ordalia_mutexes::{CentralMutex, RicartAgrawala};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_zookeeper::{WithZookeeper, Zookeeper};
@@ -19,6 +23,13 @@ pub fn catalog() -> Catalog {
         .target::<Echo>()
         .target::<Broadcast>()
         .target::<Bully>()
+        .target::<Ring>()
+        .target::<RicartAgrawala>()
+        .target::<CentralMutex>()
+        .target::<FailureDetector>()
+        .target::<CausalBroadcast>()
+        .target::<Gossip>()
+        .target::<Dht>()
         .system(ZOOKEEPER)
         .system(ETCD)
         .mixed(SENSORS_ON_ZOOKEEPER);

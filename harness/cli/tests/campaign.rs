@@ -213,7 +213,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&format!("{good}target = \"raft-kv\"\nfaults = \"kil\""), &["toml:4", "did you mean \"kill\"?"]);
     refused(&format!("{good}target = \"raft-kv\"\nworkload = \"rounds\""), &["toml:4", "unknown workload"]);
     refused(&format!("{good}target = \"raft-kv\"\ntime-limit = \"10\""), &["toml:4", "expected a duration"]);
-    refused(&format!("{good}target = \"raft-kv\"\nnodes = 0"), &["toml:4", "from 1 to 99"]);
+    refused(&format!("{good}target = \"raft-kv\"\nnodes = 0"), &["toml:4", "from 1 to 1000"]);
     refused(&format!("{good}target = \"raft-kv\"\nseed = 1"), &["toml:4", "did you mean \"seeds\"?"]);
     let versions = format!("{good}target = \"raft-kv\"\nworkload = \"versions\"");
     refused(&versions, &["toml:4", "raft-kv does not support"]);

@@ -20,7 +20,9 @@ const SPECIFIC_TERMS: [&str; 9] =
     ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
 
 /// Exceptions: a term, the path where it may occur, and the reason.
-const ALLOWED: [(&str, &str, &str); 5] = [
+const ALLOWED: [(&str, &str, &str); 7] = [
+    ("ring", "schedule/src/", "a partition can have this shape"),
+    ("ring", "checker/src/linearizable/frontier/pending.rs", "a ring buffer"),
     ("raft", "node/src/invariant.rs", "the paper is the example of an invariant's source"),
     ("raft", "schedule/src/", "Figure 8 of the paper is a schedule of faults"),
     ("etcd", "history/src/porcupine/", "Porcupine's histories are logs of Jepsen's etcd test"),

@@ -86,7 +86,7 @@ fn where_there_is_nothing_the_error_says_so() {
 
 #[test]
 fn errors_for_impossible_numbers_say_what_is_possible() {
-    refused(&["run", "-n", "0"], 254, &["0", "1..=99"]);
+    refused(&["run", "-n", "0"], 254, &["0", "1..=1000"]);
     refused(&["run", "-c", "0"], 254, &["expected 1 to 10000 clients"]);
     refused(&["run", "-c", "2x"], 254, &["expected 1 to 10000 clients"]);
     refused(&["run", "-t", "20"], 254, &["expected a duration such as"]);

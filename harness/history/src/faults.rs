@@ -2,7 +2,7 @@
 //!
 //! Each fault has up to four events of type `info`. Their `f` is the kind of fault (`kill`, `partition`, …),
 //! and their value is `{"fault": 3, "phase": "started", "label": "kill n2", …}`, with the phases of
-//! [`FaultPhase`]. Other members of the value are the evidence.
+//! [`FaultPhase`]. The first event has `"nodes": ["n2"]` if the fault targets nodes.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -32,6 +32,9 @@ pub struct FaultWindow {
     pub kind: String,
     /// The name for reports: `kill n2`.
     pub label: String,
+    /// The nodes that it targets. Empty if it affects links, or was skipped.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
     /// When its injection began, in nanoseconds since the start of the load.
     pub start_ns: u64,
     /// When it was healed; `None` if it never was.
@@ -50,6 +53,8 @@ struct Mark {
     phase: FaultPhase,
     #[serde(default)]
     label: String,
+    #[serde(default)]
+    nodes: Vec<String>,
 }
 
 /// The windows of all faults in a history, in order of their start.
@@ -66,6 +71,7 @@ pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
                 fault: mark.fault,
                 kind: event.f.to_string(),
                 label: mark.label.clone(),
+                nodes: mark.nodes.clone(),
                 start_ns: event.time,
                 end_ns: None,
             });

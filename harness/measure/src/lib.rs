@@ -8,6 +8,7 @@
 //! All functions are pure. This crate reads the record of a run, but runs nothing.
 
 pub mod comparison;
+pub mod curves;
 mod faults;
 mod figures;
 mod latency;

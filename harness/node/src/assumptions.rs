@@ -28,8 +28,19 @@ pub enum Crashes {
     None,
     /// They stop and never come back.
     Stop,
+    /// They stop and come back, but only a few at a time.
+    Limited(CrashLimit),
     /// They stop, and come back with what their disk holds.
     Recovery,
+}
+
+/// How many nodes may crash at a time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct CrashLimit {
+    /// The most nodes that are down or not yet repaired.
+    pub nodes: u16,
+    /// The time from the restart of a node until it is repaired, in milliseconds.
+    pub repair_ms: u64,
 }
 
 /// What links do to messages. Each one allows what those before it allow.
@@ -68,6 +79,8 @@ pub enum Liars {
 pub enum Hazard {
     /// A node crashes and comes back with its disk.
     Restart,
+    /// All nodes are down at the same time.
+    Blackout,
     /// A message is lost or arrives twice.
     Loss,
     /// Messages overtake each other.
@@ -91,10 +104,25 @@ impl Assumptions {
         liars: Liars::None,
     };
 
+    /// The synchronous model with recovery: no message is lost or late, so a missing answer proves a crash.
+    pub const SYNCHRONOUS: Self =
+        Self { links: Links::Fifo, delays: Timing::Bounded, clocks: Timing::Bounded, ..Self::ASYNCHRONOUS };
+
+    /// How many nodes may crash at a time, if only some may.
+    pub fn crash_limit(&self) -> Option<CrashLimit> {
+        match self.crashes {
+            Crashes::Limited(limit) => Some(limit),
+            _ => None,
+        }
+    }
+
     /// Whether the algorithm copes with that.
     pub fn allow(&self, hazard: Hazard) -> bool {
         match hazard {
-            Hazard::Restart => self.crashes == Crashes::Recovery,
+            Hazard::Restart => {
+                matches!(self.crashes, Crashes::Recovery | Crashes::Limited(CrashLimit { nodes: 1.., .. }))
+            }
+            Hazard::Blackout => self.crashes == Crashes::Recovery,
             Hazard::Loss => self.links >= Links::FairLossy,
             Hazard::Reorder => self.links >= Links::Reliable,
             Hazard::Cut => self.links >= Links::Cuts,
@@ -110,7 +138,10 @@ impl fmt::Display for Assumptions {
         let crashes = match self.crashes {
             Crashes::None => "no crashes",
             Crashes::Stop => "crashes without return",
-            Crashes::Recovery => "crashes with recovery from disk",
+            Crashes::Limited(CrashLimit { nodes, repair_ms }) => {
+                &format!("at most {nodes} of the nodes down or restarted within {repair_ms} ms")
+            }
+            Crashes::Recovery => "crashes and restarts",
         };
         let links = match self.links {
             Links::Fifo => "reliable links that keep the order",

@@ -11,12 +11,28 @@ use std::ops::{Bound, RangeBounds};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{BugInfo, NodeConfig, NodeInfo, OptionInfo, StartError};
+use crate::{BugInfo, Draw, NodeConfig, NodeInfo, OptionInfo, StartError};
 
 impl OptionInfo {
     /// An option that takes any number, and that is not drawn.
     pub const fn new(name: &'static str, default: &'static str, about: &'static str) -> Self {
         Self { name, values: &[], default, draw: None, about }
+    }
+
+    /// An option that takes one of these names, and that is not drawn. The first is the default.
+    pub const fn one_of(name: &'static str, values: &'static [&'static str], about: &'static str) -> Self {
+        Self { name, values, default: values[0], draw: None, about }
+    }
+
+    /// The same option, which the simulator draws from these values.
+    #[must_use]
+    pub const fn drawn(self, values: &'static [&'static str]) -> Self {
+        Self { draw: Some(Draw::OneOf(values)), ..self }
+    }
+
+    /// Whether it takes a number. Otherwise it takes one of its values, or a text that the node checks.
+    pub fn takes_number(&self) -> bool {
+        self.values.is_empty() && self.default.parse::<u64>().is_ok()
     }
 
     /// The value that is given, or the default.

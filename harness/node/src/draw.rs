@@ -55,7 +55,11 @@ impl OptionInfo {
 
     /// Whether the value has the right form.
     fn takes(&self, value: &str) -> bool {
-        if self.values.is_empty() { value.parse::<u64>().is_ok() } else { self.values.contains(&value) }
+        if self.takes_number() {
+            value.parse::<u64>().is_ok()
+        } else {
+            self.values.is_empty() || self.values.contains(&value)
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use crate::{Node, NodeEvent, NodeId, Refusal, Ticket, Value};
+use crate::{ErrorCode, Node, NodeEvent, NodeId, Refusal, Ticket, Value};
 
 /// The types in the effects of a node. Every [`Node`] has them. A core that nodes embed has its own, and
 /// writes [`Effects`] like a node. The node adds them to its own with [`Effects::embed`].
@@ -116,6 +116,19 @@ impl<E: Emits> Effects<E> {
     /// See [`Effect::Send`].
     pub fn send(&mut self, to: NodeId, message: E::Message) {
         self.list.push(Effect::Send { to, message });
+    }
+
+    /// Sends the same message to several peers.
+    pub fn send_all(&mut self, peers: &[NodeId], message: &E::Message)
+    where
+        E::Message: Clone,
+    {
+        peers.iter().for_each(|peer| self.send(*peer, message.clone()));
+    }
+
+    /// Refuses a request; see [`Effect::Reply`].
+    pub fn refuse(&mut self, ticket: Ticket, code: ErrorCode, text: impl Into<String>) {
+        self.reply(ticket, Err(Refusal::new(code, text)));
     }
 
     /// See [`Effect::Reply`].

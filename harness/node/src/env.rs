@@ -7,8 +7,8 @@ use std::time::Duration;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-use crate::Violation;
 use crate::assertion::{Asserted, Assertion, Recorder};
+use crate::{InvariantInfo, Violation};
 
 /// A reading of a node's own monotonic clock, in nanoseconds since an origin of its own.
 ///
@@ -109,6 +109,13 @@ impl Env {
     pub fn violated(&mut self, violation: &Violation) {
         if let Some(recorder) = &mut self.asserted {
             recorder.note_violation(violation);
+        }
+    }
+
+    /// Reports an invariant as [violated](Self::violated) unless it holds. `facts` makes the sentence.
+    pub fn check(&mut self, invariant: InvariantInfo, holds: bool, facts: impl FnOnce() -> String) {
+        if !holds {
+            self.violated(&Violation { invariant, facts: facts() });
         }
     }
 

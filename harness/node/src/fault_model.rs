@@ -24,6 +24,13 @@ impl Default for FaultModel {
     }
 }
 
+impl From<Assumptions> for FaultModel {
+    /// An algorithm with these assumptions, without trigger points.
+    fn from(assumes: Assumptions) -> Self {
+        Self { assumes, ..Self::default() }
+    }
+}
+
 /// A point in an algorithm at which a fault can start, like a failpoint.
 #[derive(Clone, Copy, Debug)]
 pub struct Trigger {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{ExternalService, FaultModel, InvariantInfo, Node, NodeConfig, NodeId};
+use crate::{ExternalService, FaultModel, InvariantInfo, Node, NodeConfig, NodeId, Theory};
 
 /// A group of nodes of a cluster with the same task.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -71,6 +71,8 @@ pub struct Topology {
     pub check_size: CheckSize,
     /// [`Node::sizes`]
     pub sizes: fn() -> &'static [u16],
+    /// [`Node::theory`]
+    pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<Theory>,
     /// The descriptions of [`Node::invariants`].
     pub invariants: fn() -> Vec<InvariantInfo>,
     /// False if [`Node::Record`] is `()`. Such a node stores no records.
@@ -87,6 +89,7 @@ impl Topology {
             external_service: N::external_service,
             check_size: N::check_size,
             sizes: N::sizes,
+            theory: N::theory,
             invariants: invariants::<N>,
             has_records: size_of::<N::Record>() > 0,
         }

@@ -9,7 +9,7 @@ use crate::{Body, Draw, ErrorCode, Refusal};
 pub struct OptionInfo {
     /// The name, without dashes.
     pub name: &'static str,
-    /// The possible values; empty if the value is a number.
+    /// The possible values; empty if it takes any number or any text, as its default shows.
     pub values: &'static [&'static str],
     /// The default value.
     pub default: &'static str,

@@ -1,6 +1,7 @@
 //! Invariants over the states of all nodes of a cluster.
 
 use std::fmt;
+use std::time::Duration;
 
 use crate::NodeId;
 
@@ -53,6 +54,12 @@ pub trait Cluster<N> {
 
     /// A node; `None` during a write, before the first start, and if its disk is damaged.
     fn node(&self, id: NodeId) -> Option<&N>;
+
+    /// Whether the process of a node exists. It may be paused.
+    fn is_up(&self, id: NodeId) -> bool;
+
+    /// The true time since the start of the simulation, which no node knows.
+    fn now(&self) -> Duration;
 }
 
 impl<N> dyn Cluster<N> + '_ {

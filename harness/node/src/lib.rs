@@ -16,6 +16,7 @@
 pub mod assertion;
 mod assumptions;
 mod body;
+mod claim;
 mod declared;
 mod draw;
 mod effects;
@@ -35,8 +36,9 @@ mod status;
 pub mod wire;
 
 pub use assertion::{Asserted, Assertion, Assertions};
-pub use assumptions::{Assumptions, Crashes, Hazard, Liars, Links, Timing};
+pub use assumptions::{Assumptions, CrashLimit, Crashes, Hazard, Liars, Links, Timing};
 pub use body::{Body, BodyError};
+pub use claim::{Beyond, Claim, Purpose, Theory};
 pub use declared::{Bug, Bugs, concat};
 pub use draw::Draw;
 pub use effects::{Effect, Effects, Emits};
@@ -51,7 +53,7 @@ pub use info::{BugInfo, NodeInfo, OptionInfo};
 pub use invariant::{Cluster, Invariant, InvariantInfo, Violation};
 pub use key::Key;
 pub use message_types::MessageTypes;
-pub use node::{Input, Node, NodeConfig, Recovered, StartError, Ticket};
+pub use node::{Input, Node, NodeConfig, Recovered, StartError, Ticket, at_least};
 pub use status::Status;
 
 pub use serde_json::Value;

@@ -8,7 +8,8 @@ use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use crate::{
-    Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant, NodeId, NodeInfo, Status,
+    Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant, NodeId, NodeInfo,
+    Purpose, Status, Theory,
 };
 
 /// A program under test, as a state machine.
@@ -40,6 +41,9 @@ pub trait Node: Sized + Debug {
     /// The places in its code that some run must reach: the messages of [`Env::reachable`], [`Env::sometimes`] and
     /// [`Env::always`].
     const POINTS: &'static [&'static str] = &[];
+
+    /// Its guarantees, for `ordalia list claims`.
+    const CLAIMS: &'static [Claim] = &[];
 
     /// The default number of nodes of a real test.
     const NODES: u16 = 5;
@@ -108,11 +112,31 @@ pub trait Node: Sized + Debug {
         Vec::new()
     }
 
+    /// Why a message is sent.
+    fn purpose(message: &Self::Message) -> Purpose {
+        let _ = message;
+        Purpose::Operation
+    }
+
+    /// The figures that theory predicts for a cluster of `n` nodes with these options.
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let _ = (n, options);
+        Vec::new()
+    }
+
     /// The cluster sizes that a sweep of the simulator draws from; repeat a size to draw it more often. Never
     /// empty. Large clusters are rare by default, because they are slow.
     fn sizes() -> &'static [u16] {
         &[1, 2, 3, 3, 3, 3, 4, 4, 5, 5, 5, 5, 6, 7, 8, 9]
     }
+}
+
+/// For [`Node::check_size`]: checks that a cluster has at least this number of nodes.
+///
+/// # Errors
+/// It has fewer. The error ends with the reason `why`.
+pub fn at_least(least: u16, nodes: u16, why: &str) -> Result<(), String> {
+    if nodes < least { Err(format!("expected at least {least} nodes, found {nodes}: {why}")) } else { Ok(()) }
 }
 
 /// An input of a node.

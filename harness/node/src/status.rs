@@ -25,6 +25,18 @@ pub struct Status {
 }
 
 impl Status {
+    /// A status with a role only.
+    pub fn of(role: &str) -> Self {
+        Self { role: role.to_owned(), ..Self::default() }
+    }
+
+    /// The same status with one more field.
+    #[must_use]
+    pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
+        self.fields.insert(name.to_owned(), value.into());
+        self
+    }
+
     /// Whether the node says that it is the leader.
     pub fn is_leader(&self) -> bool {
         self.role == "leader"

@@ -26,7 +26,7 @@ pub use check::{CheckArgs, Format};
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
 pub use gate::GateArgs;
-pub use list::{ListArgs, Listing};
+pub use list::{ClaimsArgs, ListArgs, Listing};
 pub use mutants::MutantsArgs;
 pub use node::NodeArgs;
 pub use parse::parse;
@@ -56,7 +56,7 @@ pub enum Command {
     Sim(SimArgs),
     /// Check a recorded history, for example for linearizability
     Check(CheckArgs),
-    /// List targets, workloads, faults, bugs, models or checkers
+    /// List targets, workloads, faults, bugs, models, checkers or claims
     List(ListArgs),
     /// Compare targets, or options of one target, under the same faults
     Compare(CompareArgs),

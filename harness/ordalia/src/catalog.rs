@@ -7,7 +7,7 @@ use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_history::Value;
 use ordalia_host::HostSettings;
-use ordalia_node::{BugInfo, Node, NodeInfo, OptionInfo, Topology};
+use ordalia_node::{BugInfo, Claim, Node, NodeInfo, OptionInfo, Topology};
 use ordalia_plan::TestPlan;
 use ordalia_record::TargetSettings;
 use ordalia_report::Section;
@@ -51,6 +51,8 @@ pub struct TargetEntry {
     pub workloads: &'static [&'static str],
     /// Bugs that only certain workloads find, with these workloads.
     pub shown_by: &'static [(&'static str, &'static [&'static str])],
+    /// Its guarantees.
+    pub claims: &'static [Claim],
     /// The default number of nodes of a run.
     pub nodes: u16,
 }
@@ -66,6 +68,7 @@ impl TargetEntry {
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
             shown_by: N::SHOWN_BY,
+            claims: N::CLAIMS,
             nodes: N::NODES,
         }
     }
@@ -316,7 +319,7 @@ impl Catalog {
             if name == ENSEMBLE && self.systems.iter().any(|system| system.info.name == value) {
                 return Err(self.no_ensemble(info.name, value));
             }
-            if option.values.is_empty() && value.parse::<u64>().is_err() {
+            if option.takes_number() && value.parse::<u64>().is_err() {
                 return Err(Failure::wrong(
                     "options",
                     format!("--{name}: expected a number, found {value:?}"),

@@ -11,6 +11,7 @@
 //! | [`test`] | runs one test, with real processes or simulated |
 //! | [`sweep`] | runs the simulated tests of many seeds |
 //! | [`mutants`] | counts the seeds until planted bugs are found |
+//! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
 //! | [`comparison`] | compares several targets under the same faults |
 //! | [`campaign`] | runs or resumes a matrix of tests |
 //! | [`store`] | finds and removes stored runs |
@@ -21,6 +22,7 @@
 mod args;
 pub mod campaign;
 pub mod catalog;
+pub mod claims;
 mod commands;
 pub mod comparison;
 mod exit;

@@ -4,11 +4,14 @@ use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
-use crate::{Concurrency, PlanError, Rate, TestPlan, bytes, span};
+use crate::{Concurrency, Mode, PlanError, Rate, TestPlan, bytes, span};
 
 impl TestPlan {
     /// The possible numbers of nodes.
-    pub const SIZES: RangeInclusive<u16> = 1..=99;
+    pub const SIZES: RangeInclusive<u16> = 1..=1000;
+
+    /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
+    pub const MOST_PROCESSES: u16 = 99;
 
     /// Checks all values, whether they are from the command line, from the file of a campaign or from a stored run:
     /// each must be one that the command line accepts. So no time overflows, and no number asks for all memory.
@@ -19,6 +22,12 @@ impl TestPlan {
         if let Some(nodes) = self.nodes.filter(|nodes| !Self::SIZES.contains(nodes)) {
             let why = format!("expected {} to {}", Self::SIZES.start(), Self::SIZES.end());
             return Err(PlanError::new("nodes", format!("nodes: {why}, found {nodes}")));
+        }
+        if let Some(nodes) =
+            self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MOST_PROCESSES)
+        {
+            let why = format!("expected at most {} real processes, found {nodes}", Self::MOST_PROCESSES);
+            return Err(PlanError::new("nodes", format!("nodes: {why}; the simulator runs larger clusters")));
         }
         for (setting, span) in [
             ("time-limit", self.time_limit),
@@ -56,8 +65,8 @@ mod tests {
         let most = Some(Duration::MAX);
         let plan = TestPlan::default;
         for (plan, expected) in [
-            (TestPlan { nodes: Some(0), ..plan() }, "nodes: expected 1 to 99, found 0"),
-            (TestPlan { nodes: Some(u16::MAX), ..plan() }, "nodes: expected 1 to 99"),
+            (TestPlan { nodes: Some(0), ..plan() }, "nodes: expected 1 to 1000, found 0"),
+            (TestPlan { nodes: Some(u16::MAX), ..plan() }, "nodes: expected 1 to 1000"),
             (TestPlan { time_limit: Some(Duration::ZERO), ..plan() }, "time-limit: expected a duration"),
             (TestPlan { time_limit: most, ..plan() }, "time-limit: expected a duration"),
             (TestPlan { client_timeout: most, ..plan() }, "client-timeout: expected a duration"),

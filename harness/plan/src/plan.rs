@@ -87,6 +87,9 @@ pub struct TestPlan {
     /// Whether a simulated test checks only the history, and not the invariants of the nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_invariants: bool,
+    /// The only invariant that a simulated test checks. Otherwise the first one that fails hides the others.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invariant: Option<String>,
     /// Whether the nodes of a real test communicate without proxies. Then link faults are not possible.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub direct: bool,
@@ -194,6 +197,7 @@ impl TestPlan {
         if self.draw && self.mode == Mode::Real {
             command.word("--draw");
         }
+        command.flag_if("--invariant", self.invariant.as_ref());
         if self.no_invariants {
             command.word("--no-invariants");
         }

@@ -168,6 +168,9 @@ pub struct RunInfo {
     /// What the nodes asserted, and which places in their code they never reached. Violations are in `findings`.
     #[serde(default, skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
+    /// The messages of the load by their purpose. Only the simulator counts them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub messages: Option<ordalia_verdict::MessageCounts>,
 }
 
 impl RunInfo {

@@ -1,7 +1,8 @@
 //! Samples and totals that are recorded in addition to the history.
 
-use ordalia_history::FaultPhase;
+use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
 use ordalia_node::{NodeId, Status};
+use ordalia_schedule::Injection;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -46,6 +47,31 @@ pub struct FaultRecord {
     /// Why it could not be injected.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
+}
+
+impl FaultRecord {
+    /// Its event in the history. The recorder sets the index and the time.
+    pub fn event(&self) -> Event {
+        let mut value = fault_event_value(self.fault, self.phase, &self.label);
+        let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
+        let injection = is_resolved.then(|| Injection::deserialize(&self.resolved).ok()).flatten();
+        if let Some(nodes) = injection.as_ref().and_then(Injection::nodes) {
+            value["nodes"] = serde_json::json!(nodes);
+        }
+        let (process, kind, f) = (Process::Nemesis, EventType::Info, self.kind.as_str().into());
+        Event {
+            index: 0,
+            time: 0,
+            process,
+            kind,
+            f,
+            key: None,
+            value,
+            error: None,
+            node: None,
+            intended: None,
+        }
+    }
 }
 
 /// The totals of one directed link over a run: an element of `links.json`.

@@ -43,7 +43,7 @@ use ordalia_record::RunFolder;
 use thiserror::Error;
 
 pub use campaign::draw_campaign;
-pub use comparison::draw as draw_comparison;
+pub use comparison::{draw as draw_comparison, draw_curves};
 pub use linearization::LinearizationPage;
 pub use plots::Plot;
 pub use section::{Drawn, Run, Section};

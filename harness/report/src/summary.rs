@@ -27,6 +27,10 @@ pub(crate) fn text(loaded: &Loaded, report: &Path) -> String {
     if let Some(line) = loaded.verdict.as_ref().and_then(recovery) {
         lines.push(line);
     }
+    for (at, figure) in loaded.verdict.iter().flat_map(|verdict| &verdict.figures).enumerate() {
+        let head = if at == 0 { "figures" } else { "" };
+        lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
+    }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
+use ordalia_history::FaultPhase;
 use ordalia_record::FaultRecord;
 
 use crate::Recorder;
@@ -34,7 +34,7 @@ impl Journal {
     /// # Errors
     /// A file cannot be written.
     pub fn write(&self, mut record: FaultRecord) -> io::Result<()> {
-        record.time = self.recorder.record(nemesis_event(&record))?;
+        record.time = self.recorder.record(record.event())?;
         self.recorder.flush()?;
         self.track(&record);
         let mut line = serde_json::to_vec(&record)?;
@@ -61,21 +61,5 @@ impl Journal {
             FaultPhase::Healed => in_force.remove(&record.fault),
             _ => in_force.insert(record.fault, record.label.clone()),
         };
-    }
-}
-
-/// The event of a record in the history.
-fn nemesis_event(record: &FaultRecord) -> Event {
-    Event {
-        index: 0,
-        time: 0,
-        process: Process::Nemesis,
-        kind: EventType::Info,
-        f: record.kind.as_str().into(),
-        key: None,
-        value: fault_event_value(record.fault, record.phase, &record.label),
-        error: None,
-        node: None,
-        intended: None,
     }
 }

@@ -75,7 +75,7 @@ impl<'a> Load<'a> {
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let Invocation { thread, process, op, event } = invocation;
-        let node = self.routing.node(thread, self.recorder.now_ns());
+        let node = self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op));
         self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.invoked += 1;
         let request = self.workload.request_of(&op, process);

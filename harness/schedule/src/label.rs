@@ -13,10 +13,11 @@ pub(crate) fn percent(probability: f64) -> String {
     format!("{}%", (probability * 1000.0).round() / 10.0)
 }
 
-/// Names, separated by spaces.
+/// Names, separated by spaces. Of many, only the first are named.
 fn names(nodes: &[NodeId]) -> String {
-    let names: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
-    names.join(" ")
+    const NAMED: usize = 16;
+    let more = (nodes.len() > NAMED).then(|| format!("and {} more", nodes.len() - NAMED));
+    nodes.iter().take(NAMED).map(NodeId::to_string).chain(more).collect::<Vec<_>>().join(" ")
 }
 
 /// `n2 n3`, `leader` or `leader (n2)`.

@@ -13,6 +13,7 @@
 
 mod check;
 mod cluster_view;
+mod crash_limit;
 mod draw;
 mod families;
 mod family;

@@ -73,11 +73,12 @@ impl Profile {
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
     /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
-    /// the guarantees of the target hold.
+    /// the guarantees of the target hold. If there are none, pauses and delays.
     pub fn usual(scope: &Scope) -> String {
-        let mut usual = Self::default();
-        usual.kinds.retain(|kind, _| scope.claimed.contains(kind));
-        usual.to_string()
+        let claimed =
+            |kinds: [FaultKind; 2]| Self::of(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
+        let usual = claimed([FaultKind::Kill, FaultKind::Partition]);
+        if usual.is_none() { claimed([FaultKind::Pause, FaultKind::Delay]) } else { usual }.to_string()
     }
 
     /// No faults.
@@ -143,6 +144,9 @@ impl Profile {
             }
         }
         profile.all_kinds().into_iter().try_for_each(|kind| scope.check(kind))?;
+        for (kind, variants) in &profile.kinds {
+            variants.iter().try_for_each(|variant| scope.check_variant(*kind, variant))?;
+        }
         Ok(profile)
     }
 

@@ -1,6 +1,6 @@
 //! The kinds of fault that a target supports, and those under which its guarantees hold.
 
-use ordalia_node::Assumptions;
+use ordalia_node::{Assumptions, CrashLimit};
 use thiserror::Error;
 
 use crate::{FaultKind, Preset, Role, Schedule, TimedFault};
@@ -14,6 +14,8 @@ pub struct Scope {
     pub claimed: Vec<FaultKind>,
     /// The assumptions of the target.
     assumes: Assumptions,
+    /// How many nodes may crash at a time, if only some may.
+    crash_limit: Option<CrashLimit>,
     /// Whether its nodes exchange messages.
     has_links: bool,
     /// Whether its nodes elect a leader.
@@ -34,6 +36,14 @@ pub enum ScopeError {
     /// It targets or awaits a leader, but the target has none.
     #[error("it needs a leader, but the nodes of this target do not elect one")]
     NoLeader,
+    /// It hits more nodes than the target tolerates.
+    #[error(
+        "it may hit more nodes than this target tolerates ({assumes}); --beyond-assumptions injects it anyway"
+    )]
+    TooMany {
+        /// The assumptions of the target, as text.
+        assumes: String,
+    },
     /// It violates the assumptions of the target.
     #[error(
         "{kind} faults violate the assumptions of this target ({assumes}); --beyond-assumptions injects them anyway, but findings are to be expected"
@@ -53,7 +63,7 @@ impl Scope {
         let possible: Vec<FaultKind> =
             possible.filter(|kind| has_links || !kind.is_of_links()).copied().collect();
         let claimed = possible.iter().copied().filter(|kind| kind.is_within(&assumes)).collect();
-        Self { possible, claimed, assumes, has_links, has_leader: true }
+        Self { possible, claimed, assumes, crash_limit: assumes.crash_limit(), has_links, has_leader: true }
     }
 
     /// Every kind of fault.
@@ -66,6 +76,7 @@ impl Scope {
     pub fn beyond(mut self, beyond: bool) -> Self {
         if beyond {
             self.claimed.clone_from(&self.possible);
+            self.crash_limit = None;
         }
         self
     }
@@ -81,7 +92,36 @@ impl Scope {
     pub fn common(mut self, other: &Self) -> Self {
         self.possible.retain(|kind| other.possible.contains(kind));
         self.claimed.retain(|kind| other.claimed.contains(kind));
+        self.crash_limit = self.crash_limit.into_iter().chain(other.crash_limit).min();
         self
+    }
+
+    /// A drawn schedule with no more crashes at a time than may be used.
+    pub fn fit(&self, schedule: Schedule) -> Schedule {
+        match self.crash_limit {
+            Some(limit) => schedule.limited(limit),
+            None => schedule,
+        }
+    }
+
+    /// Checks whether a recorded schedule may be used.
+    ///
+    /// # Errors
+    /// The first fault that may not, with the reason.
+    pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
+        schedule.faults.iter().try_for_each(|timed| self.check_fault(timed).map_err(|why| (timed, why)))?;
+        let over = self.crash_limit.and_then(|limit| schedule.first_over(limit));
+        over.map_or(Ok(()), |timed| Err((timed, self.too_many())))
+    }
+
+    /// Checks whether a variant may be requested by name.
+    pub(crate) fn check_variant(&self, kind: FaultKind, variant: &str) -> Result<(), ScopeError> {
+        let is_over = self.crash_limit.is_some() && kind.crashes() && ["all", "majority"].contains(&variant);
+        if is_over { Err(self.too_many()) } else { Ok(()) }
+    }
+
+    fn too_many(&self) -> ScopeError {
+        ScopeError::TooMany { assumes: self.assumes.to_string() }
     }
 
     /// Whether all kinds of a preset may be used.
@@ -128,7 +168,12 @@ impl Schedule {
     /// The kinds of fault in this schedule that violate these assumptions, each once.
     pub fn beyond(&self, assumptions: &Assumptions) -> Vec<FaultKind> {
         let is_there = |kind: &&FaultKind| self.faults.iter().any(|timed| timed.fault.kind() == **kind);
-        FaultKind::ALL.iter().filter(is_there).copied().filter(|kind| !kind.is_within(assumptions)).collect()
+        let over = assumptions
+            .crash_limit()
+            .and_then(|limit| self.first_over(limit))
+            .map(|timed| timed.fault.kind());
+        let is_beyond = |kind: &FaultKind| !kind.is_within(assumptions) || over == Some(*kind);
+        FaultKind::ALL.iter().filter(is_there).copied().filter(is_beyond).collect()
     }
 }
 

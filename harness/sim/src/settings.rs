@@ -121,6 +121,9 @@ pub struct SimSettings {
     /// Whether the invariants of the nodes are checked. A violation ends the run.
     #[serde(default = "yes")]
     pub invariants: bool,
+    /// If given, only this one is checked, with those that share its check.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub invariant: Option<String>,
     /// The options of the target that the seed drew, by name. The others were given.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub drawn: BTreeSet<String>,
@@ -146,6 +149,7 @@ impl SimSettings {
             environment: Environment::default(),
             liveness: Duration::from_secs(10),
             invariants: true,
+            invariant: None,
             drawn: BTreeSet::new(),
             branches: Vec::new(),
         }
@@ -181,6 +185,16 @@ impl SimSettings {
         let schedule = |why: String| PlanError::new("schedule", why);
         self.schedule.check().map_err(|error| schedule(error.to_string()))?;
         self.schedule.check_fits(self.nodes).map_err(|error| schedule(error.to_string()))
+    }
+
+    /// Whether the cluster is so large that its trace and its links would fill the memory.
+    pub fn is_large(&self) -> bool {
+        self.nodes > TestPlan::MOST_PROCESSES
+    }
+
+    /// Whether an invariant or an assertion is checked.
+    pub(crate) fn checks(&self, name: &str) -> bool {
+        self.invariants && self.invariant.as_ref().is_none_or(|only| only == name)
     }
 
     /// The settings for its workload.

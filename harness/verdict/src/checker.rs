@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_history::Value;
 use serde::{Deserialize, Serialize};
 
-use crate::{EvidenceFile, History, Judgement, Scope, Verdict, View};
+use crate::{EvidenceFile, Figure, History, Judgement, Measured, Scope, Verdict, View};
 
 /// The limits of a check. If they are reached, the verdict is unknown, with the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +40,12 @@ pub trait Checker: Send + Sync {
         self.judge(&history.view(self.scope()), budget)
     }
 
+    /// The figures that it measures in a run. They do not affect the verdict.
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let _ = run;
+        Vec::new()
+    }
+
     /// Judges a history, and hands over the files that show what the judgement rests on. They are kept in the run's folder,
     /// where a section of the report finds them.
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
@@ -66,6 +72,9 @@ pub struct TestVerdict {
     pub valid: Verdict,
     /// The judgement of each checker, by its name.
     pub checkers: BTreeMap<String, Judgement>,
+    /// What the checkers have measured.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<Figure>,
 }
 
 impl TestVerdict {
@@ -79,7 +88,7 @@ impl TestVerdict {
     /// Combines judgements.
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
-        Self { valid, checkers }
+        Self { valid, checkers, figures: Vec::new() }
     }
 
     /// Adds a judgement to the others.

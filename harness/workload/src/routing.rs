@@ -24,6 +24,8 @@ struct Route {
     offset: usize,
     /// When it left its preferred node, in nanoseconds since the start of the load.
     left_ns: u64,
+    /// The node of its last request.
+    last: Option<NodeId>,
 }
 
 impl Routing {
@@ -38,7 +40,12 @@ impl Routing {
         if u128::from(now_ns.saturating_sub(route.left_ns)) >= AVOID.as_nanos() {
             route.offset = 0;
         }
-        self.nodes[(thread + route.offset) % self.nodes.len()]
+        *route.last.insert(self.nodes[(thread + route.offset) % self.nodes.len()])
+    }
+
+    /// The same, or with `keeps_node` the node of its last request.
+    pub fn node_for(&mut self, thread: Thread, now_ns: u64, keeps_node: bool) -> NodeId {
+        self.threads[thread].last.filter(|_| keeps_node).unwrap_or_else(|| self.node(thread, now_ns))
     }
 
     /// A request of the thread failed.

@@ -178,6 +178,12 @@ pub trait Workload: Send + Sync {
     /// of operations of the load.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator>;
 
+    /// Whether an operation must go to the same node as the one before it, such as the release of a lock.
+    fn keeps_node(&self, op: &Op) -> bool {
+        let _ = op;
+        false
+    }
+
     /// The request of an operation.
     fn request(&self, op: &Op) -> Body;
 

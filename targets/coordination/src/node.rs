@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Effects, Env, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, Recovered,
-    StartError, Status,
+    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, Purpose,
+    Recovered, StartError, Status,
 };
-use ordalia_vocabulary::coordination::SessionNumber;
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, SessionNumber};
 
 use crate::agent::{self, Agent};
 use crate::ensemble::{self, Ensemble};
@@ -95,6 +95,13 @@ impl Node for Coordination {
         ("watch-removed", &["events"]),
         ("lease-kept", &["transfer"]),
     ];
+    const CLAIMS: &[Claim] = &[
+        Claim::new("linearizable", "the nodes of the tree are linearizable")
+            .tested_by("versions")
+            .fails_with("--reads local", "partition", "local reads"),
+        Claim::new("linearizable", "a lock has one holder, and its tokens increase").tested_by("mutex"),
+        Claim::new("accuracy", "a session expires only after a fault").tested_by("detection"),
+    ];
     const POINTS: &[&str] = points::ALL;
 
     fn start(
@@ -140,6 +147,15 @@ impl Node for Coordination {
 
     fn fault_model(given: &BTreeMap<String, String>) -> FaultModel {
         ordalia_raft::fault_model(given, options::INFO)
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Raft(message) => message.purpose(),
+            Message::Ask { request: CoordinationRequest::Heartbeat { .. }, .. }
+            | Message::Answer { result: Ok(CoordinationAnswer::Alive { .. }), .. } => Purpose::Maintenance,
+            _ => Purpose::Operation,
+        }
     }
 
     fn status(&self) -> Status {

@@ -35,6 +35,9 @@
 //!    coordinator, stops its own election, and waits for the node that halted it.
 //! 3. It announces to them that it is the coordinator.
 //!
+//! Elections are numbered in *rounds*. A halted node names the last one that it knows, and the winner takes a higher one.
+//! So a late announcement is recognised.
+//!
 //! # Correctness
 //!
 //! Suppose n5 has halted all lower nodes. None of them knows a coordinator, and from now on they accept only n5. A
@@ -51,26 +54,39 @@
 //! # Left out
 //!
 //! The paper's coordinator also distributes work between steps 2 and 3 (*reorganization*) and at the end (*ready*).
-//! Many textbooks omit step 2; the bug `no-halt` is that version.
+//! Many textbooks omit step 2; the bug `no-halt` is that version. There, the old and the new coordinator both lead until
+//! the announcement arrives.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::{
-    Assumptions, BugInfo, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Links, Node,
-    NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Timing,
+    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Node, NodeConfig,
+    NodeId, NodeInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 use serde::{Deserialize, Serialize};
 
 /// The maximum delay of a message, the paper's T.
-const DELAY: Duration = Duration::from_millis(100);
+pub const DELAY: Duration = Duration::from_millis(100);
 /// After this time a node that has not answered has crashed: the delay of a request and its answer.
 const ANSWER: Duration = DELAY.saturating_mul(2);
 /// The interval at which the coordinator checks the lower nodes.
-const CHECK: Duration = DELAY;
+const CHECK: Duration = Duration::from_millis(25);
 /// After this time a waiting node starts an election itself. It is longer than a check and its message take.
 const ELECTION_TIMEOUT: Duration = DELAY.saturating_mul(4);
+
+/// The time from the start of a node to its first election. A real process needs it to connect to its peers.
+const START: Duration = DELAY.saturating_mul(3);
+
+ordalia_node::bugs! {
+    ClaimWithoutAsking = "claim-without-asking", "the highest node leads at once, without a word to the others before";
+    NoRestart = "no-restart", "an answer ends the election for good, even if nobody announces itself";
+    LateCoordinator = "late-coordinator", "any message of a coordinator makes it the coordinator, whatever its round";
+    NoQuestion = "no-question", "a node becomes leader without asking the higher ones";
+    NoHalt = "no-halt", "a new leader does not halt the lower nodes";
+    NoCheck = "no-check", "the leader never checks the other nodes";
+}
 
 /// A message between nodes, with the paper's names.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -92,8 +108,11 @@ pub enum Message {
         /// The round of the election.
         round: u64,
     },
-    /// To a lower node: asks whether it knows that the sender is the coordinator.
-    AreYouNormal,
+    /// The heartbeat, to a lower node: asks whether it knows that the sender is the coordinator.
+    AreYouNormal {
+        /// The round in which the sender was elected.
+        round: u64,
+    },
     /// The answer if it does not.
     NotNormal,
 }
@@ -126,9 +145,7 @@ pub struct Bully {
     halted_by: Option<NodeId>,
     /// The number of the last election that this node knows.
     round: u64,
-    no_question: bool,
-    no_halt: bool,
-    no_check: bool,
+    bugs: Bugs,
 }
 
 impl Node for Bully {
@@ -143,17 +160,13 @@ impl Node for Bully {
         about: "the bully algorithm: the highest live node is the leader, if messages arrive in time",
         supports: LeaderRequest::TYPES,
         options: &[],
-        bugs: &[
-            BugInfo {
-                name: "no-question",
-                about: "a node becomes leader without asking the higher ones",
-                with: &[],
-            },
-            BugInfo { name: "no-halt", about: "a new leader does not halt the lower nodes", with: &[] },
-            BugInfo { name: "no-check", about: "the leader never checks the other nodes", with: &[] },
-        ],
+        bugs: INFO,
     };
     const WORKLOADS: &[&str] = &["leader"];
+    const CLAIMS: &[Claim] = &[
+        ONE_COORDINATOR.claim().fails_under("partition", "partitions"),
+        ELECTION_STARTS.claim().fails_under("clock:broken,kill:leader", "slow clocks"),
+    ];
 
     fn start(
         config: &NodeConfig,
@@ -161,23 +174,20 @@ impl Node for Bully {
         _: &mut Env,
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
-        // The first election starts at once, after the start.
-        out.set_timer(Alarm, Duration::ZERO);
+        out.set_timer(Alarm, START);
         Ok(Self {
             id: config.id,
             nodes: config.nodes.clone(),
             state: State::Waiting,
             halted_by: None,
             round: 0,
-            no_question: config.has_bug("no-question"),
-            no_halt: config.has_bug("no-halt"),
-            no_check: config.has_bug("no-check"),
+            bugs: Bugs::among(&config.bugs),
         })
     }
 
-    fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
         match input {
-            Input::Message { from, message } => self.on_message(from, message, out),
+            Input::Message { from, message } => self.on_message(from, message, env, out),
             Input::Timer(Alarm) => self.on_alarm(out),
             Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
                 out.reply(ticket, LeaderAnswer::of(self.coordinator(), self.epoch()));
@@ -199,23 +209,41 @@ impl Node for Bully {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        let assumes = Assumptions {
-            links: Links::Fifo,
-            delays: Timing::Bounded,
-            clocks: Timing::Bounded,
-            ..Assumptions::ASYNCHRONOUS
+        const ELECTION: Trigger = Trigger {
+            name: "election",
+            events: &["become-candidate"],
+            has_leader: false,
+            in_status: Some(|status| status.role == "candidate"),
         };
-        FaultModel { assumes, ..FaultModel::default() }
+        FaultModel { triggers: &[ELECTION], ..Assumptions::SYNCHRONOUS.into() }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::AreYouNormal { .. }) { Purpose::Maintenance } else { Purpose::Election }
+    }
+
+    /// The mean of two elections: (n−1)² + 3(n−2) when the coordinator crashes, and 3(n−1) when it comes back.
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+        vec![Theory {
+            figure: "messages_per_election",
+            formula: "n²/2 + 2n − 4",
+            value: n * n / 2.0 + 2.0 * n - 4.0,
+        }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {
-        vec![Invariant::new(ONE_COORDINATOR, one_coordinator), Invariant::new(HIGHER_LEADS, higher_leads)]
+        vec![
+            Invariant::new(ONE_COORDINATOR, one_coordinator),
+            Invariant::new(HIGHER_LEADS, higher_leads),
+            Invariant::asserted(&[EPOCHS_RISE]),
+            election_starts(),
+        ]
     }
 }
 
 impl Bully {
     /// The coordinator, if this node knows one.
-    fn coordinator(&self) -> Option<NodeId> {
+    pub fn coordinator(&self) -> Option<NodeId> {
         match self.state {
             State::Normal(coordinator) => Some(coordinator),
             _ => None,
@@ -238,10 +266,13 @@ impl Bully {
     fn elect(&mut self, out: &mut Effects<Self>) {
         out.trace("become-candidate", format!("after round {}", self.round));
         let higher: Vec<NodeId> = self.nodes.iter().copied().filter(|node| *node > self.id).collect();
-        if higher.is_empty() || self.no_question {
+        if higher.is_empty() && self.bugs.has(Bug::ClaimWithoutAsking) {
+            return self.lead(out);
+        }
+        if higher.is_empty() || self.bugs.has(Bug::NoQuestion) {
             return self.halt_below(self.id, out);
         }
-        higher.into_iter().for_each(|node| out.send(node, Message::AreYouThere));
+        out.send_all(&higher, &Message::AreYouThere);
         self.enter(State::Asking, ANSWER, out);
     }
 
@@ -249,7 +280,7 @@ impl Bully {
     fn halt_below(&mut self, node: NodeId, out: &mut Effects<Self>) {
         self.halted_by = None;
         let next = self.nodes.iter().copied().rfind(|lower| *lower < node);
-        let Some(next) = next.filter(|_| !self.no_halt) else { return self.lead(out) };
+        let Some(next) = next.filter(|_| !self.bugs.has(Bug::NoHalt)) else { return self.lead(out) };
         out.send(next, Message::Halt);
         self.enter(State::Halting(next), ANSWER, out);
     }
@@ -261,15 +292,31 @@ impl Bully {
         self.enter(State::Normal(self.id), CHECK, out);
     }
 
+    /// Whether an announcement ends the election that this node waits for. Any other is late.
+    fn accepts(&self, from: NodeId, round: u64) -> bool {
+        let accepts_all = [Bug::ClaimWithoutAsking, Bug::LateCoordinator, Bug::NoHalt]
+            .into_iter()
+            .any(|bug| self.bugs.has(bug));
+        self.halted_by == Some(from) && round > self.round || accepts_all
+    }
+
+    fn follow(&mut self, coordinator: NodeId, round: u64, out: &mut Effects<Self>) {
+        self.round = round;
+        self.enter(State::Normal(coordinator), ELECTION_TIMEOUT, out);
+    }
+
     fn send_to_lower(&self, message: Message, out: &mut Effects<Self>) {
         self.nodes.iter().filter(|node| **node < self.id).for_each(|node| out.send(*node, message));
     }
 
-    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Effects<Self>) {
+    fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Effects<Self>) {
         match message {
             Message::AreYouThere => out.send(from, Message::IAmThere),
             Message::IAmThere if self.state == State::Asking => {
-                self.enter(State::Waiting, ELECTION_TIMEOUT, out)
+                self.enter(State::Waiting, ELECTION_TIMEOUT, out);
+                if self.bugs.has(Bug::NoRestart) {
+                    out.cancel_timer(Alarm);
+                }
             }
             Message::Halt if from > self.id => {
                 self.halted_by = Some(from);
@@ -280,14 +327,21 @@ impl Bully {
                 self.round = self.round.max(round);
                 self.halt_below(from, out);
             }
-            Message::Coordinator { round } if self.halted_by == Some(from) || self.no_halt => {
-                self.round = round;
-                self.enter(State::Normal(from), ELECTION_TIMEOUT, out);
+            Message::Coordinator { round } if self.accepts(from, round) => {
+                env.check(EPOCHS_RISE, round > self.round, || {
+                    format!(
+                        "{from} announced itself in round {round}, although {} knew round {} already",
+                        self.id, self.round
+                    )
+                });
+                self.follow(from, round, out);
             }
-            Message::AreYouNormal if self.state == State::Normal(from) => {
-                self.enter(self.state, ELECTION_TIMEOUT, out)
+            Message::AreYouNormal { round }
+                if self.state == State::Normal(from) || self.bugs.has(Bug::LateCoordinator) =>
+            {
+                self.follow(from, round, out);
             }
-            Message::AreYouNormal => out.send(from, Message::NotNormal),
+            Message::AreYouNormal { .. } => out.send(from, Message::NotNormal),
             Message::NotNormal if self.state == State::Normal(self.id) => self.elect(out),
             // A late answer, or a message of a coordinator that was halted.
             _ => {}
@@ -300,8 +354,8 @@ impl Bully {
             State::Asking => self.halt_below(self.id, out),
             State::Halting(node) => self.halt_below(node, out),
             State::Normal(coordinator) if coordinator == self.id => {
-                if !self.no_check {
-                    self.send_to_lower(Message::AreYouNormal, out);
+                if !self.bugs.has(Bug::NoCheck) {
+                    self.send_to_lower(Message::AreYouNormal { round: self.round }, out);
                 }
                 self.enter(self.state, CHECK, out);
             }
@@ -338,4 +392,36 @@ fn higher_leads(cluster: &dyn Cluster<Bully>, changed: NodeId) -> Result<(), Str
         Some(lower) if lower < changed => Err(format!("{changed} knows {lower} as coordinator")),
         _ => Ok(()),
     }
+}
+
+const EPOCHS_RISE: InvariantInfo = InvariantInfo {
+    name: "epochs-rise",
+    source: "Garcia-Molina 1982, group numbers",
+    about: "each new coordinator has a higher round than the one before it",
+    otherwise: "the orders of an old coordinator cannot be told from those of a new one",
+};
+
+const ELECTION_STARTS: InvariantInfo = InvariantInfo {
+    name: "election-starts",
+    source: "Garcia-Molina 1982, assertion 2",
+    about: "the highest live node leads, or starts an election within 600 ms",
+    otherwise: "the nodes wait for a crashed one for ever",
+};
+
+fn election_starts() -> Invariant<Bully> {
+    let mut waiting: Option<(NodeId, Duration)> = None;
+    Invariant::new(ELECTION_STARTS, move |cluster: &dyn Cluster<Bully>, _| {
+        let highest = (1..=cluster.size()).map(NodeId::new).rfind(|id| cluster.is_up(*id));
+        let waits =
+            |node: &Bully| node.state == State::Waiting || node.coordinator().is_some_and(|it| it != node.id);
+        let highest = highest.filter(|id| cluster.node(*id).is_some_and(waits));
+        waiting = waiting.filter(|(id, _)| Some(*id) == highest).or(highest.map(|id| (id, cluster.now())));
+        match waiting.map(|(id, since)| (id, cluster.now() - since)) {
+            Some((id, time)) if time > ELECTION_TIMEOUT + ANSWER => Err(format!(
+                "{id} has waited for {} ms, although all higher nodes are down",
+                time.as_millis()
+            )),
+            _ => Ok(()),
+        }
+    })
 }

@@ -1,5 +1,7 @@
 //! Election algorithms, one file each.
 
 pub mod bully;
+pub mod ring;
 
 pub use bully::Bully;
+pub use ring::Ring;

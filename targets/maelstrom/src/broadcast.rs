@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    BugInfo, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
-    Ticket, Value,
+    BugInfo, Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError,
+    Status, Ticket, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -118,6 +118,7 @@ impl Node for Broadcast {
             },
         ],
     };
+    const CLAIMS: &[Claim] = &[Claim::new("set-full", "every acknowledged message reaches all nodes")];
     const WORKLOADS: &[&str] = &["broadcast"];
 
     fn start(

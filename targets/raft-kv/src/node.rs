@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Effects, Env, ErrorCode, FaultModel, Input, Invariant, Node, NodeConfig, NodeInfo, Recovered, Refusal,
-    StartError, Status, Ticket,
+    Claim, Effects, Env, ErrorCode, FaultModel, Input, Invariant, Node, NodeConfig, NodeInfo, Purpose,
+    Recovered, Refusal, StartError, Status, Theory, Ticket,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -45,6 +45,17 @@ impl Node for RaftKv {
         bugs: bugs::INFO,
     };
     const WORKLOADS: &[&str] = &["register", "transfer"];
+    const CLAIMS: &[Claim] = &[
+        Claim::new("election-safety", "a term has at most one leader"),
+        Claim::new("linearizable", "reads and writes are linearizable").fails_with(
+            "--reads local",
+            "partition",
+            "local reads",
+        ),
+        Claim::new("linearizable", "reads under a lease are linearizable")
+            .with("--reads lease")
+            .fails_under("clock:broken,partition:leader", "slow clocks"),
+    ];
     const POINTS: &[&str] = ordalia_raft::POINTS;
 
     fn start(
@@ -82,6 +93,18 @@ impl Node for RaftKv {
 
     fn fault_model(given: &BTreeMap<String, String>) -> FaultModel {
         ordalia_raft::fault_model(given, options::INFO)
+    }
+
+    fn purpose(message: &Self::Message) -> Purpose {
+        message.purpose()
+    }
+
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+        vec![Theory {
+            figure: "messages_per_election",
+            formula: "4(n−1), with pre-vote",
+            value: 4.0 * (n - 1.0),
+        }]
     }
 
     fn status(&self) -> Status {

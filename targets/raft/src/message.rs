@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use ordalia_node::{NodeId, Refusal};
+use ordalia_node::{NodeId, Purpose, Refusal};
 use serde::{Deserialize, Serialize};
 
 use crate::StateMachine;
@@ -80,6 +80,17 @@ pub enum Message<S: StateMachine> {
     Forward(Forward<S>),
     /// The leader's answers to forwarded requests.
     Answers(Answers<S::Response>),
+}
+
+impl<S: StateMachine> Message<S> {
+    /// Why it is sent. Heartbeats count as maintenance, also those that confirm reads.
+    pub fn purpose(&self) -> Purpose {
+        match self {
+            Self::RequestVote(_) | Self::VoteResponse(_) | Self::TimeoutNow(_) => Purpose::Election,
+            Self::Heartbeat(_) | Self::HeartbeatResponse(_) => Purpose::Maintenance,
+            _ => Purpose::Operation,
+        }
+    }
 }
 
 impl<S: StateMachine> Message<S> {

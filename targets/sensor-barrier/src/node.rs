@@ -5,8 +5,8 @@ use std::convert::identity;
 
 use ordalia_coordination::{Answer, Ensemble, Message, Request, embed, ensemble};
 use ordalia_node::{
-    Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId,
-    NodeInfo, Recovered, Refusal, StartError, Status,
+    Claim, Effects, Env, ErrorCode, ExternalService, FaultModel, Group, Input, Invariant, Node, NodeConfig,
+    NodeId, NodeInfo, Recovered, Refusal, StartError, Status,
 };
 
 use crate::options;
@@ -65,6 +65,10 @@ impl Node for SensorBarrier {
         options: options::INFO,
         bugs: options::BUGS,
     };
+    const CLAIMS: &[Claim] = &[
+        Claim::new("barrier-safety", "no sensor passes the barrier before its round is released"),
+        Claim::new("means", "the mean of each round is recorded once"),
+    ];
     const WORKLOADS: &[&str] = &["sensors"];
     const POINTS: &[&str] = ordalia_coordination::points::OF_MEMBERS;
     const NODES: u16 = 7;

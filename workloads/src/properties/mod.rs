@@ -5,15 +5,18 @@
 //! workload registers its own checkers ([`WorkloadInfo::checkers`](ordalia_workload::WorkloadInfo::checkers)); a
 //! checker that several workloads share is registered by one of them.
 
+pub(crate) mod averages;
 mod barrier_safety;
 mod configuration;
 mod ephemeral;
 mod events;
+mod fairness;
 mod leadership;
 mod means;
 mod membership;
 mod node_events;
 mod one_leader;
+pub(crate) mod outages;
 mod passes_counted;
 mod presence;
 mod progress;
@@ -28,6 +31,7 @@ pub use barrier_safety::BarrierSafety;
 pub use configuration::Configuration;
 pub use ephemeral::Ephemeral;
 pub use events::Events;
+pub use fairness::Fairness;
 pub use leadership::Leadership;
 pub use means::Means;
 pub use membership::Membership;

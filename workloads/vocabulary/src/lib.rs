@@ -3,9 +3,13 @@
 //! Requests of a single workload, and answers of a single target, are declared there.
 
 pub mod coordination;
+pub mod detection;
 pub mod kv;
 pub mod leader;
+pub mod lock;
+pub mod lookup;
 pub mod recipes;
+pub mod replicated;
 
 #[cfg(test)]
 mod tests {

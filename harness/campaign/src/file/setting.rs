@@ -192,7 +192,7 @@ impl Reader<'_> {
             Key::Workload => Setting::Text(self.text(value, "workload", "a workload's name")?),
             Key::Faults => Setting::Text(self.faults(value)?),
             Key::Nodes => {
-                let expected = "a number from 1 to 99";
+                let expected = "a number from 1 to 1000";
                 let nodes = integer(value).and_then(|nodes| u16::try_from(nodes).ok());
                 let nodes = nodes.filter(|nodes| TestPlan::SIZES.contains(nodes));
                 Setting::Nodes(nodes.ok_or_else(|| self.unexpected(value, "nodes", expected))?)

@@ -177,8 +177,8 @@ fn unknown_names_are_refused_with_the_line_and_a_similar_name() {
 #[test]
 fn invalid_values_are_refused_with_what_is_expected() {
     let with = |line: &str| format!("[matrix]\nseeds = \"0..2\"\ntarget = \"kv\"\n{line}\n");
-    refused(&with("nodes = [3, 0]"), 4, &["nodes: expected a number from 1 to 99, found 0"]);
-    refused(&with("nodes = \"3\""), 4, &["nodes: expected a number from 1 to 99, found \"3\""]);
+    refused(&with("nodes = [3, 0]"), 4, &["nodes: expected a number from 1 to 1000, found 0"]);
+    refused(&with("nodes = \"3\""), 4, &["nodes: expected a number from 1 to 1000, found \"3\""]);
     refused(&with("nodes = 99"), 3, &["sim kv · register · n99", "too many nodes"]);
     refused(&with("time-limit = 10"), 4, &["time-limit: expected a duration", "found 10"]);
     refused(&with("time-limit = \"10\""), 4, &["time-limit: expected a duration such as", "found \"10\""]);

@@ -3,7 +3,7 @@
 //! A file holds comments (`# …`), the checker (`checker: linearizable cas-register`), the verdict
 //! (`expect: invalid`), all reasons (`because: …`), details worth fixing (`detail legal: ["read 5"]`) and
 //! the events, each a millisecond after the one before it: `PROCESS[@NODE] TYPE F KEY VALUE [ERROR]`, a
-//! PROCESS being a client's number or a name such as `node:3`; or for a fault `nemesis PHASE KIND NUMBER`. A line `at 1500` sets the time of the next event, in milliseconds.
+//! PROCESS being a client's number or a name such as `node:3`; or for a fault `nemesis PHASE KIND NUMBER [NODES]`. A line `at 1500` sets the time of the next event, in milliseconds.
 
 // Helpers of tests are not tests to the lint; a panic is their way to fail.
 #![allow(clippy::unwrap_used)]
@@ -27,9 +27,12 @@ pub struct Golden {
 fn event(words: &[&str], index: u64, time: u64) -> Event {
     let mut node = None;
     let (process, kind, f, key, value, error) = match words {
-        ["nemesis", phase, kind, fault] => {
+        ["nemesis", phase, kind, fault, nodes @ ..] => {
             let phase: FaultPhase = serde_json::from_value(Value::from(*phase)).unwrap();
-            let value = fault_event_value(fault.parse().unwrap(), phase, &format!("{kind} {fault}"));
+            let mut value = fault_event_value(fault.parse().unwrap(), phase, &format!("{kind} {fault}"));
+            if !nodes.is_empty() {
+                value["nodes"] = nodes.into();
+            }
             (Process::Nemesis, EventType::Info, *kind, None, value, None)
         }
         [process, kind, f, key, value, error @ ..] => {

@@ -5,7 +5,6 @@
 
 mod alike;
 mod table;
-mod unit;
 
 use ordalia_record::{RunInfo, TargetSettings};
 use ordalia_schedule::Schedule;
@@ -13,11 +12,11 @@ use ordalia_verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::Figures;
-use crate::statistics::Difference;
+use crate::statistics::{Difference, median};
 
 pub use alike::Unlike;
-pub use table::{Better, FIGURES, FigureInfo};
-pub use unit::Unit;
+pub use ordalia_verdict::{Better, Unit};
+pub use table::{FIGURES, FigureInfo};
 
 /// The version of `compare.json`.
 pub const COMPARISON_VERSION: u32 = 1;
@@ -155,6 +154,18 @@ pub struct Middle {
     pub greatest: Option<f64>,
 }
 
+impl Middle {
+    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
+        let values: Vec<f64> = values.collect();
+        Self {
+            runs: values.len(),
+            median: median(&values),
+            least: values.iter().copied().reduce(f64::min),
+            greatest: values.iter().copied().reduce(f64::max),
+        }
+    }
+}
+
 /// Compares runs. `names` are the names of the sides, in their order. The caller sets `made` and `command`.
 ///
 /// # Errors
@@ -206,7 +217,7 @@ fn compared(entry: Entry) -> ComparedRun {
 }
 
 /// The worst checker with its first reason. Empty if all are valid.
-fn why(verdict: &TestVerdict) -> String {
+pub(crate) fn why(verdict: &TestVerdict) -> String {
     let worst = verdict.checkers.iter().filter(|(_, judged)| judged.valid != Verdict::Valid);
     let worst = worst.max_by_key(|(_, judged)| judged.valid);
     worst.map_or_else(String::new, |(checker, judged)| match judged.reasons.first() {

@@ -2,24 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::{Deserialize, Serialize};
+use ordalia_verdict::{Better, Figure};
 
 use super::{Entry, Middle, Row, Unit};
 use crate::faults::Mark;
 use crate::statistics::{median, paired_difference};
 use crate::{AfterFault, Figures, Quantiles};
-
-/// Which way is better.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Better {
-    /// Higher values are better.
-    Higher,
-    /// Lower values are better.
-    Lower,
-    /// Neither is better in itself.
-    Neither,
-}
 
 /// A figure with a row in the comparison.
 #[derive(Clone, Copy, Debug)]
@@ -94,14 +82,26 @@ pub const FIGURES: [FigureInfo; 19] = [
 pub(super) fn rows(sides: usize, entries: &[Entry]) -> (Vec<Row>, Vec<Row>) {
     let whole = FIGURES.iter().map(|figure| {
         let head = (figure.name.to_owned(), figure.title.to_owned(), figure.unit, figure.better);
-        row(sides, entries, head, figure.of)
+        row(sides, entries, head, |entry| (figure.of)(&entry.figures))
     });
     let kinds: BTreeSet<(&str, Mark)> = entries
         .iter()
         .flat_map(|entry| entry.figures.after.iter().map(|after| (after.kind.as_str(), after.phase)))
         .collect();
     let after = kinds.into_iter().flat_map(|(kind, mark)| after_rows(sides, entries, kind, mark));
-    (whole.collect(), after.collect())
+    (workload_rows(sides, entries).into_iter().chain(whole).collect(), after.collect())
+}
+
+/// The rows of the figures that the checkers have measured.
+fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
+    let mut seen = BTreeSet::new();
+    let figures =
+        entries.iter().flat_map(|entry| &entry.verdict.figures).filter(|figure| seen.insert(&figure.name));
+    let of_figure = |Figure { name, title, unit, better, .. }: &Figure| {
+        let value = |entry: &Entry| Some(entry.verdict.figures.iter().find(|own| own.name == *name)?.value);
+        row(sides, entries, (name.clone(), title.clone(), *unit, *better), value)
+    };
+    figures.map(of_figure).collect()
 }
 
 /// The two rows for the time after one kind of fault, or after its heals.
@@ -110,21 +110,21 @@ fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 
         Mark::Start => ("start", "after it began"),
         Mark::Heal => ("heal", "after its heal"),
     };
-    let of = |figures: &Figures, value: fn(&AfterFault) -> Option<f64>| {
-        let marks = figures.after.iter().filter(|after| after.kind == kind && after.phase == mark);
+    let of = |entry: &Entry, value: fn(&AfterFault) -> Option<f64>| {
+        let marks = entry.figures.after.iter().filter(|after| after.kind == kind && after.phase == mark);
         marks.filter_map(value).collect::<Vec<f64>>()
     };
     let head = |figure: &str, title: &str| {
         (format!("{figure}/{kind}/{name}"), format!("{kind}: {title} {word}"), Milliseconds, Lower)
     };
-    let unavailable = |figures: &Figures| {
-        let all = of(figures, |after| Some(after.unavailable_ms));
+    let unavailable = |entry: &Entry| {
+        let all = of(entry, |after| Some(after.unavailable_ms));
         (!all.is_empty()).then(|| all.iter().sum::<f64>() / all.len() as f64)
     };
     [
         row(sides, entries, head("unavailable_ms", "unavailable"), unavailable),
-        row(sides, entries, head("recovery_ms", "recovery"), |figures| {
-            median(&of(figures, |after| after.recovery_ms))
+        row(sides, entries, head("recovery_ms", "recovery"), |entry| {
+            median(&of(entry, |after| after.recovery_ms))
         }),
     ]
 }
@@ -133,12 +133,12 @@ fn row(
     sides: usize,
     entries: &[Entry],
     (figure, title, unit, better): (String, String, Unit, Better),
-    of: impl Fn(&Figures) -> Option<f64>,
+    of: impl Fn(&Entry) -> Option<f64>,
 ) -> Row {
     let by_side: Vec<BTreeMap<u64, f64>> = (0..sides)
         .map(|side| {
             let own = entries.iter().filter(|entry| entry.side == side);
-            own.filter_map(|entry| Some((entry.info.seed, of(&entry.figures)?))).collect()
+            own.filter_map(|entry| Some((entry.info.seed, of(entry)?))).collect()
         })
         .collect();
     let seed = bootstrap_seed(&figure);
@@ -149,21 +149,11 @@ fn row(
     };
     Row {
         differences: by_side.iter().skip(1).map(difference).collect(),
-        sides: by_side.iter().map(middle).collect(),
+        sides: by_side.iter().map(|values| Middle::of(values.values().copied())).collect(),
         figure,
         title,
         unit,
         better,
-    }
-}
-
-fn middle(values: &BTreeMap<u64, f64>) -> Middle {
-    let values: Vec<f64> = values.values().copied().collect();
-    Middle {
-        runs: values.len(),
-        median: median(&values),
-        least: values.iter().copied().reduce(f64::min),
-        greatest: values.iter().copied().reduce(f64::max),
     }
 }
 

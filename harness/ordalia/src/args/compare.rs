@@ -8,6 +8,7 @@ use clap::Args;
 use ordalia_plan::{Mode, Seeds, TestPlan, span};
 
 use super::{OutputArgs, TestArgs};
+use crate::comparison::By;
 
 /// The arguments of `compare`.
 #[derive(Debug, Args)]
@@ -27,6 +28,12 @@ pub struct CompareArgs {
         help_heading = "Comparison"
     )]
     pub seeds: Range<u64>,
+    /// Draw curves: repeat the comparison for each value of nodes, or of an option of the targets
+    #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up"], help_heading = "Comparison")]
+    pub by: Option<By>,
+    /// With --by, also draw one figure against another
+    #[arg(long, value_name = "FIGURE,FIGURE", requires = "by", value_parser = two_names, help_heading = "Comparison")]
+    pub trade_off: Option<[String; 2]>,
     /// Run in the simulator, not with real processes
     #[arg(long, help_heading = "Comparison")]
     pub sim: bool,
@@ -43,6 +50,11 @@ pub struct CompareArgs {
     pub test: TestArgs,
     #[command(flatten)]
     pub output: OutputArgs,
+}
+
+fn two_names(text: &str) -> Result<[String; 2], String> {
+    let names: Vec<String> = text.split(',').map(str::to_owned).collect();
+    names.try_into().map_err(|_| "expected the names of two figures, such as p50_us,ok_per_s".to_owned())
 }
 
 impl CompareArgs {

@@ -31,6 +31,7 @@ const SIM: &[Example] = &[
 ];
 
 const COMPARE: &[Example] = &[
+    ("Draw each figure over the size of the cluster", "compare TARGET --sim --by nodes=3,5,7,9"),
     ("Compare two builds under the same faults", "compare TARGET 'TARGET --executable ./old-build'"),
     (
         "Compare with a planted bug, in the simulator",

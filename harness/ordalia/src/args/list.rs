@@ -1,13 +1,51 @@
 //! The arguments of `list`.
 
+use std::path::{Path, PathBuf};
+
 use clap::{Args, ValueEnum};
 
 /// The arguments of `list`.
 #[derive(Debug, Args)]
 pub struct ListArgs {
     /// What to list
-    #[arg(value_enum, value_name = "targets|workloads|requests|faults|bugs|models|checkers")]
+    #[arg(value_enum, value_name = "targets|workloads|requests|faults|bugs|models|checkers|claims")]
     pub what: Listing,
+    /// List only the bugs or the claims of these targets
+    pub targets: Vec<String>,
+    #[command(flatten)]
+    pub claims: ClaimsArgs,
+}
+
+impl ListArgs {
+    /// Whether the list includes a target.
+    pub fn includes(&self, target: &str) -> bool {
+        self.targets.is_empty() || self.targets.iter().any(|name| name == target)
+    }
+}
+
+/// The arguments of `list claims`.
+#[derive(Debug, Default, PartialEq, Eq, Args)]
+#[command(next_help_heading = "Claims")]
+pub struct ClaimsArgs {
+    /// Test the claims in the simulator first, and store the results
+    #[arg(long)]
+    pub run: bool,
+    /// Number of seeds within the assumptions [default: 100]
+    #[arg(long, value_name = "NUMBER", requires = "run", value_parser = clap::value_parser!(u64).range(1..=100_000))]
+    pub seeds: Option<u64>,
+    /// Print a Markdown document, with a command for each failure
+    #[arg(long)]
+    pub markdown: bool,
+    /// Folder of the stored results, claims.json [default: results]
+    #[arg(long, value_name = "DIR")]
+    results: Option<PathBuf>,
+}
+
+impl ClaimsArgs {
+    /// The folder of the stored results.
+    pub fn results(&self) -> &Path {
+        self.results.as_deref().unwrap_or(Path::new("results"))
+    }
 }
 
 /// What can be listed.
@@ -27,4 +65,6 @@ pub enum Listing {
     Models,
     /// The properties that are checked, in recorded histories or only in runs.
     Checkers,
+    /// What each target claims and assumes, and whether the claims held.
+    Claims,
 }

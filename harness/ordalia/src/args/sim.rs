@@ -74,6 +74,6 @@ impl SimArgs {
     /// The plan of the tests.
     pub fn plan(&self) -> TestPlan {
         let plan = self.target.plan(&self.test, Mode::Sim);
-        TestPlan { no_invariants: self.invariants.no_invariants, ..plan }
+        self.invariants.plan(plan)
     }
 }

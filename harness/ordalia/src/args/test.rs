@@ -55,7 +55,7 @@ pub struct TestArgs {
     #[arg(short, long, value_name = "NAME")]
     pub workload: Option<String>,
     /// Number of nodes [default: depends on the target; simulated: random for each seed]
-    #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=99))]
+    #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub nodes: Option<u16>,
     /// Duration of the load [default: 20s; simulated: 30s]
     #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
@@ -132,12 +132,22 @@ pub struct BudgetArgs {
 }
 
 /// What a simulated test checks beside the history.
-#[derive(Clone, Copy, Debug, Args)]
+#[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Checkers")]
 pub struct InvariantArgs {
     /// Check only what clients see, not the invariants of the nodes; see `list checkers`
     #[arg(long)]
-    pub no_invariants: bool,
+    no_invariants: bool,
+    /// Check only this invariant, so that no other ends the run before it
+    #[arg(long, value_name = "NAME", conflicts_with = "no_invariants")]
+    invariant: Option<String>,
+}
+
+impl InvariantArgs {
+    /// The plan with these invariants.
+    pub fn plan(&self, plan: TestPlan) -> TestPlan {
+        TestPlan { no_invariants: self.no_invariants, invariant: self.invariant.clone(), ..plan }
+    }
 }
 
 /// Where results go.

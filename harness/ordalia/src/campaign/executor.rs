@@ -78,9 +78,10 @@ impl<'a> LocalExecutor<'a> {
     fn run_simulated(&self, cell: &Cell, seed: u64, on_folder: OnFolder<'_>) -> Result<TestResult, Failure> {
         let plan = self.plan(cell, seed);
         let (test, budget) = (SimTests::new(self.campaign.catalog, &plan)?.test(seed), plan.budget());
-        let (verdict, figures, assertions) = test.measured(&budget)?;
+        let (verdict, figures, info) = test.measured(&budget)?;
         let repeat = test.command.clone().unwrap_or_default();
-        let mut result = TestResult { verdict, figures: Some(figures), assertions, folder: None, repeat };
+        let mut result =
+            TestResult { verdict, figures: Some(figures), assertions: info.assertions, folder: None, repeat };
         if result.verdict.valid != Verdict::Valid && self.may_keep(cell) {
             result.folder = Some(self.keep(test, &result.verdict, &budget, on_folder)?);
         }

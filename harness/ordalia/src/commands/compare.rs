@@ -4,8 +4,9 @@ use std::io::Write;
 
 use ordalia_checker::Verdict;
 use ordalia_measure::comparison::{Comparison, Row, Unit};
+use ordalia_measure::curves::Curves;
 use ordalia_measure::statistics::Difference;
-use ordalia_verdict::text::one_line;
+use ordalia_verdict::text::{many, one_line};
 
 use crate::Catalog;
 use crate::args::CompareArgs;
@@ -23,24 +24,49 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         let (plan, warm_up) = (args.plan(), args.warm_up);
         let sides = Sides { catalog, sides: &args.sides, plan, warm_up, results };
         let interrupted = interrupt::flag("comparing the runs so far")?;
+        if let Some(by) = &args.by {
+            let (curves, folder) =
+                sides.curves(by, args.trade_off.clone(), observer(display.plain).as_ref(), &interrupted)?;
+            print(&curves, &curves_text(&curves), &folder, display.json)?;
+            return Ok(Some(curves.verdict));
+        }
         sides.compare(observer(display.plain).as_ref(), &interrupted)?
     } else {
         stored(catalog, &args.runs, results)?
     };
-    print(&comparison, &folder, display.json)?;
+    print(&comparison, &text(&comparison), &folder, display.json)?;
     Ok(Some(comparison.verdict))
 }
 
 /// Prints the content of `compare.json`, or a table.
-fn print(comparison: &Comparison, folder: &Folder, json: bool) -> anyhow::Result<()> {
+fn print(comparison: &impl serde::Serialize, text: &str, folder: &Folder, json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
         serde_json::to_writer_pretty(&mut out, comparison)?;
         return Ok(writeln!(out)?);
     }
-    write!(out, "{}", text(comparison))?;
+    write!(out, "{text}")?;
     writeln!(out, "json        {}", folder.json().display())?;
     Ok(writeln!(out, "report      {}", folder.page().display())?)
+}
+
+/// The verdict, the stored runs that are not valid, and a table for each figure.
+fn curves_text(all: &Curves) -> String {
+    let valid = all.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
+    let mut text = format!("verdict     {}: {valid} of {} valid\n", all.verdict, many(all.runs.len(), "run"));
+    for run in all.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.folder.is_empty()) {
+        let (side, why) = (&all.sides[run.side], one_line(&run.why));
+        text += &format!(
+            "  {side}, {} {}, seed {} is {}: {why}\n",
+            all.setting, run.value, run.seed, run.verdict
+        );
+    }
+    text.extend(all.notes.iter().map(|note| format!("note        {}\n", one_line(note))));
+    let numbers: Vec<usize> = (1..=all.values.len()).collect();
+    for curve in &all.curves {
+        text += &format!("\n{} ({})\n{}", curve.title, curve.figure, table(all.table(curve), &numbers));
+    }
+    text + "\n"
 }
 
 /// The verdict, the sides, and a table of the figures.

@@ -1,14 +1,14 @@
-//! `ordalia list`: lists targets, workloads, requests, faults, bugs, models or checkers.
+//! `ordalia list`: lists targets, workloads, requests, faults, bugs, models, checkers or claims.
 
 use std::collections::BTreeMap;
 use std::io::Write;
 
 use ordalia_checker::linearizable::MODELS;
-use ordalia_node::InvariantInfo;
+use ordalia_node::{BugInfo, InvariantInfo};
 use ordalia_schedule::{FaultKind, presets};
 
 use crate::Catalog;
-use crate::args::{ListArgs, Listing};
+use crate::args::{ClaimsArgs, ListArgs, Listing};
 use crate::catalog::ENSEMBLE;
 use crate::commands::table::table;
 use crate::exit::{Failure, Outcome};
@@ -17,14 +17,22 @@ use crate::streams::stdout;
 
 /// Prints a list.
 pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
+    args.targets.iter().try_for_each(|name| catalog.startable(name).map(drop))?;
     let rows = match args.what {
+        Listing::Claims => return super::claims::claims(catalog, args),
+        _ if args.claims != ClaimsArgs::default() => {
+            return Err(Failure::usage("only `list claims` takes options"));
+        }
+        Listing::Bugs => bugs(catalog, args),
+        _ if !args.targets.is_empty() => {
+            return Err(Failure::usage("only bugs and claims are listed by target"));
+        }
         Listing::Targets => targets(catalog),
         Listing::Workloads => {
             rows(catalog.workloads().iter().map(|workload| (workload.name, workload.about)))
         }
         Listing::Requests => requests(catalog)?,
         Listing::Faults => faults(),
-        Listing::Bugs => bugs(catalog),
         Listing::Models => rows(MODELS.iter().map(|model| (model.name, model.about))),
         Listing::Checkers => checkers(catalog),
     };
@@ -63,8 +71,11 @@ fn targets(catalog: &Catalog) -> Vec<(String, String)> {
     for info in catalog.infos() {
         rows.push((info.name.to_owned(), info.about.to_owned()));
         for option in info.options {
-            let mut values =
-                if option.values.is_empty() { "NUMBER".to_owned() } else { option.values.join("|") };
+            let mut values = match option.values {
+                [] if option.takes_number() => "NUMBER".to_owned(),
+                [] => "TEXT".to_owned(),
+                values => values.join("|"),
+            };
             let mixed = catalog
                 .mixed_entries()
                 .iter()
@@ -95,10 +106,13 @@ fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
     Ok(rows)
 }
 
-fn bugs(catalog: &Catalog) -> Vec<(String, String)> {
-    let all =
-        catalog.targets().iter().flat_map(|target| target.info.bugs.iter().map(move |bug| (target, bug)));
-    all.map(|(target, bug)| (bug.name.to_owned(), format!("{}: {}", target.info.name, bug.about))).collect()
+fn bugs(catalog: &Catalog, args: &ListArgs) -> Vec<(String, String)> {
+    let infos = catalog.infos().filter(|info| args.includes(info.name));
+    let row = |target: &str, bug: &BugInfo| {
+        let with: String = bug.with.iter().map(|(name, value)| format!("; needs --{name} {value}")).collect();
+        (bug.name.to_owned(), format!("{target}: {}{with}", bug.about))
+    };
+    infos.flat_map(|info| info.bugs.iter().map(|bug| row(info.name, bug))).collect()
 }
 
 fn faults() -> Vec<(String, String)> {

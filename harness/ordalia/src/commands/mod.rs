@@ -3,6 +3,7 @@
 mod bench;
 mod campaign;
 mod check;
+mod claims;
 mod compare;
 mod convert;
 mod gate;

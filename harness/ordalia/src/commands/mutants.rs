@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia_checker::Verdict;
-use ordalia_plan::{Mode, TestPlan};
+use ordalia_plan::Mode;
 use ordalia_verdict::text::{count, many};
 
 use crate::Catalog;
@@ -19,7 +19,7 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
     let mutants = Mutant::all(catalog, args.target.as_deref(), &args.bugs)?;
     let search = Search {
         catalog,
-        plan: TestPlan { no_invariants: args.invariants.no_invariants, ..args.test.plan(Mode::Sim) },
+        plan: args.invariants.plan(args.test.plan(Mode::Sim)),
         seeds: args.seeds,
         rounds: args.rounds,
         sample: args.sample,

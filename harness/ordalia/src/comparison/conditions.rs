@@ -1,5 +1,6 @@
 //! The conditions that all sides share. They are fixed before the first run.
 
+use ordalia_node::Group;
 use ordalia_plan::{Mode, TestPlan, span};
 use ordalia_schedule::{Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
 
@@ -16,6 +17,7 @@ pub struct Conditions {
     pub notes: Vec<String>,
     profile: Profile,
     subject: Subject,
+    scope: Scope,
     given: Option<Schedule>,
 }
 
@@ -33,13 +35,7 @@ impl Conditions {
         let nodes = plan.nodes.or(given.as_ref().map(|schedule| schedule.nodes)).unwrap_or(own);
         plan.nodes = Some(nodes);
         sides.iter().try_for_each(|side| resolve(catalog, &side.plan(&plan)).map(|_| ()))?;
-        let groups = sides[0].groups(nodes);
-        if let Some(other) = sides.iter().find(|side| side.groups(nodes) != groups) {
-            return Err(Failure::usage(format!(
-                "{} and {} have different node groups, so they cannot have the same fault schedule",
-                other.name, sides[0].name
-            )));
-        }
+        let groups = common_groups(sides, nodes, &mut notes);
         given.iter().try_for_each(|schedule| check_all_sides(schedule, sides))?;
         let profile = profile(&plan, sides, &mut notes)?;
         let direct = sides.iter().any(|side| !side.scope.possible.iter().any(|kind| kind.is_of_links()));
@@ -50,7 +46,7 @@ impl Conditions {
             sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
         let has = |other: &Subject, name| other.triggers.iter().any(|trigger| trigger.name == name);
         subject.triggers.retain(|trigger| others.iter().all(|other| has(other, trigger.name)));
-        Ok(Self { plan, notes, profile, subject, given })
+        Ok(Self { plan, notes, profile, subject, scope: common_scope(sides), given })
     }
 
     /// The fault schedule of a seed.
@@ -58,8 +54,29 @@ impl Conditions {
         if let Some(schedule) = &self.given {
             return Ok(schedule.clone());
         }
-        random_schedule(&self.plan, seed, &self.subject, &self.profile)
+        random_schedule(&self.plan, seed, &self.subject, &self.profile).map(|drawn| self.scope.fit(drawn))
     }
+}
+
+/// The groups from which faults are drawn. If the sides have different ones, all nodes are one group.
+fn common_groups(sides: &[Side], nodes: u16, notes: &mut Vec<String>) -> Vec<Group> {
+    let all: Vec<Vec<Group>> = sides.iter().map(|side| side.groups(nodes)).collect();
+    if all.iter().all(|groups| *groups == all[0]) {
+        return all[0].clone();
+    }
+    if all.iter().any(|groups| groups.len() > 1) {
+        notes.push(
+            "The sides have different groups of nodes, so one fault may hit nodes with different tasks."
+                .to_owned(),
+        );
+    }
+    let have_leaders = all.iter().all(|groups| !Group::electing(groups).is_empty());
+    if have_leaders { Group::of_all(nodes) } else { Group::of_equals(nodes) }
+}
+
+/// The faults that all sides support.
+fn common_scope(sides: &[Side]) -> Scope {
+    sides.iter().fold(Scope::everything(), |common, side| common.common(&side.scope))
 }
 
 /// Checks that every side supports the given schedule.
@@ -78,14 +95,14 @@ fn profile(plan: &TestPlan, sides: &[Side], notes: &mut Vec<String>) -> Result<P
         let refused = |side: &Side| Some((side.name.clone(), Profile::parse_for(name, &side.scope).err()?));
         match sides.iter().find_map(refused) {
             None => kept.push(name),
-            Some((side, ProfileError::Scope(ScopeError::Beyond { .. }))) => {
+            Some((side, ProfileError::Scope(ScopeError::Beyond { .. } | ScopeError::TooMany { .. }))) => {
                 left.push(format!("{name} (violates the assumptions of {side}; see --beyond-assumptions)"));
             }
             Some((side, ProfileError::Scope(_))) => left.push(format!("{name} (not supported by {side})")),
             Some((_, error)) => return Err(wrong_faults(&error)),
         }
     }
-    let common = sides.iter().fold(Scope::everything(), |common, side| common.common(&side.scope));
+    let common = common_scope(sides);
     if kept.is_empty() && plan.faults.is_some() && !left.is_empty() {
         let names: Vec<&str> = common.claimed.iter().map(|kind| kind.name()).collect();
         return Err(Failure::usage(format!(

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_measure::comparison::Comparison;
+use ordalia_measure::curves::Curves;
 use ordalia_record::{FolderLock, RunFolder, create_folder, link_latest, write_json};
 use ordalia_schedule::Schedule;
 
@@ -36,11 +37,11 @@ impl Folder {
         self.root.join("compare.json")
     }
 
-    /// Writes the fault schedule of a seed to `schedules/SEED.json`. The commands that repeat the runs use it.
-    pub(super) fn keep_schedule(&self, seed: u64, schedule: &Schedule) -> Result<PathBuf, Failure> {
+    /// Writes the fault schedule of a seed to `schedules/NAME.json`. The commands that repeat the runs use it.
+    pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Failure> {
         let folder = self.root.join("schedules");
         fs::create_dir_all(&folder).with_context(|| folder.display().to_string())?;
-        let path = folder.join(format!("{seed}.json"));
+        let path = folder.join(format!("{name}.json"));
         write_json(&path, schedule)?;
         Ok(path)
     }
@@ -69,6 +70,12 @@ impl Folder {
             symlink(&target, &link).with_context(|| link.display().to_string())?;
         }
         Ok(ordalia_report::draw_comparison(comparison, runs, &self.page())?)
+    }
+
+    /// Writes `compare.json` and the page of curves.
+    pub(super) fn write_curves(&self, curves: &Curves) -> Result<(), Failure> {
+        write_json(&self.json(), curves)?;
+        Ok(ordalia_report::draw_curves(curves, &self.page())?)
     }
 
     /// Links `results/comparisons/latest` to this folder. The link is replaced atomically.

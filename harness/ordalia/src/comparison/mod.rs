@@ -3,7 +3,9 @@
 //! [`Sides`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`Folder`] with
 //! `compare.json`, a page and links to the runs.
 
+mod by;
 mod conditions;
+mod curves;
 mod folder;
 mod runs;
 mod side;
@@ -23,6 +25,7 @@ use tokio::sync::watch;
 use crate::Catalog;
 use crate::exit::Failure;
 use crate::test::info_of;
+pub use by::By;
 use conditions::Conditions;
 pub use folder::Folder;
 use side::Side;
@@ -66,14 +69,14 @@ impl Sides<'_> {
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<(Comparison, Folder), Failure> {
-        let (sides, notes) = side::sides(self)?;
+        let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
         conditions.notes.iter().for_each(|note| observer.note(note));
         let folder = Folder::create(self.results)?;
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;
         }
-        let runs = self.make_runs(&sides, conditions, &folder, observer, interrupted)?;
+        let runs = self.make_runs(&sides, &conditions, (&folder, ""), observer, interrupted)?;
         let folders: Vec<RunFolder> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
         let comparison = runs.compare(&folder, self.results)?;
         // All commands can read compressed histories.
@@ -81,19 +84,20 @@ impl Sides<'_> {
         Ok((comparison, folder))
     }
 
-    /// Makes all runs: for each seed one run of each side. Each seed starts with another side.
+    /// Makes all runs: for each seed one run of each side. Each seed starts with another side. The names of the
+    /// stored schedules begin with `prefix`.
     fn make_runs(
         &self,
         sides: &[Side],
-        conditions: Conditions,
-        folder: &Folder,
+        conditions: &Conditions,
+        (folder, prefix): (&Folder, &str),
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Runs, Failure> {
         let mut entries = Vec::new();
         for (at, seed) in self.plan.seeds.iter().enumerate() {
             let schedule = conditions.schedule(seed)?;
-            let path = folder.keep_schedule(seed, &schedule)?;
+            let path = folder.keep_schedule(&format!("{prefix}{seed}"), &schedule)?;
             let mut of_seed = Vec::new();
             for turn in 0..sides.len() {
                 let number = (at + turn) % sides.len();
@@ -105,8 +109,10 @@ impl Sides<'_> {
                     side.name
                 ));
                 let run = match self.plan.mode {
-                    Mode::Sim => self.simulated(side, &sides[0], &conditions, seed, &schedule)?,
-                    Mode::Real => self.real(side, &conditions, seed, &path, observer, interrupted)?,
+                    Mode::Sim => {
+                        self.store(&self.simulated_test(side, &sides[0], conditions, seed, &schedule)?)?
+                    }
+                    Mode::Real => self.real(side, conditions, seed, &path, observer, interrupted)?,
                 };
                 // A run that was interrupted cannot be compared.
                 if *interrupted.borrow() {
@@ -122,12 +128,12 @@ impl Sides<'_> {
             entries.append(&mut of_seed);
         }
         let names = sides.iter().map(|side| side.name.clone()).collect();
-        let (notes, interrupted) = (conditions.notes, *interrupted.borrow());
-        Ok(Runs { names, entries, notes, interrupted, command: self.command() })
+        let (notes, interrupted) = (conditions.notes.clone(), *interrupted.borrow());
+        Ok(Runs { names, entries, notes, interrupted, command: self.command().to_string() })
     }
 
     /// The command that repeats the comparison.
-    fn command(&self) -> String {
+    fn command(&self) -> Command {
         let mut command = Command::new([self.catalog.program(), "compare"]);
         self.sides.iter().for_each(|side| command.word(side));
         let seeds = self.plan.seeds.range().unwrap_or_default();
@@ -137,7 +143,7 @@ impl Sides<'_> {
         if self.plan.mode == Mode::Sim {
             command.word("--sim");
         }
-        command.to_string()
+        command
     }
 }
 

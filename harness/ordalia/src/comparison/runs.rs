@@ -13,7 +13,7 @@ use super::Sides;
 use super::conditions::Conditions;
 use super::side::Side;
 use crate::exit::Failure;
-use crate::test::{RealTest, SimTests, keep};
+use crate::test::{RealTest, SimTest, SimTests, keep};
 
 impl Sides<'_> {
     /// A run with real processes and the fault schedule of a file.
@@ -57,16 +57,16 @@ impl Sides<'_> {
         Ok(())
     }
 
-    /// A simulated run with this fault schedule. All sides have the same random network, disks and clocks, those of the
+    /// A simulated test with this fault schedule. All sides have the same random network, disks and clocks, those of the
     /// first side. Options and the shape of the load are as usual unless they are given.
-    pub(super) fn simulated(
+    pub(super) fn simulated_test(
         &self,
         side: &Side,
         first: &Side,
         conditions: &Conditions,
         seed: u64,
         schedule: &Schedule,
-    ) -> Result<RunFolder, Failure> {
+    ) -> Result<SimTest, Failure> {
         let without_faults =
             TestPlan { faults: Some("none".to_owned()), schedule: None, ..conditions.plan.clone() };
         let plan = side.plan(&without_faults);
@@ -78,7 +78,12 @@ impl Sides<'_> {
         settings.target.options = plan.options.clone();
         settings.drawn.clear();
         settings.shape = LoadShape { keys: plan.keys, value_bytes: plan.value_bytes, bursts: None };
-        let kept = keep(self.catalog, &test.with(&settings), self.results, &plan.budget(), &|_| {})?;
+        Ok(test.with(&settings))
+    }
+
+    /// Runs a simulated test, and stores it with its report.
+    pub(super) fn store(&self, test: &SimTest) -> Result<RunFolder, Failure> {
+        let kept = keep(self.catalog, test, self.results, &self.plan.budget(), &|_| {})?;
         ordalia_report::draw(&kept.folder, self.catalog.sections())?;
         Ok(RunFolder::open(kept.folder.root())?)
     }

@@ -1,6 +1,6 @@
 //! The sides of a comparison.
 
-use ordalia_node::{FaultModel, Group, Trigger};
+use ordalia_node::{FaultModel, Group, Theory, Trigger};
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_schedule::{Scope, Subject};
 use ordalia_target::Target;
@@ -69,6 +69,14 @@ impl Side {
         Subject { groups, within_first: true, triggers, election_timeout: model.election_timeout }
     }
 
+    /// What theory predicts for a cluster of this size.
+    pub fn theory(&self, nodes: u16) -> Vec<Theory> {
+        match &self.entry {
+            Startable::Own(entry) => (entry.topology.theory)(nodes.into(), &self.own.options),
+            _ => Vec::new(),
+        }
+    }
+
     /// The groups of its nodes.
     pub fn groups(&self, nodes: u16) -> Vec<Group> {
         match (&self.real, &self.entry) {
@@ -79,9 +87,9 @@ impl Side {
     }
 }
 
-/// The available sides, and a note for each that is not available.
-pub fn sides(requested: &Sides<'_>) -> Result<(Vec<Side>, Vec<String>), Failure> {
-    if requested.sides.len() < 2 {
+/// The available sides, at least `least`, and a note for each that is not available.
+pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<String>), Failure> {
+    if requested.sides.len() < least {
         let found = requested.sides.first().map_or("", String::as_str);
         return Err(Failure::usage(format!("expected at least two sides, found only {found:?}")));
     }
@@ -99,11 +107,11 @@ pub fn sides(requested: &Sides<'_>) -> Result<(Vec<Side>, Vec<String>), Failure>
             Err(why) => notes.push(format!("{text} was skipped: {why}")),
         }
     }
-    match sides.len() {
-        0 | 1 => Err(Failure::Harness(anyhow::anyhow!(
+    match sides.len() < least {
+        true => Err(Failure::Harness(anyhow::anyhow!(
             "nothing to compare, because fewer than two sides are available: {}",
             notes.join("; ")
         ))),
-        _ => Ok((sides, notes)),
+        false => Ok((sides, notes)),
     }
 }

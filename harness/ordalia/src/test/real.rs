@@ -169,7 +169,7 @@ fn generate(
         triggers: model.triggers.iter().filter(|trigger| trigger.in_status.is_some()).copied().collect(),
         election_timeout: model.election_timeout,
     };
-    random_schedule(plan, seed, &subject, &profile)
+    random_schedule(plan, seed, &subject, &profile).map(|drawn| scope.fit(drawn))
 }
 
 /// Whether the nodes of the first group are connected to each other.

@@ -42,9 +42,7 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 /// # Errors
 /// It does not. The message names the first unsupported fault.
 pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Failure> {
-    schedule.faults.iter().try_for_each(|timed| {
-        let (id, kind) = (timed.id, timed.fault.kind());
-        let wrong = |why| Failure::wrong("schedule", format!("fault {id} is a {kind}: {why}"));
-        scope.check_fault(timed).map_err(wrong)
+    scope.check_schedule(schedule).map_err(|(timed, why)| {
+        Failure::wrong("schedule", format!("fault {} is a {}: {why}", timed.id, timed.fault.kind()))
     })
 }

@@ -8,10 +8,10 @@ use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
 use ordalia_history::fault_windows;
 use ordalia_measure::{Figures, RunRecord, figures};
-use ordalia_node::{Assertions, Trigger};
+use ordalia_node::Trigger;
 use ordalia_plan::{Mode, TestPlan, unknown};
-use ordalia_record::{read_json, write_json};
-use ordalia_schedule::{Profile, Schedule, TimedFault};
+use ordalia_record::{RunInfo, read_json, write_json};
+use ordalia_schedule::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Branch, Corpus, Effort, SimRun, SimSettings, Swarm, Variation, Watch, first_difference};
 use ordalia_workload::{Workload, WorkloadInfo};
 use serde::{Deserialize, Serialize};
@@ -170,11 +170,11 @@ impl SimTest {
         Ok((verdict, run, history))
     }
 
-    /// Runs and checks the test, and returns the verdict, the figures and what the nodes asserted. Nothing is stored.
+    /// Runs and checks the test, and returns the verdict, the figures and the record of the run. Nothing is stored.
     ///
     /// # Errors
     /// The simulator recorded no history.
-    pub fn measured(&self, budget: &Budget) -> Result<(TestVerdict, Figures, Assertions), Failure> {
+    pub fn measured(&self, budget: &Budget) -> Result<(TestVerdict, Figures, RunInfo), Failure> {
         let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
         let figures = figures(&RunRecord {
             info: &run.info,
@@ -185,7 +185,7 @@ impl SimTest {
             disks: &run.disks,
             elections: None,
         });
-        Ok((verdict, figures, run.info.assertions))
+        Ok((verdict, figures, run.info))
     }
 }
 
@@ -217,6 +217,10 @@ impl SimTests {
         let plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let Resolved { target, workload, schedule, nodes } = resolve(catalog, &plan)?;
         let target = own(target)?;
+        let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
+        if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
+            return Err(Failure::usage(unknown("invariant", name, invariants.into_iter())));
+        }
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {
             check_schedule(&scope, schedule)?;
@@ -310,7 +314,12 @@ impl SimTests {
 fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
     if swarm.schedule.is_none() {
         let nodes = swarm.plan.nodes.or(swarm.sizes.iter().copied().max()).unwrap_or(1);
-        check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or_default())?;
+        let drawn = if nodes > TestPlan::MOST_PROCESSES {
+            Profile::of([FaultKind::Kill])
+        } else {
+            Profile::default()
+        };
+        check_length(&swarm.plan, nodes.into(), &swarm.profile.clone().unwrap_or(drawn))?;
     }
     let Some(profile) = swarm.profile.as_ref().filter(|profile| !profile.is_none()) else { return Ok(()) };
     let has_faults = |seed| !swarm.test(seed).schedule.faults.is_empty();

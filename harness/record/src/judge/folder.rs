@@ -66,7 +66,7 @@ pub fn judge_folder(
         evidence.extend(files);
         (one.name().to_owned(), judgement)
     };
-    let verdict = conclude(&run, checkers.iter().map(|one| check(one.as_ref())).collect());
+    let verdict = conclude(&run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect());
     keep(folder, evidence)?;
     write_json(&folder.verdict(), &verdict)?;
     Ok(verdict)

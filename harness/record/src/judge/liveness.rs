@@ -51,12 +51,11 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &m
     };
     let of_phase = |op: &&Operation| op.is_client() && op.invoked_ns >= phase.start_ns;
     let mut operations = history.operations.iter().filter(of_phase).peekable();
-    if operations.peek().is_none() {
-        return;
-    }
+    // A workload may wait before its first operation. That is not the cluster's time.
+    let Some(asked_ns) = operations.peek().map(|op| op.invoked_ns) else { return };
     let first_ns = operations.filter(|op| op.is_answered()).filter_map(|op| op.completed_ns).min();
     let limit_ns = limit_ms.saturating_mul(1_000_000);
-    let took_ns = first_ns.map(|at_ns| at_ns - phase.start_ns);
+    let took_ns = first_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
     judgement.detail("answered_ms", took_ns.map(|ns| ns / 1_000_000));
     let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
     let waited_ms = waited_ns / 1_000_000;

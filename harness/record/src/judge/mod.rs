@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 use ordalia_node::Assertions;
 use ordalia_schedule::Schedule;
-use ordalia_verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
+use ordalia_verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
 
 use crate::{FaultRecord, RunInfo, judge_faults};
 
@@ -56,12 +56,17 @@ pub struct Recorded<'a> {
 /// Judges a run: its history with the checkers of the workload, and whether the run itself went as planned.
 pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget) -> TestVerdict {
     let check = |one: &dyn Checker| (one.name().to_owned(), one.check(run.history, budget));
-    conclude(run, checkers.iter().map(|one| check(one.as_ref())).collect())
+    conclude(run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect())
 }
 
 /// Adds what the record says of the run itself to what the checkers found.
-fn conclude(run: &Recorded<'_>, judgements: BTreeMap<String, Judgement>) -> TestVerdict {
+fn conclude(
+    run: &Recorded<'_>,
+    checkers: &[Box<dyn Checker>],
+    judgements: BTreeMap<String, Judgement>,
+) -> TestVerdict {
     let mut verdict = TestVerdict::compose(judgements);
+    verdict.figures = figures(run, checkers);
     verdict.add("faults", judge_faults(run.info, run.schedule, run.faults));
     verdict.add("run", run::judge_run(run.info, run.is_torn));
     if let Some(judgement) = liveness::judge_liveness(run.info, run.history) {
@@ -76,6 +81,16 @@ fn conclude(run: &Recorded<'_>, judgements: BTreeMap<String, Judgement>) -> Test
     add_findings(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
     verdict
+}
+
+/// What the checkers measure.
+fn figures(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Figure> {
+    let RunInfo { nodes, messages, phases, .. } = run.info;
+    let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
+    let measured =
+        Measured { history: run.history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
+    let all = checkers.iter().flat_map(|checker| checker.figures(&measured));
+    all.filter(|figure| figure.value.is_finite()).collect()
 }
 
 /// How many assertions one run reached. One run need not reach them all; violations are findings.

@@ -1,5 +1,6 @@
 //! The page of a comparison: verdicts, performance, plots of each seed, recoveries, and the list of runs.
 
+mod curves;
 mod page;
 mod recoveries;
 mod table;
@@ -13,6 +14,7 @@ use ordalia_record::RunFolder;
 use crate::ReportError;
 use crate::load::Loaded;
 use crate::plots::comparison::{Picture, SideRun, ink, pictures};
+pub use curves::draw_curves;
 
 /// Writes the page of a comparison. Each run is given with the position of its side and its seed. Runs that cannot be
 /// read are left out of the plots.

@@ -21,6 +21,28 @@ const SCRIPT: &str = include_str!("comparison.js");
 
 /// The whole page.
 pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
+    let body = html! {
+        (header(comparison))
+        p.outcome { (outcome(comparison)) }
+        section #verdicts.sides {
+            @for (at, side) in comparison.sides.iter().enumerate() { (article(at, side)) }
+        }
+        @for note in &comparison.notes { p.warning { (note) } }
+        section #figures {
+            h2 { "Performance" }
+            (table(comparison, &comparison.rows))
+            (reading(comparison))
+        }
+        (plots(seeds))
+        (after_faults(comparison))
+        (runs(comparison))
+        (command(&comparison.command))
+    };
+    document(&format!("{} · {}", comparison.verdict, title(comparison)), &body, SCRIPT)
+}
+
+/// A page of a comparison with this content.
+pub(super) fn document(title: &str, body: &Markup, script: &'static str) -> Markup {
     let rules = format!("{}{STYLE}", page::STYLE);
     html! {
         (DOCTYPE)
@@ -29,28 +51,12 @@ pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
-                title { (comparison.verdict) " · " (title(comparison)) " · Ordalia" }
+                title { (title) " · Ordalia" }
                 style { (PreEscaped(palette::style(&rules))) }
             }
             body {
-                main {
-                    (header(comparison))
-                    p.outcome { (outcome(comparison)) }
-                    section #verdicts.sides {
-                        @for (at, side) in comparison.sides.iter().enumerate() { (article(at, side)) }
-                    }
-                    @for note in &comparison.notes { p.warning { (note) } }
-                    section #figures {
-                        h2 { "Performance" }
-                        (table(comparison, &comparison.rows))
-                        (reading(comparison))
-                    }
-                    (plots(seeds))
-                    (after_faults(comparison))
-                    (runs(comparison))
-                    (command(comparison))
-                }
-                script { (PreEscaped(SCRIPT)) (PreEscaped(page::SCRIPT)) }
+                main { (body) }
+                script { (PreEscaped(script)) (PreEscaped(page::SCRIPT)) }
             }
         }
     }
@@ -241,12 +247,12 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
     }
 }
 
-fn command(comparison: &Comparison) -> Markup {
+pub(super) fn command(command: &str) -> Markup {
     html! {
         section #settings {
             h2 { "Settings" }
             p.note { "This command repeats the comparison:" }
-            div.command { code #repeat { (comparison.command) } button data-copy="repeat" { "copy" } }
+            div.command { code #repeat { (command) } button data-copy="repeat" { "copy" } }
         }
         footer { a href="compare.json" { "compare.json" } " holds the data of this page." }
     }

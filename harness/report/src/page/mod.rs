@@ -4,6 +4,7 @@
 mod assertions;
 mod details;
 mod faults;
+mod figures;
 mod links;
 mod nodes;
 mod settings;
@@ -52,6 +53,7 @@ pub(crate) fn render(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Mar
                     (contents(loaded, plots, sections))
                     (verdict::section(loaded))
                     (violation::section(loaded, find(VIOLATION_PLOT)))
+                    (figures::section(loaded))
                     (settings::section(loaded))
                     @for section in sections { (section.markup()) }
                     section #plots {

@@ -1,5 +1,7 @@
 //! The frame that all plots share: the time axis, the bands of the faults with their labels, and the legend.
 
+use std::rc::Rc;
+
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::FaultWindow;
 use plotters::chart::{ChartBuilder, ChartContext};
@@ -42,17 +44,17 @@ pub struct Axis {
     low: f64,
     high: f64,
     ticks: Vec<f64>,
-    label: fn(f64) -> String,
+    label: Rc<dyn Fn(f64) -> String>,
 }
 
 impl Axis {
     /// An axis from `low` to `high`, which must differ.
-    pub fn new(low: f64, high: f64, ticks: Vec<f64>, label: fn(f64) -> String) -> Self {
-        Self { range: (low..high).into(), low, high, ticks, label }
+    pub fn new(low: f64, high: f64, ticks: Vec<f64>, label: impl Fn(f64) -> String + 'static) -> Self {
+        Self { range: (low..high).into(), low, high, ticks, label: Rc::new(label) }
     }
 
     /// An axis with ticks at round values, about `count` of them.
-    pub fn round(low: f64, high: f64, count: f64, label: fn(f64) -> String) -> Self {
+    pub fn round(low: f64, high: f64, count: f64, label: impl Fn(f64) -> String + 'static) -> Self {
         let step = round_step((high - low) / count);
         let first = (low / step).ceil();
         let ticks = (0..64).map(|at| (first + f64::from(at)) * step).take_while(|tick| *tick <= high);
@@ -63,7 +65,7 @@ impl Axis {
 impl Axis {
     /// The same axis with the same ticks, extended to `high`.
     pub fn stretched(self, high: f64) -> Self {
-        Self::new(self.low, high, self.ticks, self.label)
+        Self { range: (self.low..high).into(), high, ..self }
     }
 }
 
@@ -107,6 +109,8 @@ pub enum Mark {
 
 /// The geometry of one plot over time.
 pub struct Frame {
+    /// The horizontal axis, if it is not the time.
+    across: Option<Axis>,
     /// The first time shown, in nanoseconds.
     pub start_ns: f64,
     /// The last time shown, in nanoseconds.
@@ -125,10 +129,16 @@ struct Band {
 }
 
 impl Frame {
+    /// A frame with any horizontal axis, and without faults.
+    pub(super) fn over(across: Axis, height: f64) -> Self {
+        Self { across: Some(across), ..Self::new(0, 1, height, &[]) }
+    }
+
     /// A frame with a plotting area of `height` pixels and the faults that overlap its time.
     pub fn new(start_ns: u64, end_ns: u64, height: f64, faults: &[FaultWindow]) -> Self {
         let (start_ns, end_ns) = (start_ns as f64, (end_ns as f64).max(start_ns as f64 + 1.0));
-        let mut frame = Self { start_ns, end_ns, height, rows: Rows::default(), bands: Vec::new() };
+        let mut frame =
+            Self { across: None, start_ns, end_ns, height, rows: Rows::default(), bands: Vec::new() };
         let mut spans = Vec::new();
         for fault in faults {
             let end = fault.end_ns.map_or(f64::MAX, |end| end as f64);
@@ -205,7 +215,7 @@ impl Frame {
             .margin_right((WIDTH - RIGHT) as i32)
             .set_label_area_size(LabelAreaPosition::Left, LEFT as i32)
             .set_label_area_size(LabelAreaPosition::Bottom, BOTTOM as i32)
-            .build_cartesian_2d(self.time_axis(), y)?;
+            .build_cartesian_2d(self.across.clone().unwrap_or_else(|| self.time_axis()), y)?;
         chart
             .configure_mesh()
             .bold_line_style(palette::GRID.rgb())

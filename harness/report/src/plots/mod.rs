@@ -2,6 +2,7 @@
 //! points in one path, and bars with tooltips.
 
 pub(crate) mod comparison;
+pub(crate) mod curve;
 pub(crate) mod frame;
 mod latency_over_time;
 mod leaders;

@@ -358,11 +358,11 @@ class Diagram extends Lanes {
     const dense = this.points.length > 2500, free = this.laneY.map(() => -Infinity);
     this.font(11, 600);
     for (const [i, x, y] of this.points) this.paintEvent(i, x, y, dense, free);
-    if (this.chosen >= 0) this.ring(this.chosen, 6.5, 2.5);
-    if (this.hover?.event >= 0) this.ring(this.hover.event, 5, 1.5);
+    if (this.chosen >= 0) this.circle(this.chosen, 6.5, 2.5);
+    if (this.hover?.event >= 0) this.circle(this.hover.event, 5, 1.5);
   }
 
-  ring(event, radius, width) {
+  circle(event, radius, width) {
     const { g, ink } = this, [x, y] = this.place(event);
     g.strokeStyle = ink.text;
     g.lineWidth = width;

@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::family::{Family, FamilyInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -37,10 +37,20 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     evidence: "a running node whose clock was changed",
     hazards: &[Hazard::Clock],
     traits: &[Trait::Simulated],
-    variants: &[],
-    table: &[weighted("", 2, 500, 3000), weighted("", 1, 100, 500)],
-    draw: |_, draw| {
+    variants: &[
+        Variant::new("drift", 1, "by up to 20 %, with jumps of up to 2 s"),
+        Variant::new("broken", 1, "at a tenth of the right speed; only if it is named"),
+    ],
+    table: &[
+        weighted("drift", 2, 500, 3000),
+        weighted("drift", 1, 100, 500),
+        weighted("broken", 0, 2000, 3000),
+    ],
+    draw: |variant, draw| {
         let targets = draw.some_targets();
+        if variant == "broken" {
+            return Clock { targets, jump_ms: 0, drift_ppm: -900_000 }.into();
+        }
         let jump_ms = draw.one_of(&[0, 0, 20, 100, 300, 1000, 2000]);
         let percent = draw.one_of(&[0, 1, 5, 10, 20]) as i64;
         let drift_ppm = if draw.rng.one_in(2) { percent * 10_000 } else { percent * -10_000 };

@@ -22,7 +22,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     name: "restart-all",
     about: "all nodes are killed together and restarted one after the other, in a random order",
     evidence: "the signals that ended the processes",
-    hazards: &[Hazard::Restart],
+    hazards: &[Hazard::Restart, Hazard::Blackout],
     traits: &[Trait::StopsNodes, Trait::OnRequest],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],

@@ -22,6 +22,9 @@ use crate::{Environment, Latency, SimSettings};
 /// The shortest mean time between two faults that is drawn.
 const SHORTEST_INTERVAL_MS: u64 = 500;
 
+/// The number of clients of a large cluster, unless it is given.
+const CLIENTS_IF_LARGE: usize = 20;
+
 /// The settings that are fixed for all tests of a target, and the ranges from which each seed draws the others.
 #[derive(Clone, Debug)]
 pub struct Swarm {
@@ -65,10 +68,18 @@ impl Swarm {
         let presets = self.presets(&mut rng);
         let at_triggers = rng.chance(0.3);
         let nodes = plan.nodes.or(self.schedule.as_ref().map(|schedule| schedule.nodes)).unwrap_or(nodes);
+        let is_large = nodes > TestPlan::MOST_PROCESSES;
+        let clients = if is_large {
+            Concurrency::Total(CLIENTS_IF_LARGE)
+        } else {
+            Concurrency::PerNode(clients_per_node)
+        };
         let (options, drawn) = self.target_options(seed, nodes);
         let FaultModel { assumes, triggers, election_timeout } = (self.fault_model)(&options);
         let schedule = self.schedule.clone().unwrap_or_else(|| {
-            let scope = self.scope_under(&assumes);
+            let mut scope = self.scope_under(&assumes);
+            // A fault names each of its links, and a large cluster has up to a million.
+            scope.claimed.retain(|kind| !(is_large && kind.is_of_links()));
             let families = families.into_iter().filter(|kind| scope.claimed.contains(kind));
             let presets = presets.into_iter().filter(|preset| scope.claims(*preset)).collect();
             let swept = Profile { presets, at_triggers, ..Profile::of(families) };
@@ -82,7 +93,7 @@ impl Swarm {
             seed,
             nodes,
             target: TargetSettings { name: plan.target.clone(), options, bugs: plan.bugs.clone() },
-            concurrency: plan.concurrency.unwrap_or(Concurrency::PerNode(clients_per_node)).of(nodes),
+            concurrency: plan.concurrency.unwrap_or(clients).of(nodes),
             rate: plan.rate.unwrap_or(rate).0,
             shape: self.load_shape(seed),
             time_limit: plan.time_limit(),
@@ -90,18 +101,20 @@ impl Swarm {
             environment,
             liveness: plan.liveness(),
             invariants: !plan.no_invariants,
+            invariant: plan.invariant.clone(),
             drawn,
             ..SimSettings::under(schedule)
         }
     }
 
     /// A few faults may all miss, for example on links without messages, and then the run is unknown. So if the seed has
-    /// chosen the kinds and drew only a few faults that can miss, they are drawn again, with kills and more often.
+    /// chosen the kinds and drew only a few faults that can miss, they are drawn again, with one that cannot, and more often.
     fn draw_faults(&self, seed: u64, subject: &Subject, mut profile: Profile, scope: &Scope) -> Schedule {
         const MANY: usize = 8;
         const SURE: [FaultKind; 3] = [FaultKind::Kill, FaultKind::Pause, FaultKind::Partition];
-        let draw =
-            |profile: &Profile| generate_for(seed, subject, span::in_ms(self.plan.time_limit()), profile);
+        let draw = |profile: &Profile| {
+            scope.fit(generate_for(seed, subject, span::in_ms(self.plan.time_limit()), profile))
+        };
         let schedule = draw(&profile);
         let mut at_once = schedule.faults.iter().filter(|timed| timed.trigger.is_none());
         let is_enough =
@@ -109,8 +122,8 @@ impl Swarm {
         if is_enough || self.profile.is_some() {
             return schedule;
         }
-        if scope.claimed.contains(&FaultKind::Kill) {
-            profile.kinds.entry(FaultKind::Kill).or_default();
+        if let Some(sure) = SURE.into_iter().find(|kind| scope.claimed.contains(kind)) {
+            profile.kinds.entry(sure).or_default();
         }
         profile.interval_ms = self.plan.fault_interval.map_or(SHORTEST_INTERVAL_MS, span::in_ms);
         draw(&profile)

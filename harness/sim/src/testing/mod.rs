@@ -25,4 +25,4 @@ pub use crate::world::testing::{Event, SimulatedCluster};
 
 pub use cluster::{Observed, TestCluster};
 pub use points::points_in;
-pub use script::{Dialect, ScriptedCluster, play};
+pub use script::{Dialect, Plain, ScriptedCluster, play};

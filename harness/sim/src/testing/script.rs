@@ -11,6 +11,7 @@
 //! | `hold n1`, `sync n1` | n1's disk takes its time, until it has written |
 //! | `crash n1`, `restart n1` | loses what is not durable or under way; starts from the disk |
 //! | `pause n1`, `resume n1` | stops n1's process, as SIGSTOP does; lets it go on |
+//! | `request n1 write key=k value=3` | sends the request of a client; a value is JSON, or else a string |
 //! | `status` | every node's |
 //!
 //! A target adds its own commands: client requests and timers.
@@ -19,7 +20,7 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use ordalia_node::{Node, NodeId, Refusal, Status, Ticket};
+use ordalia_node::{Body, Node, NodeId, Purpose, Refusal, Status, Ticket};
 
 use super::golden::transcript;
 use super::{Observed, TestCluster};
@@ -47,9 +48,25 @@ pub trait Dialect {
 
     /// The status of a running node, as text.
     fn status(node: &Self::Node) -> String {
-        let Status { role, term, leader, .. } = node.status();
+        let Status { role, term, leader, fields } = node.status();
+        let fields: String = fields.iter().map(|(name, value)| format!(", {name} {value}")).collect();
         let term = term.map_or(String::new(), |term| format!(", term {term}"));
-        role + &term + &leader.map_or(String::new(), |leader| format!(", follows {leader}"))
+        role + &term + &leader.map_or(String::new(), |leader| format!(", follows {leader}")) + &fields
+    }
+}
+
+/// The dialect without commands of its own. It prints all messages except those for [`Purpose::Maintenance`].
+pub struct Plain<N>(std::marker::PhantomData<N>);
+
+impl<N: Node> Dialect for Plain<N> {
+    type Node = N;
+
+    fn command(_: &mut ScriptedCluster<Self>, _: &[&str]) -> bool {
+        false
+    }
+
+    fn message(message: &N::Message) -> Option<String> {
+        (N::purpose(message) != Purpose::Maintenance).then(|| format!("{message:?}"))
     }
 }
 
@@ -81,6 +98,7 @@ impl<D: Dialect> ScriptedCluster<D> {
             ["deliver", from, to] => cluster.deliver(node(from), node(to)),
             ["lose", from, to] => cluster.lose(node(from), node(to)),
             ["partition", ref sides @ ..] => self.partition(sides),
+            ["request", id, kind, ref fields @ ..] => self.ask(node(id), request::<D::Node>(kind, fields)),
             ["heal"] => cluster.heal(),
             ["hold", id] => cluster.hold_disk(node(id)),
             ["sync", id] => cluster.release_disk(node(id)),
@@ -136,6 +154,15 @@ impl<D: Dialect> ScriptedCluster<D> {
         };
         self.cluster.nodes().map(line).collect()
     }
+}
+
+/// A request in a script.
+fn request<N: Node>(kind: &str, fields: &[&str]) -> N::Request {
+    let mut body = serde_json::json!({ "type": kind });
+    for (name, value) in fields.iter().map(|field| field.split_once('=').unwrap()) {
+        body[name] = serde_json::from_str(value).unwrap_or_else(|_| value.into());
+    }
+    N::INFO.read(&Body::of(&body)).unwrap()
 }
 
 /// A node's name in a script.

@@ -109,7 +109,7 @@ impl<'a, N: Node> World<'a, N> {
     fn invoke(&mut self, invocation: Invocation) {
         let Invocation { thread, process, op, event } = invocation;
         let now = self.load_ns();
-        let id = self.clients.routing.node(thread, now);
+        let id = self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += 1;
         let request = self.workload.request_of(&op, process);

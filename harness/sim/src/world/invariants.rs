@@ -1,11 +1,14 @@
 //! Checks the invariants of the nodes after every step that changed a node, and takes over what nodes assert.
 
+use std::time::Duration;
+
 use ordalia_node::{Cluster, Effects, Env, Invariant, Node, NodeId, Violation};
 use ordalia_record::{ASSERTIONS, Finding};
 
 use super::World;
 use super::clients::nanos;
 use super::process::{SimNode, State};
+use crate::SimSettings;
 use crate::panics::guarded;
 
 /// The property of findings about the harness itself.
@@ -20,12 +23,10 @@ pub(super) struct Invariants<N> {
 }
 
 impl<N: Node> Invariants<N> {
-    pub(super) fn new(are_checked: bool) -> Self {
-        Self {
-            list: if are_checked { N::invariants() } else { Vec::new() },
-            violation: None,
-            has_ended: false,
-        }
+    pub(super) fn new(settings: &SimSettings) -> Self {
+        let mut list = N::invariants();
+        list.retain(|invariant| invariant.infos.iter().any(|info| settings.checks(info.name)));
+        Self { list, violation: None, has_ended: false }
     }
 
     /// The first violation. It ended the run.
@@ -45,11 +46,20 @@ struct Nodes<'a, N: Node> {
     all: &'a [SimNode<N>],
     /// Whether a node is hidden while its memory is ahead of its disk.
     only_durable: bool,
+    now_ns: u64,
 }
 
 impl<N: Node> Cluster<N> for Nodes<'_, N> {
     fn size(&self) -> u16 {
         self.all.len() as u16
+    }
+
+    fn is_up(&self, id: NodeId) -> bool {
+        self.all.get(id.index()).is_some_and(SimNode::is_up)
+    }
+
+    fn now(&self) -> Duration {
+        Duration::from_nanos(self.now_ns)
     }
 
     fn node(&self, id: NodeId) -> Option<&N> {
@@ -102,7 +112,8 @@ impl<N: Node> World<'_, N> {
         only_durable: bool,
         check: impl Fn(&mut Invariant<N>, &Nodes<'_, N>) -> Result<(), Violation>,
     ) -> Result<(), Violation> {
-        let (list, nodes) = (&mut self.invariants.list, Nodes { all: &self.nodes, only_durable });
+        let (list, nodes) =
+            (&mut self.invariants.list, Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns });
         let mut checked = 0;
         let outcome = guarded(|| {
             list.iter_mut().enumerate().try_for_each(|(place, invariant)| {
@@ -133,7 +144,7 @@ impl<N: Node> World<'_, N> {
         let Some(running) = running else { return };
         for asserted in running.env.take_asserted() {
             let assertion = asserted.assertion();
-            let is_checked = self.settings.invariants && self.stop_reason.is_none();
+            let is_checked = self.settings.checks(&asserted.message) && self.stop_reason.is_none();
             if assertion.is_violated() && !is_checked {
                 continue;
             }

@@ -18,6 +18,7 @@ use ordalia_node::{
 };
 use ordalia_record::{FaultRecord, NodeDeath, StatusSample};
 use ordalia_schedule::ClusterView;
+use ordalia_verdict::MessageCounts;
 use ordalia_workload::{Reply, Thread, Workload};
 
 use crate::network::Network;
@@ -112,6 +113,8 @@ pub(crate) struct World<'a, N: Node> {
     coverage: Option<Coverage>,
     digest: Digest,
     messages: u64,
+    /// The messages that were sent since the load began.
+    sent: MessageCounts,
     /// The number of messages when all faults were healed.
     healed_at_messages: u64,
     events: u64,
@@ -148,7 +151,7 @@ impl<'a, N: Node> World<'a, N> {
             nemesis: Nemesis::new(settings.schedule.faults.len()),
             triggers: N::fault_model(&settings.target.options).triggers,
             external,
-            invariants: Invariants::new(settings.invariants),
+            invariants: Invariants::new(settings),
             assertions: Assertions::declared(N::POINTS),
             electing: Group::electing(&groups),
             history: Vec::new(),
@@ -156,10 +159,11 @@ impl<'a, N: Node> World<'a, N> {
             status: Vec::new(),
             deaths: Vec::new(),
             elections: None,
-            tracer: Tracer::new(watch.trace),
+            tracer: Tracer::new(watch.trace && !settings.is_large()),
             coverage: watch.coverage.then(|| Coverage::new(settings.nodes)),
             digest: Digest::default(),
             messages: 0,
+            sent: MessageCounts::default(),
             healed_at_messages: 0,
             events: 0,
             livelock_guard: (0, 0),

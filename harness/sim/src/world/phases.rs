@@ -2,6 +2,7 @@
 
 use ordalia_node::{Node, NodeId};
 use ordalia_record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
+use ordalia_verdict::MessageCounts;
 use ordalia_workload::{Generator, generators};
 
 use super::World;
@@ -41,6 +42,7 @@ impl<'a, N: Node> World<'a, N> {
             self.settings.max_operations,
         );
         self.end_phase(&mut info, "load", 0);
+        info.messages = Some(self.sent);
         self.elections = self.highest_term().zip(term_before).map(|(last, first)| last.saturating_sub(first));
         if self.invariants.violation().is_none() {
             self.heal_and_finish(&mut info);
@@ -82,6 +84,7 @@ impl<'a, N: Node> World<'a, N> {
     /// Starts the clock of the load. Events before it have the time 0.
     fn begin_load(&mut self) {
         self.load_start_ns = self.now_ns;
+        self.sent = MessageCounts::default();
         self.history.iter_mut().for_each(|event| event.time = 0);
     }
 
@@ -236,7 +239,9 @@ impl<'a, N: Node> World<'a, N> {
             dropped: affected,
             ..LinkTotals::default()
         };
-        let is_there = |(from, to, _): &(NodeId, NodeId, [u64; 3])| self.nodes[from.index()].reaches(*to);
+        let is_there = |(from, to, _): &(NodeId, NodeId, [u64; 3])| {
+            !self.settings.is_large() && self.nodes[from.index()].reaches(*to)
+        };
         let links = self.network.totals().filter(is_there).map(link).collect();
         let disk = |node: &SimNode<N>| DiskTotals {
             node: node.id.to_string(),

@@ -1,7 +1,7 @@
 //! Runs a node: batches of inputs, timers and durable writes. Effects are executed in the same order as by the real
 //! host.
 
-use ordalia_node::{Effect, Input, Node, NodeId};
+use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
 use ordalia_schedule::Link;
 
 use super::process::{Arrival, Running, SimNode};
@@ -198,6 +198,11 @@ impl<N: Node> World<'_, N> {
     fn send(&mut self, from: NodeId, to: NodeId, message: N::Message) {
         if !self.nodes[from.index()].reaches(to) {
             return;
+        }
+        match N::purpose(&message) {
+            Purpose::Operation => self.sent.operation += 1,
+            Purpose::Election => self.sent.election += 1,
+            Purpose::Maintenance => self.sent.maintenance += 1,
         }
         let number = self.clients.next_number();
         self.tracer.note(self.now_ns, || Happened::Sent {

@@ -5,6 +5,9 @@
 //! definite if the request changed nothing, or if it waited for a lock or leadership, which is then released; otherwise
 //! it is indefinite. A session whose owner sends no request for 3 s is closed, and the owner loses its resources.
 //!
+//! An agent that is asked for the members of the group [`NODES`] joins it under its own name, and stays in it. So the
+//! sessions serve as a failure detector for the agents.
+//!
 //! Other requests are relayed to a member. A request that may change something is sent only once, because nobody would
 //! know whether the first copy was executed. A read is sent to the next member if no answer arrives.
 
@@ -17,8 +20,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::{Coordination, Message, Request};
-use ordalia_node::{Effects, Env, ErrorCode, NodeConfig, NodeId, Refusal, Status, Ticket, Time, Value};
+use ordalia_node::{Effects, Env, ErrorCode, Key, NodeConfig, NodeId, Refusal, Status, Ticket, Time, Value};
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
+use ordalia_vocabulary::detection::NODES;
+use ordalia_vocabulary::recipes::RecipeRequest;
 use rand::RngExt;
 
 use owners::Owners;
@@ -32,6 +37,11 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum of unanswered requests; more are refused.
 const MAX_PENDING: usize = 10_000;
 
+/// The interval at which an agent confirms that it is in the group of the nodes.
+const REJOIN: Duration = Duration::from_millis(500);
+/// The ticket of the agent's own requests. No client has it, so the answers are dropped.
+const OWN: Ticket = Ticket(u64::MAX);
+
 /// The timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
@@ -39,6 +49,8 @@ pub enum Timer {
     Tick,
     /// Checks the owners.
     Owners,
+    /// Joins the group of the nodes again.
+    Rejoin,
 }
 
 /// A client's request that was relayed and is unanswered.
@@ -55,6 +67,9 @@ struct Pending {
 /// One agent.
 #[derive(Debug)]
 pub struct Agent {
+    id: NodeId,
+    /// Whether it takes part in the group of the nodes.
+    is_monitored: bool,
     members: Vec<NodeId>,
     /// The index of the member that gets new requests.
     preferred: usize,
@@ -72,7 +87,16 @@ impl Agent {
         // Members remember request numbers, so the numbers of an earlier incarnation must not be reused.
         let last_id = env.rng().random::<u64>() >> 12;
         let owners = Owners::new(config.id, members.clone());
-        Self { members, preferred, pending: BTreeMap::new(), last_id, is_tick_set: false, owners }
+        Self {
+            id: config.id,
+            is_monitored: false,
+            members,
+            preferred,
+            pending: BTreeMap::new(),
+            last_id,
+            is_tick_set: false,
+            owners,
+        }
     }
 
     /// A member's message.
@@ -116,6 +140,10 @@ impl Agent {
         }
         let request = match request {
             Request::Recipe(request) => {
+                if !self.is_monitored && matches!(&request, RecipeRequest::Members { key } if key.0 == NODES)
+                {
+                    self.join_nodes(env, out);
+                }
                 self.owners.on_request(ticket, request, env, out);
                 return self.wake_for_owners(out);
             }
@@ -138,11 +166,24 @@ impl Agent {
                 self.on_tick(env.now(), out);
                 env.sometimes("an agent turned to another member", self.preferred != before);
             }
+            Timer::Rejoin => self.join_nodes(env, out),
             Timer::Owners => {
                 self.owners.on_tick(env.now(), out);
                 self.wake_for_owners(out);
             }
         }
+    }
+
+    fn join_nodes(&mut self, env: &mut Env, out: &mut Effects<Coordination>) {
+        self.is_monitored = true;
+        self.owners.on_request(
+            OWN,
+            RecipeRequest::Join { key: Key::new(NODES), owner: self.id.to_string() },
+            env,
+            out,
+        );
+        self.wake_for_owners(out);
+        out.set_timer(crate::Timer::Agent(Timer::Rejoin), REJOIN);
     }
 
     fn wake_for_owners(&self, out: &mut Effects<Coordination>) {

@@ -8,7 +8,7 @@ mod processes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
+use ordalia_history::FaultPhase;
 use ordalia_node::{Node, NodeId, Trigger};
 use ordalia_record::FaultRecord;
 use ordalia_schedule::{ClusterView, DiskFault, Injection, Leader, Link, Roles, TimedFault, is_new_leader};
@@ -301,32 +301,13 @@ impl<N: Node> World<'_, N> {
         self.cover(None);
         self.tracer
             .note(self.now_ns, || Happened::Fault { fault: number, text: format!("{label}: {phase:?}") });
-        self.record(Event {
-            index: 0,
-            time: 0,
-            process: Process::Nemesis,
-            kind: EventType::Info,
-            f: kind.as_str().into(),
-            key: None,
-            value: fault_event_value(number, phase, label),
-            error: None,
-            node: None,
-            intended: None,
-        });
         let (time, label) = (self.load_ns(), label.to_owned());
         let Effect { effective, evidence } = effect;
         let error = None;
-        self.faults.push(FaultRecord {
-            time,
-            fault: number,
-            kind,
-            phase,
-            label,
-            resolved,
-            effective,
-            evidence,
-            error,
-        });
+        let record =
+            FaultRecord { time, fault: number, kind, phase, label, resolved, effective, evidence, error };
+        self.record(record.event());
+        self.faults.push(record);
     }
 }
 

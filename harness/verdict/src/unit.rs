@@ -1,6 +1,6 @@
 //! The units of figures, and their format.
 
-use ordalia_verdict::text::{count, duration, three_digits};
+use crate::text::{count, duration, three_digits};
 use serde::{Deserialize, Serialize};
 
 /// The unit of a figure.

@@ -1,0 +1,45 @@
+//! The claims and their results as a document.
+
+use ordalia_verdict::text::{one_line, shorten};
+
+use super::testing::{SEEDS_BEYOND, TIME_LIMIT};
+use super::{Example, Row};
+
+/// The document: for each target a table of its claims, and the tests that violate them.
+pub fn markdown(program: &str, rows: &[Row]) -> String {
+    let mut text = format!(
+        "# Findings\n\n\
+         `{program} list claims --markdown` writes this page from `results/claims.json`. Do not edit it. With `--run`, the\n\
+         command first tests all claims again in the simulator, with loads of {TIME_LIMIT:?}.\n\n\
+         Each claim is tested twice. Within its assumptions it must hold. Beyond them it must fail within {SEEDS_BEYOND} seeds;\n\
+         this shows that the test can find a violation.\n"
+    );
+    for rows in rows.chunk_by(|a, b| a.target.info.name == b.target.info.name) {
+        text += &format!("\n## {}\n\n", rows[0].target.info.name);
+        text += "| claim | checker | assumptions | within them | beyond them |\n|---|---|---|---|---|\n";
+        text.extend(rows.iter().map(line));
+        let outcomes = rows
+            .iter()
+            .flat_map(|row| &row.tested)
+            .flat_map(|tested| tested.beyond.iter().chain([&tested.within]));
+        text.extend(outcomes.flat_map(|outcome| &outcome.violation).map(example));
+    }
+    text
+}
+
+fn line(row: &Row) -> String {
+    let claim = row.claim;
+    let with = if claim.options.is_empty() { String::new() } else { format!(", with `{}`", claim.options) };
+    format!(
+        "| {}{with} | `{}` | {} | {} | {} |\n",
+        claim.about,
+        claim.checker,
+        row.assumes(),
+        row.within(),
+        row.beyond()
+    )
+}
+
+fn example(Example { command, reason, .. }: &Example) -> String {
+    format!("\n```console\n$ {}\n{}\n```\n", one_line(command), shorten(&one_line(reason), 500))
+}

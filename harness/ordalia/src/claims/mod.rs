@@ -1,0 +1,166 @@
+//! Tests what the targets claim, within their assumptions and beyond them, and stores the results in `claims.json`.
+
+mod markdown;
+mod testing;
+
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use ordalia_checker::Verdict;
+use ordalia_node::Claim;
+use ordalia_plan::{Mode, TestPlan};
+use ordalia_record::{read_json, write_json};
+use ordalia_verdict::text::{count, many};
+use serde::{Deserialize, Serialize};
+
+use crate::Catalog;
+use crate::catalog::TargetEntry;
+use crate::exit::Failure;
+pub use markdown::markdown;
+pub use testing::Tester;
+
+/// A claim of a target, with its results if there are any.
+#[derive(Clone, Debug)]
+pub struct Row {
+    /// The target.
+    pub target: TargetEntry,
+    /// The claim.
+    pub claim: Claim,
+    /// The results.
+    pub tested: Option<Tested>,
+}
+
+/// The results for one claim: an element of `claims.json`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tested {
+    /// The target with the options of the claim.
+    pub target: String,
+    /// The claim in words.
+    pub claim: String,
+    /// The sweep within the assumptions.
+    pub within: Outcome,
+    /// The sweep beyond them. It ends at the first violation.
+    pub beyond: Option<Outcome>,
+}
+
+/// What a sweep showed about a claim.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Outcome {
+    /// The number of seeds, from 0.
+    pub seeds: u64,
+    /// The number of seeds that showed neither that it holds nor that it fails.
+    pub unknown: u64,
+    /// The first violation.
+    pub violation: Option<Example>,
+}
+
+/// A test that violates a claim.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Example {
+    /// Its seed.
+    pub seed: u64,
+    /// The command that repeats it.
+    pub command: String,
+    /// What the checker says.
+    pub reason: String,
+}
+
+fn file(results: &Path) -> PathBuf {
+    results.join("claims.json")
+}
+
+/// All claims of the catalog, with their stored results.
+///
+/// # Errors
+/// The file of the results is damaged.
+pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
+    let file = file(results);
+    let stored: Vec<Tested> =
+        if file.exists() { read_json(&file, "a list of tested claims")? } else { Vec::new() };
+    let row = |target: &TargetEntry, claim: &Claim| {
+        let row = Row { target: *target, claim: *claim, tested: None };
+        let tested =
+            stored.iter().find(|tested| tested.target == row.name() && tested.claim == claim.about).cloned();
+        Row { tested, ..row }
+    };
+    Ok(catalog
+        .targets()
+        .iter()
+        .flat_map(|target| target.claims.iter().map(|claim| row(target, claim)))
+        .collect())
+}
+
+/// Stores the results.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn write(rows: &[Row], results: &Path) -> Result<(), Failure> {
+    std::fs::create_dir_all(results).with_context(|| results.display().to_string())?;
+    let tested: Vec<&Tested> = rows.iter().filter_map(|row| row.tested.as_ref()).collect();
+    Ok(write_json(&file(results), &tested)?)
+}
+
+impl Row {
+    /// The target with the options of the claim.
+    pub fn name(&self) -> String {
+        format!("{} {}", self.target.info.name, self.claim.options).trim_end().to_owned()
+    }
+
+    /// The simulated tests of the claim with these options.
+    fn plan(&self, options: &str) -> Result<TestPlan, Failure> {
+        let plan = TestPlan {
+            mode: Mode::Sim,
+            workload: self.claim.workload.map(str::to_owned),
+            ..TestPlan::default()
+        };
+        plan.with_target(&format!("{} {options}", self.target.info.name)).map_err(Failure::usage)
+    }
+
+    /// The assumptions in words.
+    pub fn assumes(&self) -> String {
+        let options = self.plan(self.claim.options).unwrap_or_default().options;
+        (self.target.topology.fault_model)(&options).assumes.to_string()
+    }
+
+    /// Invalid if the claim was violated within its assumptions. Unknown if that was not decided in every seed, or if
+    /// it was not seen to fail beyond them.
+    pub fn verdict(&self) -> Verdict {
+        let Some(Tested { within, beyond, .. }) = &self.tested else { return Verdict::Unknown };
+        let has_power = beyond.as_ref().is_none_or(|beyond| beyond.violation.is_some());
+        match within {
+            Outcome { violation: Some(_), .. } => Verdict::Invalid,
+            Outcome { unknown: 0, .. } if has_power => Verdict::Valid,
+            _ => Verdict::Unknown,
+        }
+    }
+
+    /// The result within the assumptions, in a few words.
+    pub fn within(&self) -> String {
+        match self.tested.as_ref().map(|tested| &tested.within) {
+            None => "not tested".to_owned(),
+            Some(Outcome { violation: Some(example), .. }) => format!("VIOLATED by seed {}", example.seed),
+            Some(Outcome { seeds, unknown: 0, .. }) => format!("holds in {}", many(*seeds, "seed")),
+            Some(Outcome { seeds, unknown, .. }) => {
+                format!(
+                    "holds in {}, {} unknown",
+                    many(seeds.saturating_sub(*unknown), "seed"),
+                    count(*unknown)
+                )
+            }
+        }
+    }
+
+    /// The result beyond the assumptions, in a few words.
+    pub fn beyond(&self) -> String {
+        let Some(about) = self.claim.beyond.map(|beyond| beyond.about) else {
+            return "no fault is known to break it".to_owned();
+        };
+        match self.tested.as_ref().and_then(|tested| tested.beyond.as_ref()) {
+            None => format!("not tested with {about}"),
+            Some(Outcome { violation: Some(example), .. }) => {
+                format!("fails with {about} (seed {})", example.seed)
+            }
+            Some(Outcome { seeds, .. }) => format!("NO FAILURE in {} with {about}", many(*seeds, "seed")),
+        }
+    }
+}

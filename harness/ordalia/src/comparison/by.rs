@@ -1,0 +1,43 @@
+//! The setting that a comparison varies.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// The most values of a setting.
+const MOST_VALUES: usize = 100;
+
+/// A setting with its values: `nodes=3,5,7`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct By {
+    /// [`By::NODES`], or an option of targets.
+    pub setting: String,
+    /// The values, ascending, at least one.
+    pub values: Vec<u64>,
+}
+
+impl By {
+    /// The setting for the size of the cluster.
+    pub const NODES: &str = "nodes";
+}
+
+impl FromStr for By {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let wrong =
+            || format!("expected a setting with up to {MOST_VALUES} whole numbers, such as nodes=3,5,7");
+        let (setting, values) = text.split_once('=').ok_or_else(wrong)?;
+        let values = values.split(',').map(|value| value.trim().parse().map_err(|_| wrong()));
+        let mut values: Vec<u64> = values.collect::<Result<_, _>>()?;
+        values.sort_unstable();
+        values.dedup();
+        (values.len() <= MOST_VALUES).then(|| Self { setting: setting.to_owned(), values }).ok_or_else(wrong)
+    }
+}
+
+impl fmt::Display for By {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let values: Vec<String> = self.values.iter().map(u64::to_string).collect();
+        write!(f, "{}={}", self.setting, values.join(","))
+    }
+}

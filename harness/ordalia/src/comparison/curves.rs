@@ -1,0 +1,191 @@
+//! Repeats a comparison for each value of a setting.
+
+use std::sync::atomic::AtomicBool;
+
+use ordalia_checker::Verdict;
+use ordalia_measure::comparison::Entry;
+use ordalia_measure::curves::{CurveRun, Curves, Predicted};
+use ordalia_plan::{Mode, TestPlan, unknown};
+use ordalia_runner::Observer;
+use ordalia_sim::Go;
+use tokio::sync::watch;
+
+use super::conditions::Conditions;
+use super::side::{self, Side};
+use super::{By, Folder, Sides};
+use crate::args::processors;
+use crate::exit::Failure;
+
+/// The comparison for one value of the setting.
+struct Step {
+    value: u64,
+    sides: Vec<Side>,
+    conditions: Conditions,
+}
+
+impl Sides<'_> {
+    /// Compares the sides for each value of a setting. `trade_off` names two figures to draw against each other. Of
+    /// the simulated runs, only the first that is not valid is stored for each side and verdict.
+    ///
+    /// # Errors
+    /// As for [`Sides::compare`], or a value is not possible.
+    pub fn curves(
+        &self,
+        by: &By,
+        trade_off: Option<[String; 2]>,
+        observer: &dyn Observer,
+        interrupted: &watch::Receiver<bool>,
+    ) -> Result<(Curves, Folder), Failure> {
+        let (sides, notes) = side::sides(self, 1)?;
+        let step = |value: &u64| self.step(&sides, &by.setting, *value, notes.clone());
+        let steps: Vec<Step> = by.values.iter().map(step).collect::<Result<_, _>>()?;
+        let mut curves = self.without_runs(by, trade_off, &sides, &steps);
+        let folder = Folder::create(self.results)?;
+        for step in steps.iter().take_while(|_| !*interrupted.borrow()) {
+            observer.note(&format!("{} {}", by.setting, step.value));
+            match self.plan.mode {
+                Mode::Sim => self.add_simulated(step, &folder, interrupted, &mut curves.runs)?,
+                Mode::Real => {
+                    let prefix = format!("{}-", step.value);
+                    let runs = self.make_runs(
+                        &step.sides,
+                        &step.conditions,
+                        (&folder, &prefix),
+                        observer,
+                        interrupted,
+                    )?;
+                    curves
+                        .runs
+                        .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));
+                }
+            }
+        }
+        curves.summarize(|side, figure| predicted(&steps, side, figure));
+        if *interrupted.borrow() {
+            curves.notes.push("Interrupted: some runs are missing.".to_owned());
+            curves.verdict = curves.verdict.max(Verdict::Unknown);
+        }
+        folder.write_curves(&curves)?;
+        folder.point_latest(self.results)?;
+        check_trade_off(&curves, &folder)?;
+        Ok((curves, folder))
+    }
+
+    /// Checks the sides with one value. A side without such an option stays as it is.
+    fn step(&self, sides: &[Side], setting: &str, value: u64, notes: Vec<String>) -> Result<Step, Failure> {
+        let options = |side: &Side| side.entry.info().options.iter().map(|option| option.name);
+        let has_option = |side: &Side| options(side).any(|name| name == setting);
+        let nodes = match setting {
+            By::NODES if self.plan.nodes.is_some() => {
+                return Err(Failure::usage("expected -n or --by nodes, not both"));
+            }
+            By::NODES => Some(u16::try_from(value).unwrap_or(u16::MAX)),
+            _ if sides.iter().any(has_option) => self.plan.nodes,
+            _ => {
+                let known: std::collections::BTreeSet<&str> =
+                    sides.iter().flat_map(options).chain([By::NODES]).collect();
+                return Err(Failure::usage(unknown("setting for --by", setting, known.into_iter())));
+            }
+        };
+        let text = |side: &Side| match has_option(side) {
+            true => format!("{} --{setting} {value}", side.name),
+            false => side.name.clone(),
+        };
+        let texts: Vec<String> = sides.iter().map(text).collect();
+        let with_value = Sides { sides: &texts, plan: TestPlan { nodes, ..self.plan.clone() }, ..*self };
+        let (sides, _) = side::sides(&with_value, texts.len())?;
+        let conditions = Conditions::of(self.catalog, with_value.plan, &sides, notes)?;
+        conditions.schedule(self.plan.seeds.get(0).unwrap_or_default())?;
+        Ok(Step { value, sides, conditions })
+    }
+
+    fn without_runs(
+        &self,
+        by: &By,
+        trade_off: Option<[String; 2]>,
+        sides: &[Side],
+        steps: &[Step],
+    ) -> Curves {
+        let mut command = self.command();
+        command.flag("--by", by);
+        command.flag_if("--trade-off", trade_off.as_ref().map(|figures| figures.join(",")));
+        let mut notes: Vec<String> = steps.iter().flat_map(|step| step.conditions.notes.clone()).collect();
+        notes.sort();
+        notes.dedup();
+        Curves {
+            made: ordalia_runner::time_text(),
+            command: command.to_string(),
+            workload: steps.iter().find_map(|step| step.conditions.plan.workload.clone()).unwrap_or_default(),
+            simulated: self.plan.mode == Mode::Sim,
+            setting: by.setting.clone(),
+            values: by.values.clone(),
+            sides: sides.iter().map(|side| side.name.clone()).collect(),
+            trade_off,
+            notes,
+            ..Curves::default()
+        }
+    }
+
+    /// Simulates all seeds of all sides, several at a time.
+    fn add_simulated(
+        &self,
+        Step { value, sides, conditions }: &Step,
+        folder: &Folder,
+        interrupted: &watch::Receiver<bool>,
+        runs: &mut Vec<CurveRun>,
+    ) -> Result<(), Failure> {
+        let budget = self.plan.budget();
+        for seed in self.plan.seeds.iter().take_while(|_| !*interrupted.borrow()) {
+            let schedule = conditions.schedule(seed)?;
+            let test = |side| self.simulated_test(side, &sides[0], conditions, seed, &schedule);
+            let tests = sides.iter().map(test).collect::<Result<Vec<_>, _>>()?;
+            let mut results = std::collections::BTreeMap::new();
+            let measure = |side: u64| tests[side as usize].measured(&budget);
+            ordalia_sim::sweep(
+                0..tests.len() as u64,
+                processors(),
+                &AtomicBool::new(false),
+                measure,
+                |side, result| {
+                    results.insert(side as usize, result);
+                    Go::On
+                },
+            )?;
+            for (side, result) in results {
+                let (verdict, figures, info) = result?;
+                let is_first = !runs.iter().any(|run| run.side == side && run.verdict == verdict.valid);
+                let folder = match is_first && verdict.valid != Verdict::Valid {
+                    true => folder.relative(&self.store(&tests[side])?),
+                    false => String::new(),
+                };
+                runs.push(CurveRun::new(
+                    *value,
+                    Entry { side, info, schedule: schedule.clone(), verdict, figures, folder },
+                ));
+            }
+        }
+        Ok(())
+    }
+}
+
+/// What theory predicts for a figure of a side, if it does so for all values.
+fn predicted(steps: &[Step], side: usize, figure: &str) -> Option<Predicted> {
+    let at = |step: &Step| {
+        let all = step.sides.get(side)?.theory(step.conditions.plan.nodes?);
+        all.into_iter().find(|theory| theory.figure == figure && theory.value.is_finite())
+    };
+    let all: Vec<_> = steps.iter().map(at).collect::<Option<_>>()?;
+    Some(Predicted {
+        formula: all.first()?.formula.to_owned(),
+        values: all.iter().map(|theory| theory.value).collect(),
+    })
+}
+
+/// Only the runs show which figures exist.
+fn check_trade_off(curves: &Curves, folder: &Folder) -> Result<(), Failure> {
+    let Some(name) = curves.trade_off.iter().flatten().find(|name| curves.curve(name).is_none()) else {
+        return Ok(());
+    };
+    let why = unknown("figure", name, curves.curves.iter().map(|curve| curve.figure.as_str()));
+    Err(Failure::usage(format!("--trade-off: {why}; the other plots are in {}", folder.page().display())))
+}

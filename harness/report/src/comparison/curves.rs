@@ -1,0 +1,153 @@
+//! The page of a comparison over the values of a setting: a plot and a table for each figure.
+
+use std::path::Path;
+
+use maud::{Markup, PreEscaped, html};
+use ordalia_measure::comparison::Middle;
+use ordalia_measure::curves::{Curve, CurveRun, Curves, Line};
+use ordalia_verdict::{Better, Verdict};
+
+use super::page::{command, document};
+use super::table::swatch;
+use crate::page::scrolling;
+use crate::plots::comparison::ink;
+use crate::plots::curve::{self, Point, Scale, Series};
+use crate::{ReportError, format};
+
+/// Writes the page of curves.
+///
+/// # Errors
+/// The page cannot be written, or a plot cannot be drawn.
+pub fn draw_curves(all: &Curves, path: &Path) -> Result<(), ReportError> {
+    let title = format!("{}, by {}", format::shorten(&all.sides.join(" vs "), 160), all.setting);
+    let body = html! {
+        header {
+            p.kicker { "Ordalia · comparison" }
+            h1 { (title) }
+            p.under {
+                (all.workload) " · " (format::many(all.runs.len(), "run")) " · "
+                @if all.simulated { "simulated" } @else { "real processes" } " · " (all.made)
+            }
+        }
+        (verdicts(all))
+        @for note in &all.notes { p.warning { (note) } }
+        (trade_off(all)?)
+        @for curve in &all.curves { (section(all, curve)?) }
+        (command(&all.command))
+    };
+    crate::write(path, &document(&format!("{} · {title}", all.verdict), &body, "").into_string())
+}
+
+/// The verdict, and the first run of each side that is not valid.
+fn verdicts(all: &Curves) -> Markup {
+    let of_side = |side: usize| -> Vec<&CurveRun> {
+        all.runs.iter().filter(|run| run.side == side && run.verdict != Verdict::Valid).collect()
+    };
+    html! {
+        p.outcome {
+            span class={ "pill " (all.verdict) } { (all.verdict) }
+            " For each seed and value, all sides had the same faults. A dot is the median over the seeds, and its bar "
+            "goes from the minimum to the maximum. Dashed lines show the theory."
+        }
+        @for (side, name) in all.sides.iter().enumerate() {
+            @let runs = of_side(side);
+            @if let Some(worst) = runs.iter().rev().max_by_key(|run| run.verdict) {
+                p.warning {
+                    (swatch(side)) strong { (name) } " is not valid in " (format::many(runs.len(), "run")) ". "
+                    a href={ (worst.folder) "/report/index.html" } {
+                        "Seed " (worst.seed) " with " (all.setting) " " (worst.value) " is " (worst.verdict)
+                    }
+                    ": " (format::shorten(&worst.why, 360))
+                }
+            }
+        }
+    }
+}
+
+fn section(all: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
+    let values: Vec<f64> = all.values.iter().map(|value| *value as f64).collect();
+    let lines = curve.lines.iter().enumerate();
+    let series: Vec<Series> = lines.flat_map(|(side, line)| series(side, line, &values)).collect();
+    let svg = curve::draw(&series, &Scale::at(&values), curve.unit)?;
+    let better = match curve.better {
+        Better::Higher => " Higher is better.",
+        Better::Lower => " Lower is better.",
+        Better::Neither => "",
+    };
+    let caption =
+        format!("Horizontal: {}.{better} The name of this figure is {}.", all.setting, curve.figure);
+    Ok(html! {
+        section id=(curve.figure) {
+            (figure(all, &curve.title, &svg, &caption))
+            (scrolling(&table(&all.table(curve))))
+        }
+    })
+}
+
+/// The measured line of a side, and the predicted one.
+fn series(side: usize, line: &Line, values: &[f64]) -> [Series; 2] {
+    let measured = values.iter().zip(&line.measured).filter_map(|(x, middle)| {
+        Some(Point { x: *x, y: middle.median?, range: middle.least.zip(middle.greatest), label: None })
+    });
+    let predicted = values.iter().zip(line.theory.iter().flat_map(|theory| &theory.values));
+    let predicted = predicted.map(|(x, y)| Point { x: *x, y: *y, range: None, label: None });
+    [
+        Series { ink: ink(side), is_theory: false, points: measured.collect() },
+        Series { ink: ink(side), is_theory: true, points: predicted.collect() },
+    ]
+}
+
+/// One figure against another, with a point for each value of the setting.
+fn trade_off(all: &Curves) -> Result<Markup, ReportError> {
+    let Some((x, y)) = all.trade_off.as_ref().and_then(|[x, y]| all.curve(x).zip(all.curve(y))) else {
+        return Ok(html! {});
+    };
+    let point = |(value, (x, y)): (&u64, (&Middle, &Middle))| {
+        Some(Point { x: x.median?, y: y.median?, range: None, label: Some(value.to_string()) })
+    };
+    let of_side = |(side, (x, y)): (usize, (&Line, &Line))| {
+        let mut points: Vec<Point> =
+            all.values.iter().zip(x.measured.iter().zip(&y.measured)).filter_map(point).collect();
+        points.dedup_by_key(|point| (point.x, point.y));
+        Series { ink: ink(side), is_theory: false, points }
+    };
+    let series: Vec<Series> = x.lines.iter().zip(&y.lines).enumerate().map(of_side).collect();
+    let across: Vec<f64> = series.iter().flat_map(|series| &series.points).map(|point| point.x).collect();
+    let svg = curve::draw(&series, &Scale::around(&across, x.unit), y.unit)?;
+    let caption = format!(
+        "Horizontal: {}. Vertical: {}. The number at a dot is its {}.",
+        x.title, y.title, all.setting
+    );
+    Ok(
+        html! { section #trade-off { (figure(all, &format!("{} against {}", y.title, x.title), &svg, &caption)) } },
+    )
+}
+
+fn figure(all: &Curves, title: &str, svg: &str, caption: &str) -> Markup {
+    html! {
+        h2.curve { (title) }
+        figure {
+            p.legend { @for (side, name) in all.sides.iter().enumerate() { span { (swatch(side)) (name) } } }
+            // The plots wrote this element, and they escape all text.
+            div.plot role="region" tabindex="0" aria-label=(title) { (PreEscaped(svg)) }
+            figcaption { (caption) }
+        }
+    }
+}
+
+/// A table whose first row and first column are headers.
+fn table(rows: &[Vec<String>]) -> Markup {
+    html! {
+        table {
+            @for (row, cells) in rows.iter().enumerate() {
+                tr {
+                    @for (column, cell) in cells.iter().enumerate() {
+                        @if column == 0 { th { (cell) } }
+                        @else if row == 0 { th.number { (cell) } }
+                        @else { td.number { (cell) } }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! A plot of lines whose horizontal axis is not the time.
+
+use ordalia_verdict::Unit;
+use plotters::prelude::*;
+
+use super::frame::{Axis, Chart, Drawn, Frame, SMALL};
+use crate::ReportError;
+use crate::palette::{self, Ink};
+
+const HEIGHT: f64 = 260.0;
+/// An axis is logarithmic if its greatest value is this many times its least.
+const WIDE: f64 = 30.0;
+
+/// A line with its points.
+pub(crate) struct Series {
+    pub ink: Ink,
+    /// Whether it is predicted, not measured. Then it is dashed and has no dots.
+    pub is_theory: bool,
+    pub points: Vec<Point>,
+}
+
+/// A point of a line.
+pub(crate) struct Point {
+    pub x: f64,
+    pub y: f64,
+    /// The ends of a vertical bar through it.
+    pub range: Option<(f64, f64)>,
+    /// A text beside it.
+    pub label: Option<String>,
+}
+
+/// The mapping of values to an axis.
+pub(crate) struct Scale {
+    axis: Axis,
+    is_logarithmic: bool,
+}
+
+impl Scale {
+    /// A scale with a tick at each of these values.
+    pub fn at(values: &[f64]) -> Self {
+        let (least, most) = ends(values);
+        let is_logarithmic = least > 0.0 && most >= WIDE * least;
+        let ticks: Vec<f64> =
+            values.iter().map(|value| if is_logarithmic { value.log10() } else { *value }).collect();
+        let (low, high) = ends(&ticks);
+        let margin = (high - low).max(1.0) * 0.03;
+        let label =
+            move |at: f64| Unit::Count.text(if is_logarithmic { 10_f64.powf(at).round() } else { at });
+        Self { axis: Axis::new(low - margin, high + margin, ticks, label), is_logarithmic }
+    }
+
+    /// A scale with round ticks that includes these values. If it is linear, it begins at 0.
+    pub fn around(values: &[f64], unit: Unit) -> Self {
+        let (least, most) = ends(values);
+        let is_logarithmic = least > 0.0 && most >= WIDE * least;
+        let axis = if is_logarithmic {
+            let (low, high) = (least.log10().floor(), most.log10().ceil());
+            let ticks = (low as i32..=high as i32).map(f64::from).collect();
+            Axis::new(low, high, ticks, move |at| unit.text(10_f64.powi(at as i32)))
+        } else {
+            Axis::round(0.0, if most > 0.0 { most * 1.08 } else { 1.0 }, 5.0, move |at| unit.text(at))
+        };
+        Self { axis, is_logarithmic }
+    }
+
+    fn place(&self, value: f64) -> f64 {
+        if self.is_logarithmic { value.log10() } else { value }
+    }
+}
+
+/// The least and the greatest value.
+fn ends(values: &[f64]) -> (f64, f64) {
+    let all = || values.iter().copied();
+    (all().reduce(f64::min).unwrap_or(0.0), all().reduce(f64::max).unwrap_or(1.0))
+}
+
+/// The SVG element of the plot, in the colours of the page.
+pub(crate) fn draw(all: &[Series], x: &Scale, unit: Unit) -> Result<String, ReportError> {
+    let points = all.iter().flat_map(|series| &series.points);
+    let heights: Vec<f64> = points.flat_map(|point| point.range.map_or([point.y; 2], Into::into)).collect();
+    let y = Scale::around(&heights, unit);
+    let lines = |chart: &mut Chart<'_>| all.iter().try_for_each(|series| line(chart, series, x, &y));
+    let svg = Frame::over(x.axis.clone(), HEIGHT).compose("curve", y.axis.clone(), lines, &maud::html! {})?;
+    Ok(palette::with_variables(&svg))
+}
+
+fn line(chart: &mut Chart<'_>, series: &Series, x: &Scale, y: &Scale) -> Drawn {
+    let ink = series.ink.rgb();
+    let places: Vec<(f64, f64)> =
+        series.points.iter().map(|point| (x.place(point.x), y.place(point.y))).collect();
+    if series.is_theory {
+        return chart.draw_series(DashedLineSeries::new(places, 6, 5, ink.stroke_width(1))).map(drop);
+    }
+    chart.draw_series(LineSeries::new(places.clone(), ink.filled().stroke_width(2)).point_size(3))?;
+    for (point, at) in series.points.iter().zip(places) {
+        let bar = |(low, high)| PathElement::new([(at.0, y.place(low)), (at.0, y.place(high))], ink.mix(0.5));
+        chart.draw_series(point.range.map(bar))?;
+        let font = ("sans-serif", SMALL * 1.24).into_font().color(&ink);
+        chart.draw_series(
+            point.label.clone().map(|label| EmptyElement::at(at) + Text::new(label, (5, -14), font)),
+        )?;
+    }
+    Ok(())
+}

@@ -1,0 +1,91 @@
+//! Keeps a schedule within the number of crashes that a target tolerates at a time.
+
+use std::collections::BTreeSet;
+
+use ordalia_node::{CrashLimit, Hazard, NodeId};
+
+use crate::{FaultKind, Schedule, Targets, TimedFault};
+
+impl FaultKind {
+    /// Whether its faults may end processes.
+    pub(crate) fn crashes(self) -> bool {
+        self.info().hazards.contains(&Hazard::Restart)
+    }
+}
+
+impl Schedule {
+    /// The first fault with which more nodes are down, or not yet repaired, than the limit allows.
+    pub(crate) fn first_over(&self, limit: CrashLimit) -> Option<&TimedFault> {
+        let mut faults = self.faults.iter().enumerate();
+        faults.find(|(at, fault)| is_over(&self.faults[..*at], fault, limit)).map(|(_, fault)| fault)
+    }
+
+    /// The same schedule within the limit: faults hit fewer nodes, or are left out.
+    pub(crate) fn limited(self, limit: CrashLimit) -> Self {
+        let mut kept: Vec<TimedFault> = Vec::new();
+        for mut fault in self.faults {
+            while is_over(&kept, &fault, limit) && spare_one(&mut fault) {}
+            if !is_over(&kept, &fault, limit) {
+                kept.push(fault);
+            }
+        }
+        Self::new(self.nodes, self.seed, kept)
+    }
+}
+
+/// Whether a fault exceeds the limit, together with those that began before it.
+fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> bool {
+    let is_recent = |other: &&TimedFault| other.end_ms().saturating_add(limit.repair_ms) > fault.at_ms;
+    let recent = earlier.iter().filter(is_recent).chain([fault]).filter(|one| one.fault.kind().crashes());
+    // A role may be any node, so it counts as one more.
+    let (mut named, mut roles) = (BTreeSet::<NodeId>::new(), 0);
+    for targets in recent.filter_map(|one| one.fault.targets()) {
+        match targets {
+            Targets::Nodes(nodes) => named.extend(nodes),
+            Targets::Role(_) => roles += 1,
+        }
+    }
+    fault.fault.kind().crashes() && named.len() + roles > usize::from(limit.nodes)
+}
+
+/// Takes one node out of a fault. False if it has only one.
+fn spare_one(fault: &mut TimedFault) -> bool {
+    // The time chooses the node, so that it is not always the last one.
+    let choice = fault.at_ms as usize;
+    let Some(Targets::Nodes(nodes)) = fault.fault.family_mut().targets_mut() else { return false };
+    let has_several = nodes.len() > 1;
+    if has_several {
+        nodes.remove(choice % nodes.len());
+    }
+    has_several
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Kill, Profile, generate};
+
+    const LIMIT: CrashLimit = CrashLimit { nodes: 1, repair_ms: 1_000 };
+
+    #[test]
+    fn a_node_counts_until_it_is_repaired() {
+        let kill = |at_ms, node| {
+            TimedFault::new(at_ms, 100, Kill { targets: Targets::Nodes(vec![NodeId::new(node)]) })
+        };
+        let is_over = |second| Schedule::new(3, None, vec![kill(0, 1), second]).first_over(LIMIT).is_some();
+        assert!(is_over(kill(1_099, 2)));
+        assert!(!is_over(kill(1_100, 2)));
+        assert!(!is_over(kill(500, 1)));
+    }
+
+    #[test]
+    fn drawn_schedules_are_brought_within_the_limit() {
+        for seed in 0..20 {
+            let drawn = generate(seed, 5, 30_000, &Profile::default());
+            assert!(drawn.first_over(LIMIT).is_some());
+            let limited = drawn.limited(LIMIT);
+            assert!(limited.first_over(LIMIT).is_none() && limited.check().is_ok());
+            assert!(limited.faults.iter().any(|timed| timed.fault.kind() == FaultKind::Kill));
+        }
+    }
+}

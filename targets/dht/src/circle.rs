@@ -1,0 +1,72 @@
+//! Consistent hashing: nodes and keys have places on a circle, and a key belongs to the next node, its *successor*.
+//!
+//! Source: Karger et al., *Consistent Hashing and Random Trees*, STOC 1997. If a node joins or leaves, only the keys
+//! between it and its predecessor move: 1/n of all, on average.
+
+use ordalia_node::{Key, NodeId};
+
+/// A place on the circle; it wraps around.
+pub(crate) type Place = u32;
+
+pub(crate) fn place(node: NodeId) -> Place {
+    scatter(node.number().into())
+}
+
+pub(crate) fn hash(key: &Key) -> Place {
+    scatter(crc32fast::hash(key.0.as_bytes()))
+}
+
+/// Takes similar numbers far apart. Different numbers stay different, so no two nodes have the same place.
+fn scatter(number: u32) -> Place {
+    (0..3).fold(number, |number, _| (number ^ (number >> 15)).wrapping_mul(0x9e37_79b9))
+}
+
+/// Whether a place is after one node, and not after another. From a node to itself is the whole circle.
+pub(crate) fn is_between(at: Place, after: NodeId, until: NodeId) -> bool {
+    let distance = |to: Place| to.wrapping_sub(place(after)).wrapping_sub(1);
+    distance(at) <= distance(place(until))
+}
+
+/// All nodes in the order of their places, also those that are down.
+#[derive(Debug)]
+pub(crate) struct Circle(Vec<NodeId>);
+
+impl Circle {
+    /// `nodes` is not empty.
+    pub fn of(nodes: &[NodeId]) -> Self {
+        let mut nodes = nodes.to_vec();
+        nodes.sort_unstable_by_key(|node| place(*node));
+        Self(nodes)
+    }
+
+    /// All nodes, from the owner of a place on.
+    pub fn from(&self, at: Place) -> impl DoubleEndedIterator<Item = NodeId> {
+        let (before, after) = self.0.split_at(self.0.partition_point(|node| place(*node) < at));
+        after.iter().chain(before).copied()
+    }
+
+    pub fn owner(&self, at: Place) -> NodeId {
+        self.from(at).next().unwrap_or(self.0[0])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_joins_takes_keys_only_from_its_successor() {
+        let (before, after, new) =
+            (Circle::of(&NodeId::all(9)), Circle::of(&NodeId::all(10)), NodeId::new(10));
+        let predecessor = before.from(place(new)).next_back().unwrap();
+        for at in
+            (0..1_000).map(|number| hash(&Key(number.to_string()))).chain([place(new), place(predecessor)])
+        {
+            assert_eq!(
+                after.owner(at),
+                if is_between(at, predecessor, new) { new } else { before.owner(at) }
+            );
+            assert!(is_between(at, new, new));
+        }
+    }
+}

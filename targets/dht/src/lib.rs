@@ -1,0 +1,214 @@
+//! `dht`: a distributed hash table. A node knows O(log n) others, and finds the owner of any key in O(log n) hops.
+//!
+//! Source: Ion Stoica, Robert Morris, David Karger, Frans Kaashoek, Hari Balakrishnan, *Chord: A Scalable Peer-to-peer
+//! Lookup Service for Internet Applications*, SIGCOMM 2001.
+//!
+//! | file | paper | |
+//! |---|---|---|
+//! | `circle.rs` | §4.2 | consistent hashing: a key belongs to the next node on a circle |
+//! | `routing.rs` | §4.3 | lookups along *fingers*; with `--routing flood`, as in an unstructured network |
+//! | `stabilization.rs` | §5 | how the neighbours are repaired when nodes join and leave |
+//! | `replication.rs` | §5.2 | the owner and the next r−1 nodes keep a key |
+//!
+//! # Assumptions
+//!
+//! Messages arrive in time, so silence proves a crash. Keys are only in memory: a crash is a leave, and a restart is the
+//! join of an empty node. Fewer than r nodes are down, or have joined within the last [`REPAIR_MS`].
+//!
+//! # Left out
+//!
+//! A starting node takes its neighbours from the list of all nodes, as if none was down, not from a lookup. Each node
+//! has one place on the circle, so their shares are uneven (§6.2). Values never change.
+
+mod circle;
+mod replication;
+mod routing;
+mod stabilization;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+};
+use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
+use serde::{Deserialize, Serialize};
+
+use circle::Circle;
+pub use replication::Replication;
+use replication::Store;
+use routing::Router;
+pub use routing::Routing;
+use stabilization::Neighbours;
+
+/// The interval of all repairs.
+const TICK: Duration = Duration::from_millis(100);
+
+const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of nodes that keep a key");
+const ROUTING: OptionInfo =
+    OptionInfo::one_of("routing", &["chord", "flood"], "how the owner of a key is found").drawn(&["flood"]);
+
+ordalia_node::bugs! {
+    ModuloRing = "modulo-ring", "the owner of a key is its hash modulo the number of live nodes";
+    StaleFinger = "stale-finger", "a finger never moves to a node that has joined", with "routing" = "chord";
+    HandoffLost = "handoff-lost", "a node that joins does not get its keys from its successor";
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// To the successor: the sender may be its predecessor, and has these predecessors.
+    Notify(Vec<NodeId>),
+    /// The answer to it: the predecessor and the successors of the sender.
+    Neighbours(NodeId, Vec<NodeId>),
+    /// About a lookup.
+    Routing(Routing),
+    /// About the copies of keys.
+    Replication(Replication),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Repairs neighbours, fingers and copies.
+    Tick,
+    /// The lookup with this number has no answer yet.
+    Retry(u64),
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct Dht {
+    id: NodeId,
+    circle: Circle,
+    neighbours: Neighbours,
+    router: Router,
+    store: Store,
+    replicas: usize,
+    bugs: Bugs,
+}
+
+fn replicas(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
+    REPLICAS.read_number(options, 1..=9).map(|replicas| replicas as u16)
+}
+
+impl Node for Dht {
+    type Message = Message;
+    type Record = ();
+    type Timer = Timer;
+    type Request = LookupRequest;
+    type Reply = Located;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "dht",
+        about: "a distributed hash table: Chord, or flooding, with copies of each key on the next nodes",
+        supports: LookupRequest::TYPES,
+        options: &[REPLICAS, ROUTING],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["lookup"];
+    const NODES: u16 = 7;
+    const CLAIMS: &[Claim] = &[
+        Claim::new("no-lost-key", "no key is lost").fails_under("kill:minority", "3 or more nodes down"),
+        Claim::new("minimal-movement", "only the keys of a node that joins or leaves move")
+            .fails_under("partition", "partitions"),
+        routing::FINGERS_CONVERGE.claim().fails_under("partition", "partitions"),
+        Claim::new("no-lost-key", "no key is lost").with("--replicas 2").fails_with(
+            "--replicas 1",
+            "kill:one",
+            "1 copy and 1 node down",
+        ),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        _: Recovered<()>,
+        env: &mut Env,
+        out: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        let (id, circle, replicas) =
+            (config.id, Circle::of(&config.nodes), replicas(&config.options)?.into());
+        out.set_timer(Timer::Tick, Duration::ZERO);
+        Ok(Self {
+            id,
+            neighbours: Neighbours::new(id, &circle, replicas, env.now()),
+            router: Router::new(config, &circle, env),
+            store: Store::new(),
+            circle,
+            replicas,
+            bugs: Bugs::among(&config.bugs),
+        })
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request } => self.begin(ticket, request, 1, out),
+            Input::Message { from, message } => match message {
+                Message::Notify(predecessors) => {
+                    self.neighbours.on_notify(from, predecessors, env.now(), out)
+                }
+                Message::Neighbours(predecessor, successors) => {
+                    self.neighbours.on_answer(from, predecessor, successors, env.now())
+                }
+                Message::Routing(message) => self.on_routing(message, out),
+                Message::Replication(message) => self.on_replication(from, message, out),
+            },
+            Input::Timer(Timer::Tick) => {
+                out.set_timer(Timer::Tick, TICK);
+                self.neighbours.stabilize(&self.circle, env.now(), out);
+                self.fix_finger(out);
+                self.repair_copies(out);
+            }
+            Input::Timer(Timer::Retry(number)) => self.retry(number, out),
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("node")
+            .with("keys", self.store.len())
+            .with("successor", self.neighbours.successor().to_string())
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+        let replicas = replicas(options).map_err(|error| error.to_string())?;
+        ordalia_node::at_least(replicas + 1, nodes, "there must be one more than --replicas")
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[3, 4, 5, 5, 6, 7, 8, 9, 12, 16]
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        let limit =
+            CrashLimit { nodes: replicas(options).map_or(0, |replicas| replicas - 1), repair_ms: REPAIR_MS };
+        Assumptions { crashes: Crashes::Limited(limit), ..Assumptions::SYNCHRONOUS }.into()
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Routing(message) if message.is_for_client() => Purpose::Operation,
+            _ => Purpose::Maintenance,
+        }
+    }
+
+    /// The paper counts the hops to the predecessor of the owner.
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let routing = match ROUTING.text(options) {
+            "flood" => Theory { figure: "messages_per_request", formula: "4n", value: 4.0 * n },
+            _ => Theory { figure: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
+        };
+        vec![routing, Theory { figure: "moved", formula: "1/n", value: 1.0 / n }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![routing::fingers_converge(), replication::copies_placed()]
+    }
+}

@@ -1,0 +1,32 @@
+//! Algorithms that bring updates to all nodes. Both support Maelstrom's broadcast, set and counters.
+
+pub mod causal;
+pub mod gossip;
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Crashes, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
+use ordalia_vocabulary::replicated::LEARN;
+
+pub use causal::CausalBroadcast;
+pub use gossip::Gossip;
+
+/// The name of an update: the node where it was made, and its number there, from 1.
+pub type Dot = (NodeId, u32);
+
+const STORAGE: OptionInfo = OptionInfo::one_of(
+    "storage",
+    &["disk", "memory"],
+    "where updates are kept; memory assumes that no node crashes",
+);
+
+fn crashes(options: &BTreeMap<String, String>) -> Crashes {
+    if STORAGE.text(options) == "disk" { Crashes::Recovery } else { Crashes::None }
+}
+
+/// The event by which a node reports an update. Only a few are reported, because each has an event at every node.
+fn learned((origin, number): Dot, round_ms: Value) -> Option<NodeEvent> {
+    let is_sampled = origin.number() <= 4 && number.is_power_of_two();
+    is_sampled
+        .then(|| NodeEvent::new(0, NodeEventKind::Ok, LEARN, round_ms).on(Key(format!("{origin}:{number}"))))
+}

@@ -1,0 +1,427 @@
+//! `ring`: the nodes form a ring, and the highest live one wins an election that goes round it.
+//!
+//! Sources: Gérard Le Lann, *Distributed Systems — Towards a Formal Approach*, IFIP Congress 1977; Ernest Chang and
+//! Rosemary Roberts, *An Improved Algorithm for Decentralized Extrema-Finding in Circular Configurations of Processes*,
+//! CACM 22(5), 1979.
+//!
+//! # Problem
+//!
+//! A *token* goes round the ring. It is lost when a node crashes. Then exactly one node must make a new one: the leader.
+//!
+//! # Assumptions
+//!
+//! Nodes crash and restart without memory. Messages arrive in order, within [`HOP`]. So silence proves a crash.
+//!
+//! # Election
+//!
+//! A node that misses the token starts a new *round*, and sends a *probe* with its name to its successor.
+//!
+//! - **Le Lann:** every node sends a probe, and passes on all others. When its own comes back, it knows whether it is
+//!   the highest. That takes n² probes.
+//! - **Chang–Roberts:** a node *swallows* the probe of a lower node, and sends its own instead. Only the probe of the
+//!   highest comes back. If one node starts, that takes n to 2n−1 probes. If all do, it takes 2n−1 on an ascending ring,
+//!   n(n+1)/2 on a descending one, and n·Hₙ on average.
+//!
+//! The first lap of the new token announces the leader, in n more messages. A node that passes on a probe forgets its
+//! leader. The winner's probe has visited all live nodes, so no other leader is left.
+//!
+//! # Repair
+//!
+//! Each node keeps asking its successor whether it is there, and skips it if it is silent. It asks the skipped nodes
+//! too, and takes the nearest that answers. A probe that was lost meanwhile is replaced by the next round.
+//!
+//! # Left out
+//!
+//! The token protects nothing here; in Le Lann's paper its holder may use a resource.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, Cluster, Effects, Env, FaultModel, Input, Invariant, InvariantInfo, Node, NodeConfig,
+    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+};
+use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use serde::{Deserialize, Serialize};
+
+/// The maximum delay of a message.
+const HOP: Duration = Duration::from_millis(40);
+/// The interval at which a node asks its successor, and the time for which the leader keeps the token.
+const CHECK: Duration = Duration::from_millis(50);
+/// After this time a silent successor has crashed.
+const SILENCE: Duration = Duration::from_millis(200);
+
+const ALGORITHM: OptionInfo = OptionInfo::one_of(
+    "algorithm",
+    &["chang-roberts", "le-lann"],
+    "whether lower probes are swallowed, or all go round",
+)
+.drawn(&["le-lann"]);
+const RING: OptionInfo = OptionInfo::new(
+    "ring",
+    "ascending",
+    "the order of the nodes: ascending, descending, or a list such as n1,n3,n2",
+)
+.drawn(&["descending"]);
+
+ordalia_node::bugs! {
+    LostToken = "lost-token", "only a starting node begins an election, so a lost token is never replaced";
+    TwoTokens = "two-tokens", "a node that misses the token makes a new one without an election";
+    NoSwallow = "no-swallow", "the probes of lower nodes are passed on", with "algorithm" = "chang-roberts";
+}
+
+/// A message to the successor, or about it.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Message {
+    /// A candidate's probe.
+    Probe {
+        /// The round of the election.
+        round: u64,
+        /// The node that sent it first.
+        candidate: NodeId,
+        /// Le Lann: whether it has passed a higher node.
+        is_beaten: bool,
+    },
+    /// The token.
+    Token {
+        /// The round in which it was made.
+        round: u64,
+        /// The node that made it.
+        leader: NodeId,
+        /// How often the leader has sent it, from 1.
+        lap: u64,
+    },
+    /// Asks whether a node is alive.
+    AreYouThere,
+    /// The answer to it.
+    IAmThere,
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Neither the token nor a probe came in time.
+    Missing,
+    /// The leader sends the token again.
+    Lap,
+    /// The successor is asked.
+    Check,
+    /// The successor has not answered.
+    Silence,
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct Ring {
+    id: NodeId,
+    /// The nodes after this one, in the order of the ring.
+    others: Vec<NodeId>,
+    /// How many of them are skipped.
+    skipped: usize,
+    round: u64,
+    /// The candidates whose probes it has sent in this round. None is sent twice, so that of a crashed node stops.
+    sent: BTreeSet<NodeId>,
+    leader: Option<NodeId>,
+    /// The last lap of the token that it has sent.
+    lap: u64,
+    is_le_lann: bool,
+    bugs: Bugs,
+}
+
+impl Node for Ring {
+    type Message = Message;
+    type Record = ();
+    type Timer = Timer;
+    type Request = LeaderRequest;
+    type Reply = LeaderAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "ring",
+        about: "an election on a ring, by Chang and Roberts or by Le Lann, if messages arrive in time",
+        supports: LeaderRequest::TYPES,
+        options: &[ALGORITHM, RING],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["leader"];
+    const CLAIMS: &[Claim] = &[
+        ONE_TOKEN.claim().fails_under("partition", "partitions"),
+        TOKEN_RETURNS.claim().fails_under("pause", "pauses"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        _: Recovered<()>,
+        _: &mut Env,
+        out: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        let ring = order(config.nodes.clone(), &config.options)?;
+        let after = ring.iter().chain(&ring).skip_while(|node| **node != config.id).skip(1);
+        let node = Self {
+            id: config.id,
+            others: after.take(ring.len() - 1).copied().collect(),
+            skipped: 0,
+            round: 0,
+            sent: BTreeSet::new(),
+            leader: None,
+            lap: 0,
+            is_le_lann: ALGORITHM.text(&config.options) == "le-lann",
+            bugs: Bugs::among(&config.bugs),
+        };
+        // Until its first election, its predecessor has time to take it back into the ring.
+        out.set_timer(Timer::Missing, node.patience());
+        out.set_timer(Timer::Check, Duration::ZERO);
+        out.set_timer(Timer::Silence, SILENCE * 2);
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Message { from, message } => self.on_message(from, message, out),
+            Input::Timer(timer) => self.on_timer(timer, out),
+            Input::Request { ticket, request: LeaderRequest::ClusterLeader } => {
+                // Nodes forget their rounds, so the epoch includes the leader.
+                let index = self.leader.map_or(0, NodeId::index) as u64;
+                let epoch = self.round.saturating_mul(self.others.len() as u64 + 1).saturating_add(index);
+                out.reply(ticket, LeaderAnswer::of(self.leader, epoch));
+            }
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        let role = self.leader.map_or("candidate", |_| if self.leads() { "leader" } else { "follower" });
+        let status = Status { term: Some(self.round), leader: self.leader, ..Status::of(role) };
+        status.with("successor", self.others.get(self.skipped).unwrap_or(&self.id).to_string())
+    }
+
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(2, nodes, "one node is not a ring")?;
+        order(NodeId::all(nodes), options).map(drop).map_err(|error| error.to_string())
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[5, 2, 3, 3, 4, 4, 5, 5, 6, 7, 8, 9]
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        Assumptions::SYNCHRONOUS.into()
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Probe { .. } | Message::Token { lap: 1, .. } => Purpose::Election,
+            _ => Purpose::Maintenance,
+        }
+    }
+
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let (formula, value) = match (ALGORITHM.text(options), RING.text(options)) {
+            ("le-lann", _) => ("n² + n", n * n + n),
+            (_, "ascending") => ("at most 3n − 1", 3.0 * n - 1.0),
+            _ => ("at most n(n+1)/2 + n", n * (n + 1.0) / 2.0 + n),
+        };
+        vec![Theory { figure: "messages_per_election", formula, value }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![
+            Invariant::new(ONE_TOKEN, one_token),
+            Invariant::new(HIGHEST_WINS, highest_wins),
+            token_returns(),
+        ]
+    }
+}
+
+/// The nodes in the order of the ring.
+fn order(nodes: Vec<NodeId>, options: &BTreeMap<String, String>) -> Result<Vec<NodeId>, StartError> {
+    let ring: Option<Vec<NodeId>> = match RING.text(options) {
+        "ascending" => return Ok(nodes),
+        "descending" => return Ok(nodes.into_iter().rev().collect()),
+        list => list.split(',').map(|name| name.trim().parse().ok()).collect(),
+    };
+    let is_ring =
+        |ring: &Vec<NodeId>| ring.len() == nodes.len() && nodes.iter().all(|node| ring.contains(node));
+    let expected = format!("ascending, descending, or a ring that has each of n1 to n{} once", nodes.len());
+    ring.filter(is_ring).ok_or_else(|| RING.refuse(options, &expected))
+}
+
+impl Ring {
+    fn leads(&self) -> bool {
+        self.leader == Some(self.id)
+    }
+
+    /// After this time the token is lost, and the ring is repaired.
+    fn patience(&self) -> Duration {
+        HOP * (self.others.len() as u32 + 1) + CHECK + SILENCE
+    }
+
+    fn on_timer(&mut self, timer: Timer, out: &mut Effects<Self>) {
+        match timer {
+            Timer::Missing if self.bugs.has(Bug::LostToken) && self.round > 0 => {}
+            Timer::Missing if self.bugs.has(Bug::TwoTokens) && self.leader.is_some() => self.lead(out),
+            Timer::Missing => self.elect(self.round, out),
+            Timer::Lap if self.leads() => self.pass_token(self.id, self.lap + 1, out),
+            Timer::Lap => {}
+            Timer::Check => {
+                self.others
+                    .iter()
+                    .take(self.skipped + 1)
+                    .for_each(|node| out.send(*node, Message::AreYouThere));
+                out.set_timer(Timer::Check, CHECK);
+            }
+            Timer::Silence => self.skip(self.others.len().min(self.skipped + 1), out),
+        }
+    }
+
+    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Effects<Self>) {
+        match message {
+            Message::Probe { round, .. } | Message::Token { round, .. } if round < self.round => {}
+            Message::Probe { round, candidate, is_beaten } => {
+                self.enter(round);
+                self.on_probe(candidate, is_beaten, out);
+            }
+            Message::Token { round, leader, lap } => {
+                self.enter(round);
+                self.on_token(leader, lap, out);
+            }
+            Message::AreYouThere => out.send(from, Message::IAmThere),
+            Message::IAmThere => {
+                if let Some(place) = self.others.iter().take(self.skipped + 1).position(|node| *node == from)
+                {
+                    self.skip(place, out);
+                }
+            }
+        }
+    }
+
+    fn skip(&mut self, skipped: usize, out: &mut Effects<Self>) {
+        self.skipped = skipped;
+        out.set_timer(Timer::Silence, SILENCE);
+    }
+
+    /// Goes on to a later round, and forgets the leader.
+    fn enter(&mut self, round: u64) {
+        if round > self.round {
+            (self.round, self.leader, self.lap) = (round, None, 0);
+            self.sent.clear();
+        }
+    }
+
+    fn elect(&mut self, after: u64, out: &mut Effects<Self>) {
+        self.enter(after.saturating_add(1));
+        out.trace("become-candidate", format!("round {}", self.round));
+        self.pass_probe(self.id, false, out);
+    }
+
+    fn on_probe(&mut self, candidate: NodeId, is_beaten: bool, out: &mut Effects<Self>) {
+        let highest = self.sent.last().copied().max(self.leader);
+        if candidate == self.id {
+            if !is_beaten && self.leader.is_none() && highest == Some(self.id) {
+                self.lead(out);
+            }
+        } else if self.is_le_lann {
+            self.pass_probe(self.id, false, out);
+            self.pass_probe(candidate, is_beaten || self.id > candidate, out);
+        } else if self.bugs.has(Bug::NoSwallow) {
+            self.pass_probe(candidate, false, out);
+        } else if Some(candidate.max(self.id)) > highest {
+            self.pass_probe(candidate.max(self.id), false, out);
+        }
+    }
+
+    fn on_token(&mut self, leader: NodeId, lap: u64, out: &mut Effects<Self>) {
+        if leader == self.id && self.leads() {
+            out.set_timer(Timer::Lap, CHECK);
+        } else if leader <= self.id {
+            // This node has restarted, and takes over.
+            self.elect(self.round, out);
+        } else if (Some(leader), lap) > (self.leader, self.lap) {
+            self.pass_token(leader, lap, out);
+        }
+    }
+
+    fn lead(&mut self, out: &mut Effects<Self>) {
+        out.trace("become-leader", format!("round {}", self.round));
+        self.pass_token(self.id, 1, out);
+    }
+
+    fn pass_probe(&mut self, candidate: NodeId, is_beaten: bool, out: &mut Effects<Self>) {
+        if self.sent.insert(candidate) {
+            self.leader = self.leader.filter(|leader| *leader > candidate);
+            self.pass(Message::Probe { round: self.round, candidate, is_beaten }, out);
+        }
+    }
+
+    fn pass_token(&mut self, leader: NodeId, lap: u64, out: &mut Effects<Self>) {
+        (self.leader, self.lap) = (Some(leader), lap);
+        self.pass(Message::Token { round: self.round, leader, lap }, out);
+    }
+
+    /// Sends to the successor. The last live node is its own.
+    fn pass(&mut self, message: Message, out: &mut Effects<Self>) {
+        out.set_timer(Timer::Missing, self.patience());
+        match self.others.get(self.skipped) {
+            Some(successor) => out.send(*successor, message),
+            None => self.on_message(self.id, message, out),
+        }
+    }
+}
+
+const ONE_TOKEN: InvariantInfo = InvariantInfo {
+    name: "one-token",
+    source: "Le Lann 1977",
+    about: "at most one node leads and makes the token",
+    otherwise: "two nodes use the resource that the token protects",
+};
+
+fn one_token(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String> {
+    let Some(own) = cluster.node(changed).filter(|node| node.leads()) else { return Ok(()) };
+    match cluster.nodes().find(|(id, node)| *id != changed && node.leads()) {
+        Some((id, other)) => Err(format!(
+            "{changed} made a token in round {}, while {id} leads in round {}",
+            own.round, other.round
+        )),
+        None => Ok(()),
+    }
+}
+
+const HIGHEST_WINS: InvariantInfo = InvariantInfo {
+    name: "highest-wins",
+    source: "Chang and Roberts 1979",
+    about: "no node wins whose probe has met a higher one",
+    otherwise: "several candidates can win one election",
+};
+
+fn highest_wins(cluster: &dyn Cluster<Ring>, changed: NodeId) -> Result<(), String> {
+    let Some(own) = cluster.node(changed).filter(|node| node.leads() && node.lap == 1) else { return Ok(()) };
+    let has_passed = |node: &Ring| node.round == own.round && node.sent.contains(&changed);
+    match cluster.nodes().find(|(id, node)| *id > changed && has_passed(node)) {
+        Some((id, _)) => Err(format!("{changed} won round {}, because {id} passed on its probe", own.round)),
+        None => Ok(()),
+    }
+}
+
+const TOKEN_RETURNS: InvariantInfo = InvariantInfo {
+    name: "token-returns",
+    source: "Le Lann 1977",
+    about: "a live node gets the token in time, or starts an election",
+    otherwise: "a lost token stops the ring for ever",
+};
+
+fn token_returns() -> Invariant<Ring> {
+    // What each node has sent last, and when.
+    let mut last = BTreeMap::new();
+    Invariant::new(TOKEN_RETURNS, move |cluster: &dyn Cluster<Ring>, changed| {
+        let (before, now) = (last.remove(&changed), cluster.now());
+        let Some(node) = cluster.node(changed).filter(|_| cluster.is_up(changed)) else { return Ok(()) };
+        let progress = (node.round, node.leader, node.lap, node.sent.len());
+        last.insert(changed, before.filter(|(known, _)| *known == progress).unwrap_or((progress, now)));
+        match before.map(|(_, since)| now - since).filter(|time| *time > node.patience() + CHECK) {
+            Some(time) => {
+                Err(format!("{changed} had no token for {} ms, and started no election", time.as_millis()))
+            }
+            None => Ok(()),
+        }
+    })
+}

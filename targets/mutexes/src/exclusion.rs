@@ -1,0 +1,53 @@
+//! The invariants that every algorithm for mutual exclusion must keep.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Cluster, Invariant, InvariantInfo, Key};
+
+/// The locks that the clients of a node hold, each with its fencing token.
+pub(crate) type Held<N> = fn(&N) -> Vec<(&Key, u64)>;
+
+pub(crate) const MUTUAL_EXCLUSION: InvariantInfo = InvariantInfo {
+    name: "mutual-exclusion",
+    source: "Dijkstra 1965",
+    about: "a lock has at most one holder",
+    otherwise: "two clients are in the critical section",
+};
+
+pub(crate) fn mutual_exclusion<N: 'static>(held: Held<N>) -> Invariant<N> {
+    Invariant::new(MUTUAL_EXCLUSION, move |cluster: &dyn Cluster<N>, changed| {
+        for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
+            let mut all =
+                cluster.nodes().flat_map(|(id, node)| held(node).into_iter().map(move |hold| (id, hold)));
+            if let Some((id, _)) = all.find(|(id, hold)| hold.0 == key && (*id, hold.1) != (changed, token)) {
+                return Err(format!(
+                    "{changed} gave the lock {key} to a client, while a client of {id} holds it"
+                ));
+            }
+        }
+        Ok(())
+    })
+}
+
+pub(crate) const TOKENS_RISE: InvariantInfo = InvariantInfo {
+    name: "tokens-rise",
+    source: "Burrows 2006, §2.4",
+    about: "each holder of a lock has a higher token than the one before it",
+    otherwise: "a resource cannot refuse a former holder",
+};
+
+pub(crate) fn tokens_rise<N: 'static>(held: Held<N>) -> Invariant<N> {
+    let mut last = BTreeMap::new();
+    Invariant::new(TOKENS_RISE, move |cluster: &dyn Cluster<N>, changed| {
+        for (key, token) in cluster.node(changed).map(held).unwrap_or_default() {
+            if let Some((id, higher)) =
+                last.insert(key.clone(), (changed, token)).filter(|(_, last)| *last > token)
+            {
+                return Err(format!(
+                    "{changed} took the lock {key} with token {token}, after {id} had it with {higher}"
+                ));
+            }
+        }
+        Ok(())
+    })
+}

@@ -1,0 +1,82 @@
+//! `accuracy`: a node that runs is not suspected without a reason.
+//!
+//! Source: Chandra and Toueg 1996, §2.3. For a *perfect* detector, the only reason is a recent crash of that node
+//! (strong accuracy). For an *eventually perfect* one, it is also a recent pause of that node, or a fault of links
+//! (eventual strong accuracy). A pause of the observer is never a reason: a detector can notice that it has not run.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View};
+use ordalia_history::FaultWindow;
+use ordalia_verdict::text::time;
+
+use super::queries::{Query, monitored, queries};
+use crate::properties::outages::Outages;
+
+pub(super) struct Accuracy;
+
+impl Checker for Accuracy {
+    fn name(&self) -> &str {
+        "accuracy"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let (outages, queries) = (Outages::of(seen.events), queries(&seen.operations));
+        let mut monitored = monitored(&queries);
+        // A node that answers is monitored, even if nobody ever trusts it.
+        for query in &queries {
+            monitored.entry(query.observer).or_insert(query.completed_ns);
+        }
+        let (mut findings, mut reported) = (Findings::of(&["false_suspicion"]), BTreeSet::new());
+        for query in queries.iter().filter(|query| query.trusted.len() < monitored.len()) {
+            let from_ns = query.remembers_from(&outages);
+            let suspected = monitored.iter().filter(|(node, since_ns)| {
+                since_ns.saturating_add(query.within_ns) < query.invoked_ns && !query.trusts(node)
+            });
+            for (node, _) in suspected {
+                if !has_reason(query, node, from_ns, &outages, &monitored)
+                    && reported.insert((query.observer, *node))
+                {
+                    findings.broken("false_suspicion", || sentence(query, node, from_ns));
+                }
+            }
+        }
+        if queries.is_empty() {
+            findings.unknown("nothing", || "no failure detector answered".to_owned());
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        super::quality::figures(run)
+    }
+}
+
+fn has_reason(
+    query: &Query<'_>,
+    node: &str,
+    from_ns: u64,
+    outages: &Outages,
+    monitored: &BTreeMap<&str, u64>,
+) -> bool {
+    // Nodes that are not monitored are servers on which the detector depends.
+    let concerns = |target: &String| target == node || !monitored.contains_key(target.as_str());
+    let explains = |fault: &FaultWindow| {
+        query.is_affected(fault, from_ns) && (fault.nodes.is_empty() || fault.nodes.iter().any(concerns))
+    };
+    outages.may_be_down(node, from_ns, query.completed_ns)
+        || !query.is_perfect && outages.all.iter().any(explains)
+}
+
+fn sentence(query: &Query<'_>, node: &str, from_ns: u64) -> String {
+    let (observer, at, since) = (query.observer, time(query.completed_ns), time(from_ns));
+    let why = match query.is_perfect {
+        true => "a perfect detector suspects only crashed nodes",
+        false => "it was not paused and the links had no faults, so it must be trusted",
+    };
+    format!("at {at} {observer} suspected {node}, which has been up since {since} or longer; {why}")
+}

@@ -1,0 +1,88 @@
+//! `completeness`: a crashed node is suspected by all nodes, within the time that their detectors promise.
+//!
+//! Source: *strong completeness* in Chandra and Toueg, *Unreliable Failure Detectors for Reliable Distributed Systems*,
+//! JACM 43(2), 1996, §2.3. A finite history cannot violate "eventually", so the detector names a bound.
+//!
+//! An answer is judged only if nothing but kills and pauses of other nodes happened within that bound. A restarted observer trusts
+//! everybody at first, and a delayed heartbeat may arrive after the crash of its sender.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View};
+use ordalia_history::FaultWindow;
+use ordalia_verdict::text::{duration, time};
+
+use super::queries::{Query, monitored, queries};
+use crate::properties::outages::Outages;
+
+/// A real process runs a little before the end of its kill is recorded.
+const RESTART_NS: u64 = 250_000_000;
+
+pub(super) struct Completeness;
+
+impl Checker for Completeness {
+    fn name(&self) -> &str {
+        "completeness"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let (outages, queries) = (Outages::of(seen.events), queries(&seen.operations));
+        let monitored = monitored(&queries);
+        let mut findings = Findings::of(&["not_detected"]);
+        let (mut judged, mut reported) = (BTreeSet::new(), BTreeSet::new());
+        for query in &queries {
+            for kill in overdue(query, &outages, &monitored) {
+                judged.insert(kill.fault);
+                let missed = kill.nodes.iter().find(|node| query.trusts(node));
+                if let Some(node) = missed.filter(|_| reported.insert((kill.fault, query.observer))) {
+                    findings.broken("not_detected", || sentence(query, node, kill));
+                }
+            }
+        }
+        if queries.is_empty() {
+            findings.unknown("nothing", || "no failure detector answered".to_owned());
+        }
+        findings.detail("kills_judged", judged.len());
+        findings.conclude()
+    }
+
+    /// A short kill proves nothing, so each run says how many it could judge.
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let judged =
+            self.check(run.history, &Budget::default()).details["kills_judged"].as_f64().unwrap_or(0.0);
+        vec![Figure::quality("kills_judged", "kills long enough to judge completeness", Unit::Count, judged)]
+    }
+}
+
+/// The kills that this answer must show.
+fn overdue<'a>(
+    query: &Query<'_>,
+    outages: &'a Outages,
+    monitored: &BTreeMap<&str, u64>,
+) -> Vec<&'a FaultWindow> {
+    let from_ns = query.invoked_ns.saturating_sub(query.within_ns);
+    let is_of_others = |fault: &&FaultWindow| {
+        ["kill", "crash", "pause"].contains(&&*fault.kind)
+            && fault.nodes.iter().all(|node| node != query.observer && monitored.contains_key(node.as_str()))
+    };
+    let lasts = |fault: &FaultWindow| {
+        fault.end_ns.is_none_or(|end_ns| end_ns.saturating_sub(RESTART_NS) > query.completed_ns)
+    };
+    let mut recent: Vec<&FaultWindow> =
+        outages.all.iter().filter(|fault| query.is_affected(fault, from_ns)).collect();
+    let is_judged = recent.iter().all(is_of_others);
+    recent.retain(|fault| is_judged && fault.kind == "kill" && fault.start_ns < from_ns && lasts(fault));
+    recent
+}
+
+fn sentence(query: &Query<'_>, node: &str, kill: &FaultWindow) -> String {
+    let (observer, at, within) = (query.observer, time(query.invoked_ns), duration(query.within_ns));
+    let since = duration(query.invoked_ns - kill.start_ns);
+    format!(
+        "at {at} {observer} still trusted {node}, which was killed {since} before; it must suspect a crashed node within {within}"
+    )
+}

@@ -1,0 +1,104 @@
+//! `detection`: clients keep asking the failure detector of their node which nodes it trusts.
+//!
+//! The checkers compare the answers with the faults, which are the truth. They know only what the clients saw, so
+//! times are as exact as the interval between two answers of one node.
+
+mod accuracy;
+mod completeness;
+mod quality;
+mod queries;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_history::Value;
+use ordalia_node::{Body, Key};
+use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use serde_json::json;
+
+use crate::settings::paced_up_to;
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "detection";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
+/// The only operation.
+const QUERY: &str = "trusted";
+/// The maximum rate, whatever the settings say: each answer lists all nodes.
+const MOST_A_SECOND: f64 = 200.0;
+/// The number of final queries of each thread, one a second. Larger clusters get more time to correct their mistakes.
+const FINAL_QUERIES: (u64, u64) = (7, 20);
+
+/// The checkers of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: "completeness",
+        about: "every failure detector suspects a crashed node within the time that it promises",
+        make: |_| Box::new(completeness::Completeness),
+    },
+    CheckerInfo {
+        name: "accuracy",
+        about: "no failure detector suspects a node that runs, unless a recent fault explains it",
+        make: |_| Box::new(accuracy::Accuracy),
+    },
+];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Detection {
+    settings: WorkloadSettings,
+}
+
+impl Detection {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+}
+
+fn queries() -> impl Generator {
+    generators::repeat(Op { f: QUERY, key: None, value: Value::Null })
+}
+
+impl Workload for Detection {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        paced_up_to(MOST_A_SECOND, &self.settings, queries())
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let count = (u64::from(self.settings.nodes) / 2 + 5).clamp(FINAL_QUERIES.0, FINAL_QUERIES.1);
+        Box::new(generators::each_thread(move |_| {
+            generators::limit(count, generators::delay(1_000_000_000, queries()))
+        }))
+    }
+
+    fn request(&self, _: &Op) -> Body {
+        Body::of(&DetectionRequest::Members { key: Key::new(NODES) })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(Trusted { nodes, within_ms, is_perfect }) => {
+                Completion::ok(json!({ "nodes": nodes, "within_ms": within_ms, "is_perfect": is_perfect }))
+            }
+            None => Completion::unread(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(accuracy::Accuracy),
+            Box::new(completeness::Completeness),
+            Box::new(Stats::default().expecting([QUERY])),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

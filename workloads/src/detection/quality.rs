@@ -1,0 +1,104 @@
+//! How fast a failure detector is, and how often it errs.
+//!
+//! Source: Chen, Toueg, Aguilera, *On the Quality of Service of Failure Detectors*, IEEE ToC 51(5), 2002, §2. A paused
+//! or partitioned node has not crashed, so it is a mistake to suspect it. A kill that ends before it is detected has no
+//! detection time, so read that time together with the share of the crashes that were detected.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::{Figure, Measured, Unit};
+
+use super::queries::{Query, monitored, queries};
+use crate::properties::averages::{mean, quantile_ms};
+use crate::properties::outages::Outages;
+
+/// What one observer believes of one node, compared with the truth.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Belief {
+    /// It runs and is trusted.
+    Right,
+    /// It runs, but is suspected since this time.
+    Mistaken(u64),
+    /// It is down, but still trusted.
+    Late,
+    /// It has not been trusted since it last started.
+    Absent,
+}
+
+#[derive(Default)]
+struct Totals {
+    crashes: u32,
+    detections_ns: Vec<u64>,
+    mistakes: u32,
+    corrections_ns: Vec<u64>,
+    right_answers: u32,
+    wrong_answers: u32,
+}
+
+pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+    let (outages, mut queries) = (Outages::of(&run.history.events), queries(&run.history.operations));
+    queries.retain(|query| query.invoked_ns < run.load_ns);
+    let (nodes, mut totals) = (monitored(&queries), Totals::default());
+    let mut observers: BTreeMap<&str, Vec<Belief>> = BTreeMap::new();
+    for query in &queries {
+        let beliefs = observers.entry(query.observer).or_insert_with(|| vec![Belief::Absent; nodes.len()]);
+        for (node, belief) in nodes.keys().zip(beliefs).filter(|(node, _)| **node != query.observer) {
+            *belief = totals.add(*belief, query, node, &outages);
+        }
+    }
+    let pair_minutes = (observers.len() * nodes.len().saturating_sub(1)) as f64 * run.load_ns as f64 / 60e9;
+    let detected = totals.detections_ns.len() as f64 / f64::from(totals.crashes);
+    let mistake_ms = mean(totals.corrections_ns.iter().map(|ns| *ns as f64 / 1e6));
+    let accuracy = f64::from(totals.right_answers) / f64::from(totals.right_answers + totals.wrong_answers);
+    let messages = run.messages_per(run.nodes.into(), |sent| sent.maintenance) / (run.load_ns as f64 / 1e9);
+    vec![
+        Figure::cost(
+            "detection_ms",
+            "detection time",
+            Unit::Milliseconds,
+            quantile_ms(totals.detections_ns, 0.5),
+        ),
+        Figure::quality("detected", "crashes detected before the restart", Unit::Fraction, detected),
+        Figure::cost(
+            "false_suspicions",
+            "false suspicions per pair of nodes and minute",
+            Unit::Count,
+            f64::from(totals.mistakes) / pair_minutes,
+        ),
+        Figure::cost("mistake_ms", "mistake duration", Unit::Milliseconds, mistake_ms),
+        Figure::quality("query_accuracy", "query accuracy", Unit::Fraction, accuracy),
+        Figure::cost("messages_per_node", "messages per node", Unit::PerSecond, messages),
+    ]
+}
+
+impl Totals {
+    /// Counts what an answer says of a node, and returns the new belief.
+    fn add(&mut self, before: Belief, query: &Query<'_>, node: &str, outages: &Outages) -> Belief {
+        let (now_ns, is_trusted) = (query.completed_ns, query.trusts(node));
+        if outages.may_be_down(node, now_ns, now_ns) {
+            let kill = outages.kill(node, now_ns).filter(|_| matches!(before, Belief::Right | Belief::Late));
+            let Some(kill) = kill else { return Belief::Absent };
+            self.crashes += u32::from(before == Belief::Right);
+            self.detections_ns.extend((!is_trusted).then(|| now_ns - kill.start_ns));
+            return if is_trusted { Belief::Late } else { Belief::Absent };
+        }
+        // A detector may notice a short crash only after the restart. That is no mistake.
+        let has_restarted = || outages.may_be_down(node, now_ns.saturating_sub(query.within_ns), now_ns);
+        let after = match before {
+            _ if is_trusted => Belief::Right,
+            Belief::Right if !has_restarted() => Belief::Mistaken(now_ns),
+            Belief::Mistaken(_) => before,
+            _ => return Belief::Absent,
+        };
+        match (before, after) {
+            (Belief::Right, Belief::Mistaken(_)) => self.mistakes += 1,
+            (Belief::Mistaken(since_ns), Belief::Right) => {
+                self.corrections_ns.push(now_ns.saturating_sub(since_ns))
+            }
+            _ => {}
+        }
+        self.right_answers += u32::from(is_trusted);
+        self.wrong_answers += u32::from(!is_trusted);
+        after
+    }
+}

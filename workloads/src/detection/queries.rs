@@ -1,0 +1,84 @@
+//! The answers of the failure detectors in a history.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::{FaultWindow, Operation, Outcome, Value};
+
+use crate::properties::outages::{Outages, overlaps};
+
+/// Messages and writes that a fault has delayed are still under way for this time after its end.
+const LINGER_NS: u64 = 2_000_000_000;
+
+/// One answer.
+pub(super) struct Query<'a> {
+    /// The node that answered.
+    pub observer: &'a str,
+    /// The nodes that it did not suspect, sorted.
+    pub trusted: Vec<&'a str>,
+    pub invoked_ns: u64,
+    pub completed_ns: u64,
+    /// The detection time that it promised.
+    pub within_ns: u64,
+    pub is_perfect: bool,
+}
+
+/// The answers, in order of invocation.
+pub(super) fn queries(operations: &[Operation]) -> Vec<Query<'_>> {
+    operations
+        .iter()
+        .filter(|one| one.f == super::QUERY && one.outcome == Outcome::Ok)
+        .filter_map(Query::of)
+        .collect()
+}
+
+/// The nodes that are monitored, each with the time at which it was first trusted.
+pub(super) fn monitored<'a>(queries: &[Query<'a>]) -> BTreeMap<&'a str, u64> {
+    let mut since = BTreeMap::new();
+    for query in queries {
+        for node in &query.trusted {
+            since.entry(*node).or_insert(query.completed_ns);
+        }
+    }
+    since
+}
+
+impl<'a> Query<'a> {
+    fn of(one: &'a Operation) -> Option<Self> {
+        let mut trusted: Vec<&str> =
+            one.output["nodes"].as_array()?.iter().filter_map(Value::as_str).collect();
+        trusted.sort_unstable();
+        Some(Self {
+            observer: one.node.as_deref()?,
+            trusted,
+            invoked_ns: one.invoked_ns,
+            completed_ns: one.completed_ns?,
+            within_ns: one.output["within_ms"].as_u64()?.saturating_mul(1_000_000),
+            is_perfect: one.output["is_perfect"] == true,
+        })
+    }
+
+    pub fn trusts(&self, node: &str) -> bool {
+        self.trusted.binary_search(&node).is_ok()
+    }
+
+    /// Whether a fault had effects between a time and this answer. Faults of clocks never count, because promises are
+    /// about the true time.
+    pub fn is_affected(&self, fault: &FaultWindow, from_ns: u64) -> bool {
+        let lingers = ["delay", "disk"].contains(&&*fault.kind);
+        fault.kind != "clock"
+            && overlaps(fault, from_ns.saturating_sub(if lingers { LINGER_NS } else { 0 }), self.completed_ns)
+    }
+
+    /// The start of the time that can explain a suspicion. A node that stands still keeps what it believes, so time
+    /// counts only while no node does.
+    pub fn remembers_from(&self, outages: &Outages) -> u64 {
+        let memory_ns = self.within_ns.saturating_mul(2);
+        let mut from_ns = self.invoked_ns.saturating_sub(memory_ns);
+        for stop in outages.all.iter().rev().filter(|fault| ["pause", "disk"].contains(&&*fault.kind)) {
+            if self.is_affected(stop, from_ns) {
+                from_ns = from_ns.min(stop.start_ns.saturating_sub(memory_ns));
+            }
+        }
+        from_ns
+    }
+}

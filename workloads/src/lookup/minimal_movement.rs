@@ -1,0 +1,92 @@
+//! `minimal-movement`: a key moves only from a node that leaves, or to a node that joins.
+//!
+//! Source: *monotonicity* in Karger et al., *Consistent Hashing and Random Trees*, STOC 1997, §4.1. A kill is a leave,
+//! and a restart is a join. Without this property, one node more or less moves almost all keys.
+
+use ordalia_checker::wording::{OfKey, by_key, of_key};
+use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View};
+use ordalia_history::{Operation, Outcome};
+use ordalia_verdict::text::time;
+
+use super::REPAIR_NS;
+use crate::properties::averages::mean;
+use crate::properties::outages::Outages;
+
+pub(super) struct MinimalMovement;
+
+/// The answers about a key, each with the owner that it names.
+fn owners<'a>(of: &OfKey<'a>) -> Vec<(&'a Operation, &'a str)> {
+    let answered = of.operations.iter().filter(|one| one.outcome == Outcome::Ok);
+    answered.filter_map(|one| Some((*one, one.output["owner"].as_str()?))).collect()
+}
+
+impl Checker for MinimalMovement {
+    fn name(&self) -> &str {
+        "minimal-movement"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let outages = Outages::of(seen.events);
+        let is_away = |node: &str, during: &Operation| {
+            outages.may_be_down(
+                node,
+                during.invoked_ns.saturating_sub(REPAIR_NS),
+                during.completed_ns.unwrap_or(u64::MAX),
+            )
+        };
+        let (mut findings, mut pairs) = (Findings::of(&["moved"]), 0);
+        for of in by_key(&seen.operations) {
+            let owners = owners(&of);
+            for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
+                pairs += 1;
+                if old != new && !is_away(old, later) && !is_away(new, earlier) {
+                    let (key, before, after) =
+                        (of_key(of.key), time(earlier.invoked_ns), time(later.invoked_ns));
+                    findings.broken("moved", || {
+                        format!("{key}its owner was {old} at {before} and {new} at {after}; a key may move only if the old owner leaves or the new one joins")
+                    });
+                }
+            }
+        }
+        if pairs == 0 {
+            findings.unknown("nothing", || "no key was located twice".to_owned());
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let hops = mean(run.load("lookup").filter_map(|one| one.output["hops"].as_f64()));
+        let requests = run.load("lookup").count() + run.load("insert").count();
+        vec![
+            Figure::cost("hops", "hops per lookup", Unit::Count, hops),
+            Figure::cost(
+                "messages_per_request",
+                "messages per request",
+                Unit::Count,
+                run.messages_per(requests, |sent| sent.operation),
+            ),
+            Figure::cost("moved", "keys that move when one node leaves", Unit::Fraction, moved(run)),
+        ]
+    }
+}
+
+/// Of the answers while exactly one node is down, the share that names another owner than the last answer.
+fn moved(run: &Measured<'_>) -> f64 {
+    /// By then the others have noticed the crash. Before it, requests for the keys that move are not answered.
+    const NOTICED_NS: u64 = 600_000_000;
+    let outages = Outages::of(&run.history.events);
+    let is_one_down =
+        |at_ns: u64| outages.down(at_ns) == 1 && outages.down(at_ns.saturating_sub(NOTICED_NS)) == 1;
+    mean(by_key(&run.history.operations).iter().flat_map(|of| {
+        let owners = owners(of);
+        let last = owners.last().map(|(_, owner)| *owner);
+        owners
+            .into_iter()
+            .filter(|(one, _)| is_one_down(one.invoked_ns))
+            .map(move |(_, owner)| Some(owner) != last)
+    }))
+}

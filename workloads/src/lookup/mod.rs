@@ -1,0 +1,111 @@
+//! `lookup`: clients insert new keys into a distributed hash table, and look up earlier ones.
+//!
+//! Each answer names the owner of the key, and the hops on the way there. When the table has had time to repair itself,
+//! all keys are looked up once more.
+
+mod minimal_movement;
+mod no_lost_key;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_history::Value;
+use ordalia_node::Body;
+use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use rand::RngExt;
+use serde_json::json;
+
+use crate::keys::{key, rng};
+use crate::settings::{paced_up_to, request_key};
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "lookup";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
+/// The maximum rate, whatever the settings say: keys are never removed.
+const MOST_A_SECOND: f64 = 100.0;
+/// One in so many operations is an insert.
+const INSERT_EVERY: u64 = 5;
+const REPAIR_NS: u64 = REPAIR_MS * 1_000_000;
+
+/// The checkers of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: "no-lost-key",
+        about: "a lookup finds an inserted key with its value, unless the table is being repaired",
+        make: |_| Box::new(no_lost_key::NoLostKey),
+    },
+    CheckerInfo {
+        name: "minimal-movement",
+        about: "a key moves only from a node that leaves, or to a node that joins",
+        make: |_| Box::new(minimal_movement::MinimalMovement),
+    },
+];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Lookup {
+    settings: WorkloadSettings,
+}
+
+impl Lookup {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+}
+
+fn lookup(number: u64) -> Op {
+    Op { f: "lookup", key: Some(key(number)), value: Value::Null }
+}
+
+impl Workload for Lookup {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let mut rng = rng(self.settings.seed, 0);
+        let op = move |number: u64| match (number / INSERT_EVERY, number % INSERT_EVERY) {
+            (new, 0) => Op { f: "insert", key: Some(key(new)), value: new.into() },
+            (newest, _) => lookup(rng.random_range(0..=newest)),
+        };
+        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops((0..).map(op)))
+    }
+
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        let all = generators::ops((0..invoked.div_ceil(INSERT_EVERY)).map(lookup));
+        Box::new(generators::then(generators::sleep(REPAIR_NS + 1), all))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let key = request_key(op);
+        Body::of(&match op.f {
+            "insert" => LookupRequest::Insert { key, value: op.value.clone() },
+            _ => LookupRequest::Lookup { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(Located { owner, hops, value }) => {
+                Completion::ok(json!({ "value": value, "owner": owner, "hops": hops }))
+            }
+            None if op.f == "lookup" => Completion::unread(op, reply),
+            None => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(no_lost_key::NoLostKey),
+            Box::new(minimal_movement::MinimalMovement),
+            Box::new(Stats { min_answered: 3, ..Stats::default() }.expecting(REQUIRES.iter().copied())),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,64 @@
+//! `no-lost-key`: a lookup finds a key whose insert was acknowledged, and never a value that was not inserted.
+//!
+//! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
+
+use ordalia_checker::wording::{by_key, of_key, show};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_history::{Operation, Outcome, fault_windows};
+use ordalia_verdict::text::time;
+
+use super::REPAIR_NS;
+use crate::properties::outages::overlaps;
+
+pub(super) struct NoLostKey;
+
+impl Checker for NoLostKey {
+    fn name(&self) -> &str {
+        "no-lost-key"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let faults = fault_windows(seen.events);
+        let is_calm = |one: &Operation| {
+            let (from_ns, to_ns) =
+                (one.invoked_ns.saturating_sub(REPAIR_NS), one.completed_ns.unwrap_or(u64::MAX));
+            !faults.iter().any(|fault| overlaps(fault, from_ns, to_ns))
+        };
+        let (mut findings, mut judged) = (Findings::of(&["lost", "made_up"]), 0);
+        for of in by_key(&seen.operations) {
+            let insert = of.operations.iter().find(|one| one.f == "insert" && one.outcome != Outcome::Fail);
+            let acknowledged_ns =
+                insert.filter(|one| one.outcome == Outcome::Ok).and_then(|one| one.completed_ns);
+            for lookup in of.operations.iter().filter(|one| one.f == "lookup" && one.outcome == Outcome::Ok) {
+                let (value, owner) =
+                    (&lookup.output["value"], lookup.output["owner"].as_str().unwrap_or("?"));
+                let start = || format!("{}at {} its owner {owner}", of_key(of.key), time(lookup.invoked_ns));
+                if !value.is_null() && insert.is_none_or(|insert| insert.input != *value) {
+                    findings.broken("made_up", || {
+                        format!("{} returned {}, which nobody inserted", start(), show(value))
+                    });
+                }
+                let Some(since_ns) = acknowledged_ns.filter(|ns| *ns < lookup.invoked_ns && is_calm(lookup))
+                else {
+                    continue;
+                };
+                judged += 1;
+                if value.is_null() {
+                    findings.broken("lost", || {
+                        format!("{} did not find it, although its insert was acknowledged at {} and the table had time to repair itself", start(), time(since_ns))
+                    });
+                    break;
+                }
+            }
+        }
+        if judged == 0 {
+            findings.unknown("nothing", || "no inserted key was looked up in a repaired table".to_owned());
+        }
+        findings.detail("lookups_judged", judged);
+        findings.conclude()
+    }
+}

@@ -1,0 +1,49 @@
+//! When each node was down, according to the faults in a history.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::{Event, FaultWindow, fault_windows};
+
+/// The faults of a history.
+pub(crate) struct Outages {
+    /// All of them, in order of their start.
+    pub all: Vec<FaultWindow>,
+    /// Those that may have ended the process of each node.
+    crashes: BTreeMap<String, Vec<FaultWindow>>,
+}
+
+impl Outages {
+    pub fn of(events: &[Event]) -> Self {
+        let all = fault_windows(events);
+        let mut crashes: BTreeMap<String, Vec<FaultWindow>> = BTreeMap::new();
+        for fault in
+            all.iter().filter(|fault| ["kill", "crash", "restart-all", "disk"].contains(&&*fault.kind))
+        {
+            let alone = FaultWindow { nodes: Vec::new(), ..fault.clone() };
+            fault.nodes.iter().for_each(|node| crashes.entry(node.clone()).or_default().push(alone.clone()));
+        }
+        Self { all, crashes }
+    }
+
+    /// The earliest fault that certainly keeps a node down at this time. Only a kill does so from its start to its end.
+    pub fn kill(&self, node: &str, at_ns: u64) -> Option<&FaultWindow> {
+        self.crashes.get(node)?.iter().find(|fault| fault.kind == "kill" && overlaps(fault, at_ns, at_ns))
+    }
+
+    /// Whether a node may have been down at some time between these two.
+    pub fn may_be_down(&self, node: &str, from_ns: u64, to_ns: u64) -> bool {
+        self.crashes
+            .get(node)
+            .is_some_and(|faults| faults.iter().any(|fault| overlaps(fault, from_ns, to_ns)))
+    }
+
+    /// The number of nodes that may be down at this time.
+    pub fn down(&self, at_ns: u64) -> usize {
+        self.crashes.keys().filter(|node| self.may_be_down(node, at_ns, at_ns)).count()
+    }
+}
+
+/// Whether a fault was active at some time between these two.
+pub(crate) fn overlaps(fault: &FaultWindow, from_ns: u64, to_ns: u64) -> bool {
+    fault.start_ns <= to_ns && fault.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
+}

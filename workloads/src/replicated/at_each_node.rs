@@ -1,0 +1,49 @@
+//! `set-full` for the copy at each node.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use ordalia_checker::properties::SetFull;
+use ordalia_checker::{Budget, Checker, Figure, Judgement, Measured, Scope, View};
+use ordalia_history::{Name, Operation, Value};
+
+use super::final_reads;
+
+/// Checks each node as a set: every broadcast or add adds an element, and the reads on the node return it.
+///
+/// Only nodes that were read after all messages had time to arrive are checked. A node with a damaged disk may not run
+/// then, and if there are more nodes than threads, some have no client.
+pub(super) struct AtEachNode(pub SetFull);
+
+impl Checker for AtEachNode {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        super::spread::figures(run)
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        let nodes: BTreeSet<&Name> =
+            final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
+        let at = |one: &Operation, f: &str, node: &Name| {
+            let key = Some(Value::from(node.as_str()));
+            Operation { f: f.into(), key, ..one.clone() }
+        };
+        let operations = seen.operations.iter().flat_map(|one| match one.f.as_str() {
+            "broadcast" | "add" => nodes.iter().map(|node| at(one, "add", node)).collect(),
+            "read" => nodes
+                .iter()
+                .filter(|of| one.node.as_ref() == Some(**of))
+                .map(|of| at(one, "read", of))
+                .collect(),
+            _ => Vec::new(),
+        });
+        self.0.judge(&View { events: seen.events, operations: Cow::Owned(operations.collect()) }, budget)
+    }
+}

@@ -1,0 +1,103 @@
+//! `causal-order`: no node delivers a message before one that its sender had delivered before it.
+//!
+//! Source: Birman, Schiper, Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM TOCS 9(3), 1991, §4.
+//!
+//! Assumes: a `read` lists the messages in the order of their delivery, and a node delivers its own message when it
+//! sends it. So the list of the sender shows what happened before a message. That order is judged in the last read of
+//! each node. And every read that has a message must have all that a read at its sender had returned before it.
+//! Without this property, a reply can be seen before its question.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_verdict::text::time;
+
+use crate::properties::outages::Outages;
+
+pub(super) struct CausalOrder;
+
+impl Checker for CausalOrder {
+    fn name(&self) -> &str {
+        "causal-order"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let named = |f: &'static str| seen.operations.iter().filter(move |one| one.f == f);
+        let senders: HashMap<&Value, &str> =
+            named("broadcast").filter_map(|one| Some((&one.input, one.node.as_deref()?))).collect();
+        let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
+        let mut findings = Findings::of(&["out_of_order", "cause_missing"]);
+        check_causes(seen, &mut findings);
+        for (node, list) in &lists {
+            let places: HashMap<&Value, usize> = list.iter().zip(0..).collect();
+            for (sender, history) in &lists {
+                if let Some((cause, effect)) =
+                    inversion(history, &places, |message| senders.get(message) == Some(sender))
+                {
+                    findings.broken("out_of_order", || {
+                        format!("{node} delivered message {effect} before {cause}, but {sender} had delivered {cause} when it sent {effect}; a cause must be delivered before its effect")
+                    });
+                }
+            }
+        }
+        if lists.is_empty() || senders.is_empty() {
+            findings.unknown("nothing", || "expected broadcasts and reads with their nodes".to_owned());
+        }
+        findings.conclude()
+    }
+}
+
+/// Checks in each read the last message of each sender, whose causes include those of its earlier ones.
+fn check_causes(seen: &View<'_>, findings: &mut Findings) {
+    let outages = Outages::of(seen.events);
+    let mut last_reads: BTreeMap<&str, (&Operation, &[Value])> = BTreeMap::new();
+    let mut sent: BTreeMap<&str, Vec<(&Value, &[Value])>> = BTreeMap::new();
+    for one in seen.operations.iter() {
+        if let Some((node, list)) = list(one).filter(|_| one.f == "read") {
+            last_reads.insert(node, (one, list));
+            let has: HashSet<&Value> = list.iter().collect();
+            let missing = sent.iter().find_map(|(sender, all)| {
+                let (effect, causes) = all.iter().rfind(|(effect, _)| has.contains(effect))?;
+                Some((sender, effect, causes.iter().find(|cause| !has.contains(cause))?))
+            });
+            let Some((sender, effect, cause)) = missing else { continue };
+            findings.broken("cause_missing", || {
+                format!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", time(one.invoked_ns))
+            });
+        } else if let Some(node) = one.node.as_deref().filter(|_| one.f == "broadcast")
+            && let Some((read, causes)) = last_reads.get(node)
+            && read.complete_index < Some(one.invoke_index)
+            // A crash may take deliveries back.
+            && !outages.may_be_down(node, read.invoked_ns, one.completed_ns.unwrap_or(u64::MAX))
+        {
+            sent.entry(node).or_default().push((&one.input, causes));
+        }
+    }
+}
+
+fn list(read: &Operation) -> Option<(&str, &Vec<Value>)> {
+    read.node.as_deref().zip(read.output.as_array()).filter(|_| read.outcome == Outcome::Ok)
+}
+
+/// A message in the list of a sender, and a later one of its own that another node has delivered first.
+fn inversion<'a>(
+    history: &'a [Value],
+    places: &HashMap<&Value, usize>,
+    is_own: impl Fn(&Value) -> bool,
+) -> Option<(&'a Value, &'a Value)> {
+    let place = |message: &Value| places.get(message).copied().unwrap_or(usize::MAX);
+    let mut latest = history.first()?;
+    for message in history {
+        if place(message) >= place(latest) {
+            latest = message;
+        } else if is_own(message) {
+            return Some((latest, message));
+        }
+    }
+    None
+}

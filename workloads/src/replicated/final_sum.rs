@@ -1,0 +1,77 @@
+//! `final-sum`: at the end all nodes have the same counter, and it is the sum of what was added.
+//!
+//! Source: the checker of Maelstrom's `pn-counter`. The sum has all acknowledged additions, and any of those with an
+//! unknown outcome. Earlier reads are not judged, because a node may not have heard of any addition yet.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View};
+use ordalia_history::Outcome;
+
+use super::final_reads;
+
+/// The most possible sums that are kept.
+const MOST_SUMS: usize = 100_000;
+
+pub(super) struct FinalSum;
+
+impl Checker for FinalSum {
+    fn name(&self) -> &str {
+        "final-sum"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["wrong_sum", "diverged"]);
+        let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
+        let values: BTreeMap<_, _> =
+            reads.filter_map(|read| Some((read.node.as_deref()?, &read.output))).collect();
+        let (Some(sums), Some((first, agreed))) = (possible_sums(seen), values.first_key_value()) else {
+            let why =
+                "expected final reads 5 s after the last addition, and few additions with an unknown outcome";
+            findings.unknown("nothing", || why.to_owned());
+            return findings.conclude();
+        };
+        for (node, value) in &values {
+            if !value.as_i64().is_some_and(|value| sums.contains(&value)) {
+                findings.broken("wrong_sum", || {
+                    format!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once", text(&sums))
+                });
+            } else if value != agreed {
+                findings.broken("diverged", || {
+                    format!("at the end the counter of {node} is {value} and that of {first} is {agreed}; all copies must converge")
+                });
+            }
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        super::spread::figures(run)
+    }
+}
+
+/// `None` if there are too many.
+fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
+    let deltas = |outcome| {
+        seen.operations
+            .iter()
+            .filter(move |one| one.f == "add" && one.outcome == outcome)
+            .filter_map(|add| add.input.as_i64())
+    };
+    let certain = BTreeSet::from([deltas(Outcome::Ok).fold(0, i64::saturating_add)]);
+    deltas(Outcome::Info).try_fold(certain, |sums, delta| {
+        (sums.len() <= MOST_SUMS)
+            .then(|| sums.iter().flat_map(|sum| [*sum, sum.saturating_add(delta)]).collect())
+    })
+}
+
+fn text(sums: &BTreeSet<i64>) -> String {
+    match sums.first().zip(sums.last()) {
+        Some((least, most)) if least < most => format!("one of {} sums from {least} to {most}", sums.len()),
+        _ => sums.iter().map(i64::to_string).collect(),
+    }
+}

@@ -1,0 +1,212 @@
+//! Workloads for data that every node has a copy of: Maelstrom's `broadcast`, `g-set`, `g-counter` and `pn-counter`,
+//! and `causal`, which is `broadcast` with a check of the order.
+//!
+//! Clients update and read the copy of their node. When all faults are healed and some seconds have passed, every
+//! thread reads once more, and every copy must have all updates. Before any broadcast, each node receives its
+//! neighbours in a grid.
+
+mod at_each_node;
+mod causal_order;
+mod final_sum;
+mod spread;
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::properties::SetFull;
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_history::{Operation, Value};
+use ordalia_node::{Body, NodeId};
+use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use rand::RngExt;
+use serde_json::json;
+
+use crate::keys::rng;
+use crate::settings::paced_up_to;
+use at_each_node::AtEachNode;
+use causal_order::CausalOrder;
+use final_sum::FinalSum;
+
+/// The maximum rate, whatever the settings say: each read returns all messages so far.
+const MOST_A_SECOND: f64 = 50.0;
+
+/// The percentage of reads.
+const READS: u32 = 20;
+
+/// How long the nodes have at the end to exchange their messages.
+const CONVERGE_NS: u64 = 5_000_000_000;
+/// The delay before a failed final read is repeated.
+const RETRY_NS: u64 = 100_000_000;
+
+/// The checker of `causal`.
+pub(crate) static CAUSAL_ORDER: &[CheckerInfo] = &[CheckerInfo {
+    name: "causal-order",
+    about: "no node delivers a message before one that its sender had delivered before it",
+    make: |_| Box::new(CausalOrder),
+}];
+
+/// The checker of the counters.
+pub(crate) static FINAL_SUM: &[CheckerInfo] = &[CheckerInfo {
+    name: "final-sum",
+    about: "at the end all nodes have the same counter, and it is the sum of what was added",
+    make: |_| Box::new(FinalSum),
+}];
+
+/// What the nodes replicate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Data {
+    /// Messages, in any order.
+    Broadcast,
+    /// Messages, in causal order.
+    Causal,
+    /// A set that only grows.
+    GSet,
+    /// A counter that only grows.
+    GCounter,
+    /// A counter that goes up and down.
+    PnCounter,
+}
+
+impl Data {
+    /// The name of its workload.
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Data::Broadcast => "broadcast",
+            Data::Causal => "causal",
+            Data::GSet => "g-set",
+            Data::GCounter => "g-counter",
+            Data::PnCounter => "pn-counter",
+        }
+    }
+
+    /// The types of request that a target must support.
+    pub(crate) const fn requires(self) -> &'static [&'static str] {
+        if self.is_broadcast() { &["topology", "broadcast", "read"] } else { &["add", "read"] }
+    }
+
+    const fn is_broadcast(self) -> bool {
+        matches!(self, Data::Broadcast | Data::Causal)
+    }
+
+    /// The name of the operation that updates it.
+    const fn update(self) -> &'static str {
+        if self.is_broadcast() { "broadcast" } else { "add" }
+    }
+}
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Replicated {
+    data: Data,
+    settings: WorkloadSettings,
+}
+
+impl Replicated {
+    /// A workload with these settings.
+    pub fn new(data: Data, settings: &WorkloadSettings) -> Self {
+        Self { data, settings: *settings }
+    }
+}
+
+/// The neighbours of each node in a grid that is about as wide as high.
+fn grid(nodes: u16) -> Value {
+    let width = (1..=nodes).find(|width| width * width >= nodes).unwrap_or(1);
+    let near = |one: u16, other: u16| {
+        let (one, other) = (one - 1, other - 1);
+        let (rows, columns) = ((one / width).abs_diff(other / width), (one % width).abs_diff(other % width));
+        rows + columns == 1
+    };
+    let neighbours = |node: NodeId| {
+        let all = NodeId::all(nodes).into_iter().filter(|other| near(node.number(), other.number()));
+        (node.to_string(), all.map(|other| other.to_string()).collect::<Vec<_>>())
+    };
+    json!(NodeId::all(nodes).into_iter().map(neighbours).collect::<BTreeMap<_, _>>())
+}
+
+fn read() -> Op {
+    Op { f: "read", key: None, value: Value::Null }
+}
+
+/// The reads that began when all updates had had time to arrive.
+fn final_reads(operations: &[Operation]) -> impl Iterator<Item = &Operation> {
+    let last_ns = operations.iter().rfind(|one| one.f != "read").map_or(0, |one| one.invoked_ns);
+    operations
+        .iter()
+        .filter(move |one| one.f == "read" && one.invoked_ns >= last_ns.saturating_add(CONVERGE_NS))
+}
+
+impl Workload for Replicated {
+    fn name(&self) -> &'static str {
+        self.data.name()
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        self.data.requires()
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (data, mut rng) = (self.data, rng(self.settings.seed, 0));
+        let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };
+        let mixed = (0..).map(move |number| match data {
+            _ if rng.random_range(0..100) < READS => read(),
+            Data::GCounter => update(rng.random_range(0..=5)),
+            Data::PnCounter => update(rng.random_range(-5..=5)),
+            _ => update(number),
+        });
+        let mixed = paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(mixed));
+        if !data.is_broadcast() {
+            return mixed;
+        }
+        let topology = Op { f: "topology", key: None, value: grid(self.settings.nodes) };
+        let topologies = generators::each_thread(move |_| generators::once(topology.clone()));
+        Box::new(generators::then(topologies, mixed))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let retried = |_| generators::until_ok(generators::delay(RETRY_NS, generators::repeat(read())));
+        Box::new(generators::then(generators::sleep(CONVERGE_NS), generators::each_thread(retried)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let value = op.value.clone();
+        Body::of(&match op.f {
+            "topology" => ReplicaRequest::Topology { topology: value },
+            "broadcast" => ReplicaRequest::Broadcast { message: value },
+            "add" if self.data == Data::GSet => ReplicaRequest::Add(Addition::Element { element: value }),
+            "add" => ReplicaRequest::Add(Addition::Delta { delta: value.as_i64().unwrap_or(0) as i32 }),
+            _ => ReplicaRequest::Read,
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match (op.f, reply.answer()) {
+            ("read", Some(ReplicaAnswer::ReadOk { messages, value })) => {
+                Completion::ok(match (self.data, value) {
+                    (Data::Broadcast | Data::Causal, _) => messages,
+                    (Data::GSet, Value::Null) => json!([]),
+                    (_, Value::Null) => json!(0),
+                    (_, value) => value,
+                })
+            }
+            ("read", _) => Completion::unread(op, reply),
+            ("topology", Some(ReplicaAnswer::TopologyOk))
+            | ("broadcast", Some(ReplicaAnswer::BroadcastOk))
+            | ("add", Some(ReplicaAnswer::AddOk)) => Completion::ok(op.value.clone()),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let mut checkers: Vec<Box<dyn Checker>> = match self.data {
+            Data::Broadcast | Data::GSet => vec![Box::new(AtEachNode(SetFull::default()))],
+            Data::Causal => vec![Box::new(AtEachNode(SetFull::default())), Box::new(CausalOrder)],
+            Data::GCounter | Data::PnCounter => vec![Box::new(FinalSum)],
+        };
+        // The final reads decide, so a few reads are enough.
+        checkers
+            .push(Box::new(Stats::default().expecting([self.data.update()]).sparing(["topology", "read"])));
+        checkers.push(Box::new(Availability::default()));
+        checkers.push(Box::new(Recovery::default()));
+        checkers
+    }
+}

@@ -1,0 +1,36 @@
+//! How fast updates reach all nodes, and with how many messages.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_history::Operation;
+use ordalia_vocabulary::replicated::LEARN;
+
+use crate::properties::averages::mean;
+
+/// The figures of the updates that the nodes report with [`LEARN`].
+pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+    let mut by_update: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
+    for event in run.history.operations.iter().filter(|one| one.f == LEARN) {
+        let update = event.key.as_ref().and_then(|key| key.as_str()).unwrap_or_default();
+        by_update.entry(update).or_default().push(event);
+    }
+    let spread_ms = mean(by_update.values().filter_map(|events| spread_ms(events, run.nodes)));
+    let round_ms = by_update.values().flatten().find_map(|event| event.output.as_f64()).unwrap_or(f64::NAN);
+    // One message carries many updates, so all that are sent in the meantime count for each of them.
+    let messages =
+        run.messages_per(run.nodes.into(), |sent| sent.operation) * spread_ms / (run.load_ns as f64 / 1e6);
+    vec![
+        Figure::cost("rounds", "rounds until all nodes have an update", Unit::Count, spread_ms / round_ms),
+        Figure::cost("spread_ms", "time until all nodes have an update", Unit::Milliseconds, spread_ms),
+        Figure::cost("spread_messages", "messages per node in that time", Unit::Count, messages),
+    ]
+}
+
+/// The time from the first event until every node has had one.
+fn spread_ms(events: &[&Operation], nodes: u16) -> Option<f64> {
+    let mut reached = BTreeSet::new();
+    let last =
+        events.iter().find(|event| reached.insert(&event.node) && reached.len() == usize::from(nodes))?;
+    Some(last.invoked_ns.saturating_sub(events.first()?.invoked_ns) as f64 / 1e6)
+}

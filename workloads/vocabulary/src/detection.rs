@@ -1,0 +1,46 @@
+//! The output of a failure detector: the nodes that it does not suspect.
+//!
+//! On the wire this is the [recipe](crate::recipes) for the members of the group [`NODES`]. So the sessions of a
+//! coordination service can serve as a failure detector too.
+
+use ordalia_node::{Key, NodeId};
+use serde::{Deserialize, Serialize};
+
+/// The group whose members are the nodes themselves.
+pub const NODES: &str = "nodes";
+
+/// A request to a failure detector.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum DetectionRequest {
+    /// Lists the nodes that are not suspected.
+    Members {
+        /// [`NODES`].
+        key: Key,
+    },
+}
+
+impl DetectionRequest {
+    /// The request types on the wire.
+    pub const TYPES: &'static [&'static str] = &["members"];
+}
+
+/// The answer of a failure detector, with what it promises.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "members_are")]
+pub struct Trusted {
+    /// The nodes that are not suspected.
+    #[serde(rename = "owners")]
+    pub nodes: Vec<NodeId>,
+    /// Without other faults, a crash is detected within this number of milliseconds, and a mistake is corrected within
+    /// twice as many. If absent, 4,000.
+    #[serde(default = "usual_ms")]
+    pub within_ms: u64,
+    /// Whether it promises never to suspect a node that has not crashed, whatever the network does.
+    #[serde(default)]
+    pub is_perfect: bool,
+}
+
+const fn usual_ms() -> u64 {
+    4_000
+}

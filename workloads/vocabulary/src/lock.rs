@@ -1,0 +1,44 @@
+//! Locks with fencing tokens, for targets that have no other [recipes](crate::recipes). On the wire they are the same.
+
+use ordalia_node::Key;
+use serde::{Deserialize, Serialize};
+
+/// A request for a lock.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum LockRequest {
+    /// Waits for a lock.
+    Acquire {
+        /// The lock.
+        key: Key,
+        /// The client that wants it.
+        owner: String,
+    },
+    /// Releases a lock. It succeeds only if the client has held the lock until now.
+    Release {
+        /// The lock.
+        key: Key,
+        /// The client that holds it.
+        owner: String,
+        /// The token from [`LockAnswer::Acquired`].
+        token: u64,
+    },
+}
+
+impl LockRequest {
+    /// The request types on the wire.
+    pub const TYPES: &'static [&'static str] = &["acquire", "release"];
+}
+
+/// The answer of a node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum LockAnswer {
+    /// The client holds the lock.
+    Acquired {
+        /// The fencing token: it increases with every holder of the lock.
+        token: u64,
+    },
+    /// The lock was released.
+    Released,
+}
