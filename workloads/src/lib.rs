@@ -3,6 +3,7 @@
 
 mod counter;
 mod detection;
+mod durability;
 mod echo;
 mod election;
 mod events;
@@ -12,9 +13,11 @@ mod lock;
 mod lookup;
 mod mutex;
 mod nodes;
+mod payments;
 mod presence;
 pub mod properties;
 mod queue;
+mod read_write;
 mod register;
 mod replicated;
 mod sensors;
@@ -25,11 +28,13 @@ mod synced;
 mod tree;
 mod versions;
 mod watch;
+mod word_count;
 
 use ordalia_workload::WorkloadInfo;
 
 pub use counter::Counter;
 pub use detection::Detection;
+pub use durability::Durability;
 pub use echo::Echoes;
 pub use election::Election;
 pub use events::Events;
@@ -38,8 +43,10 @@ pub use lock::Lock;
 pub use lookup::Lookup;
 pub use mutex::Mutex;
 pub use nodes::Nodes;
+pub use payments::Payments;
 pub use presence::Presence;
 pub use queue::Queue;
+pub use read_write::ReadWrite;
 pub use register::Register;
 pub use replicated::{Data, Replicated};
 pub use sensors::Sensors;
@@ -49,6 +56,7 @@ pub use synced::Synced;
 pub use tree::Tree;
 pub use versions::Versions;
 pub use watch::Watch;
+pub use word_count::WordCount;
 
 /// All workloads.
 pub static ALL: &[WorkloadInfo] = &[
@@ -247,6 +255,34 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(Lookup::new(settings)),
         requires: lookup::REQUIRES,
         checkers: lookup::CHECKERS,
+    },
+    WorkloadInfo {
+        name: durability::NAME,
+        about: "chains of cas; finds and counts acknowledged writes that are lost",
+        make: |settings| Box::new(Durability::new(settings)),
+        requires: durability::REQUIRES,
+        checkers: durability::CHECKERS,
+    },
+    WorkloadInfo {
+        name: read_write::NAME,
+        about: "reads and writes, judged by what the target promises: authentic, monotonic, regular or atomic",
+        make: |settings| Box::new(ReadWrite::new(settings)),
+        requires: read_write::REQUIRES,
+        checkers: read_write::CHECKERS,
+    },
+    WorkloadInfo {
+        name: payments::NAME,
+        about: "coins are spent twice; one payment of each is confirmed, for good",
+        make: |settings| Box::new(Payments::new(settings)),
+        requires: payments::REQUIRES,
+        checkers: payments::CHECKERS,
+    },
+    WorkloadInfo {
+        name: word_count::NAME,
+        about: "batch jobs, whose output must be that of a sequential program",
+        make: |settings| Box::new(WordCount::new(settings)),
+        requires: word_count::REQUIRES,
+        checkers: word_count::CHECKERS,
     },
 ];
 

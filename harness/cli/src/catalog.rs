@@ -2,14 +2,23 @@
 
 use ordalia::Catalog;
 use ordalia::catalog::{MixedEntry, SystemEntry};
+use ordalia_block_store::BlockStore;
+use ordalia_byzantine_register::ByzantineRegister;
+use ordalia_chain::Chain;
 use ordalia_coordination::Coordination;
 use ordalia_dht::Dht;
 use ordalia_dissemination::{CausalBroadcast, Gossip};
 use ordalia_elections::{Bully, Ring};
 use ordalia_etcd::Etcd;
 use ordalia_failure_detector::FailureDetector;
+use ordalia_gateway::Gateway;
+use ordalia_libraries::{OmniPaxos, RaftRs};
 use ordalia_maelstrom::{Broadcast, Echo};
+use ordalia_map_reduce::MapReduce;
 use ordalia_mutexes::{CentralMutex, RicartAgrawala};
+use ordalia_paxos::Paxos;
+use ordalia_pbft::Pbft;
+use ordalia_primary_backup::PrimaryBackup;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_zookeeper::{WithZookeeper, Zookeeper};
@@ -30,6 +39,16 @@ pub fn catalog() -> Catalog {
         .target::<CausalBroadcast>()
         .target::<Gossip>()
         .target::<Dht>()
+        .target::<Paxos>()
+        .target::<PrimaryBackup>()
+        .target::<Pbft>()
+        .target::<ByzantineRegister>()
+        .target::<RaftRs>()
+        .target::<OmniPaxos>()
+        .target_with_transport::<Gateway>(ordalia_gateway_grpc::run, ordalia_gateway_grpc::client)
+        .target::<BlockStore>()
+        .target::<Chain>()
+        .target::<MapReduce>()
         .system(ZOOKEEPER)
         .system(ETCD)
         .mixed(SENSORS_ON_ZOOKEEPER);

@@ -13,7 +13,7 @@ use support::{json, ordalia, results, status, stderr_of};
 
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
-/// Each target with its first planted bug.
+/// Each target with one of its planted bugs.
 const TARGETS: &[(&str, &str)] = &[
     ("bully", "claim-without-asking"),
     ("ring", "lost-token"),
@@ -23,6 +23,14 @@ const TARGETS: &[(&str, &str)] = &[
     ("causal-broadcast", "scalar-order"),
     ("gossip", "no-anti-entropy"),
     ("dht", "modulo-ring"),
+    ("paxos", "accept-below-promise"),
+    ("primary-backup", "old-primary-rejoins"),
+    ("pbft", "f-quorum"),
+    ("byzantine-register", "any-value"),
+    ("gateway", "retry-doubles"),
+    ("block-store", "no-checksum"),
+    ("chain", "longest-by-count"),
+    ("map-reduce", "double-count"),
 ];
 
 /// Runs a command in a folder, expects a status, and returns all its output.
@@ -38,7 +46,7 @@ fn run(command: &str, expected: i32) -> String {
 }
 
 #[test]
-fn each_target_is_valid_and_its_first_bug_is_found() {
+fn each_target_is_valid_and_a_planted_bug_is_found() {
     for (target, bug) in TARGETS {
         run(&format!("sim {target} --seeds 0..4 -t 8s"), 0);
         run(&format!("mutants {target} --bug {bug} --rounds 1 --sample 0 -t 8s"), 0);
@@ -114,6 +122,11 @@ fn what_an_algorithm_cannot_do_is_refused() {
         ("run dht -n 3", "one more than --replicas"),
         ("run ricart-agrawala --faults kill", "--beyond-assumptions"),
         ("sim dht --faults kill:all", "more nodes than this target tolerates"),
+        ("sim pbft -n 3", "4 nodes"),
+        ("sim pbft -n 4 --liars 5", "at most the 4 nodes"),
+        ("sim pbft -n 4 --liars 2", "tolerates 1 of 4"),
+        ("sim paxos --faults byzantine", "--beyond-assumptions"),
+        ("run block-store --block-size 99999999999999", "block-size"),
         ("sim gossip --detector swim", "option of gossip"),
         ("run gossip -n 100", "at most 99 real processes"),
         ("sim bully --invariant one-token", "one-coordinator"),

@@ -20,7 +20,8 @@ const SPECIFIC_TERMS: [&str; 9] =
     ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
 
 /// Exceptions: a term, the path where it may occur, and the reason.
-const ALLOWED: [(&str, &str, &str); 7] = [
+const ALLOWED: [(&str, &str, &str); 8] = [
+    ("chain", "", "iterators and errors have chains"),
     ("ring", "schedule/src/", "a partition can have this shape"),
     ("ring", "checker/src/linearizable/frontier/pending.rs", "a ring buffer"),
     ("raft", "node/src/invariant.rs", "the paper is the example of an invariant's source"),

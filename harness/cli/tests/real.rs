@@ -7,7 +7,6 @@
 mod support;
 
 use std::fs;
-use std::io::Write;
 use std::sync::{Mutex, PoisonError};
 
 use support::{latest, ordalia_with, results, status, stderr_of};
@@ -21,10 +20,7 @@ fn with_system(args: &[&str]) -> Option<(i32, String)> {
     let output = ordalia_with(args);
     let said = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
     if said.contains("not installed") {
-        assert!(std::env::var_os("ORDALIA_DEMAND_REAL").is_none(), "required, but missing: {said}");
-        // The output of eprintln is captured if a test passes.
-        let mut errors = std::io::stderr();
-        writeln!(errors, "skipped: {}", said.trim()).unwrap();
+        support::skip(&said);
         return None;
     }
     Some((status(&output), said))

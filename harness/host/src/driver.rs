@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use ordalia_node::byzantine::Liar;
 use ordalia_node::{
     Body, Effect, Effects, Env, HttpCallError, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Status,
     Ticket, Time, Value,
@@ -20,6 +21,7 @@ use crate::HostError;
 use crate::assertions::AssertionLog;
 use crate::clock::Clock;
 use crate::inbox::Inbox;
+use crate::orders::Orders;
 use crate::storage::{Disk, Storage};
 use crate::timers::Timers;
 
@@ -74,6 +76,8 @@ pub(crate) struct Driver<N: Node, D, O> {
     timers: Timers<N::Timer>,
     storage: Storage<D>,
     assertions: AssertionLog,
+    orders: Orders,
+    liar: Option<Liar<N::Message>>,
     outlet: O,
     /// Effects before the first persisted record.
     immediate: Vec<Pending<N::Message>>,
@@ -113,6 +117,8 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
             timers,
             storage,
             assertions,
+            orders: Orders::open(),
+            liar: None,
             outlet,
             immediate,
             held,
@@ -187,7 +193,20 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
     fn step(&mut self, input: Input<N>) -> Result<(), HostError> {
         self.env.set_now(self.clock.now());
         self.node.step(input, &mut self.env, &mut self.effects);
+        self.lie_if_ordered();
         self.accept_effects()
+    }
+
+    fn lie_if_ordered(&mut self) {
+        let order = self.orders.current(self.env.now());
+        if order != self.liar.as_ref().map(|liar| liar.order) {
+            self.liar = order.map(Liar::new);
+        }
+        let Some(liar) = &mut self.liar else { return };
+        liar.corrupt(&self.node, &mut self.env, &mut self.effects);
+        if liar.messages > 0 {
+            self.orders.confirm(liar.order);
+        }
     }
 
     /// Takes the effects that the node wrote. Timers are set and cancelled at once, so that an input can still cancel a

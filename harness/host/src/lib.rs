@@ -21,6 +21,7 @@ mod http;
 mod inbox;
 mod network;
 mod node_events;
+mod orders;
 mod settings;
 pub mod storage;
 #[doc(hidden)]

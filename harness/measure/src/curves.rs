@@ -6,7 +6,8 @@ use serde::Serialize;
 use crate::comparison::{Entry, FIGURES, Middle, why};
 
 /// The general figures that get a curve, after those of the workload.
-const GENERAL: [&str; 5] = ["ok_per_s", "p50_us", "p99_us", "unavailable_ms", "messages_per_op"];
+const GENERAL: [&str; 6] =
+    ["ok_per_s", "p50_us", "p99_us", "unavailable_ms", "recovery_start_ms", "messages_per_op"];
 
 /// A comparison over the values of a setting: its `compare.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]

@@ -72,6 +72,19 @@ pub enum Liars {
     None,
     /// Fewer than one in so many: `FewerThanOneIn(3)` of 4 nodes is 1.
     FewerThanOneIn(u16),
+    /// At most so many.
+    AtMost(u16),
+}
+
+impl Liars {
+    /// How many of so many nodes may lie.
+    pub fn of(self, nodes: u16) -> u16 {
+        match self {
+            Liars::None => 0,
+            Liars::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),
+            Liars::AtMost(number) => number,
+        }
+    }
 }
 
 /// Something that faults do, which an algorithm may assume not to happen.
@@ -91,6 +104,8 @@ pub enum Hazard {
     Delay,
     /// A clock jumps, or runs fast or slow.
     Clock,
+    /// A node says what is not true.
+    Lie,
 }
 
 impl Assumptions {
@@ -127,6 +142,7 @@ impl Assumptions {
             Hazard::Reorder => self.links >= Links::Reliable,
             Hazard::Cut => self.links >= Links::Cuts,
             Hazard::Delay => self.delays == Timing::Any,
+            Hazard::Lie => self.liars != Liars::None,
             Hazard::Clock => self.clocks == Timing::Any,
         }
     }
@@ -153,6 +169,7 @@ impl fmt::Display for Assumptions {
         write!(f, "{crashes}, {links}, {} delays, {} clock drift", bound(self.delays), bound(self.clocks))?;
         match self.liars {
             Liars::None => Ok(()),
+            Liars::AtMost(number) => write!(f, ", at most {number} of the nodes lying"),
             Liars::FewerThanOneIn(number) => write!(f, ", fewer than 1 lying node in {number}"),
         }
     }

@@ -243,6 +243,21 @@ impl<E: Emits> Effects<E> {
         }
     }
 
+    /// Replaces each message by any number of others, in its place.
+    pub(crate) fn replace_messages(
+        &mut self,
+        mut replace: impl FnMut(NodeId, E::Message) -> Vec<E::Message>,
+    ) {
+        for effect in self.take() {
+            match effect {
+                Effect::Send { to, message } => {
+                    replace(to, message).into_iter().for_each(|other| self.send(to, other))
+                }
+                other => self.list.push(other),
+            }
+        }
+    }
+
     /// For drivers: the effects so far, in order, leaving the list empty.
     pub fn take(&mut self) -> Vec<Effect<E>> {
         std::mem::take(&mut self.list)

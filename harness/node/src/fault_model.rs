@@ -15,12 +15,19 @@ pub struct FaultModel {
     /// The shortest election time-out. Sequences of faults that target elections use it for their timing. Without it
     /// they are not used.
     pub election_timeout: Option<Duration>,
+    /// Whether every node must come back with its disk. Otherwise sweeps take a minority down for good, if there is a leader.
+    pub needs_all_disks: bool,
 }
 
 impl Default for FaultModel {
     /// An asynchronous algorithm without trigger points.
     fn default() -> Self {
-        Self { assumes: Assumptions::ASYNCHRONOUS, triggers: &[], election_timeout: None }
+        Self {
+            assumes: Assumptions::ASYNCHRONOUS,
+            triggers: &[],
+            election_timeout: None,
+            needs_all_disks: false,
+        }
     }
 }
 
@@ -44,4 +51,14 @@ pub struct Trigger {
     /// Whether a node with this status is at this point. Real processes are observed like this. `None` if the status
     /// does not show it; then only the simulator has this trigger.
     pub in_status: Option<fn(&Status) -> bool>,
+}
+
+impl Trigger {
+    /// A node becomes a candidate. There is usually no leader then.
+    pub const ELECTION: Self = Self {
+        name: "election",
+        events: &["become-candidate"],
+        has_leader: false,
+        in_status: Some(|status| status.role == "candidate"),
+    };
 }

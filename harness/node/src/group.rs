@@ -29,6 +29,13 @@ impl Group {
         vec![Self { name: "nodes", nodes: NodeId::all(nodes), takes_clients: true, elects: false }]
     }
 
+    /// Two groups, without clients and leaders: so many first nodes, and the others.
+    pub fn split(nodes: u16, (first, size): (&'static str, u16), second: &'static str) -> (Self, Self) {
+        let (head, tail) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= size);
+        let group = |name, nodes| Self { name, nodes, takes_clients: false, elects: false };
+        (group(first, head), group(second, tail))
+    }
+
     /// The nodes that clients send requests to: those of the first group that takes clients, or else all.
     pub fn for_clients(groups: &[Self]) -> Vec<NodeId> {
         let takes = groups.iter().find(|group| group.takes_clients && !group.nodes.is_empty());

@@ -16,6 +16,7 @@
 pub mod assertion;
 mod assumptions;
 mod body;
+pub mod byzantine;
 mod claim;
 mod declared;
 mod draw;

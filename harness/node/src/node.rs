@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
+use crate::byzantine::Lie;
 use crate::{
     Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant, NodeId, NodeInfo,
     Purpose, Status, Theory,
@@ -64,6 +65,13 @@ pub trait Node: Sized + Debug {
 
     /// The status that the node reports.
     fn status(&self) -> Status;
+
+    /// What it sends instead of a message while it is [Byzantine](crate::byzantine). With `None` the harness makes up a
+    /// lie, but it knows neither keys nor which lie does the most harm.
+    fn lie(&self, lie: Lie, message: &Self::Message) -> Option<Vec<Self::Message>> {
+        let _ = (lie, message);
+        None
+    }
 
     /// The groups of a cluster of this size. Each node is in exactly one group, and at least one group takes
     /// clients.

@@ -13,7 +13,7 @@ use ordalia_record::TargetSettings;
 use ordalia_report::Section;
 use ordalia_runner::BuiltIn;
 use ordalia_sim::Simulate;
-use ordalia_target::Target;
+use ordalia_target::{MakeClient, Target};
 use ordalia_workload::WorkloadInfo;
 
 use crate::exit::Failure;
@@ -34,6 +34,9 @@ pub struct Catalog {
     program: Option<String>,
 }
 
+/// A function that runs one node in this process, until the node ends.
+pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
+
 /// A target whose nodes are part of this program.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetEntry {
@@ -42,7 +45,9 @@ pub struct TargetEntry {
     /// Its cluster: sizes, groups, links, fault model and invariants.
     pub topology: Topology,
     /// Runs one node in this process, until the node ends.
-    pub host: fn(HostSettings) -> Result<(), ordalia_host::HostError>,
+    pub host: RunNode,
+    /// Its clients in real runs, if they do not use the wire protocol.
+    pub own_client: Option<MakeClient>,
     /// Simulates one test.
     pub simulate: Simulate,
     /// Checks that the nodes of a cluster of this size accept their options.
@@ -64,6 +69,7 @@ impl TargetEntry {
             info: N::INFO,
             topology: Topology::of::<N>(),
             host: ordalia_host::run::<N>,
+            own_client: None,
             simulate: ordalia_sim::simulate::<N>,
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
@@ -102,7 +108,13 @@ impl TargetEntry {
         };
         let TestPlan { options, bugs, .. } = plan.clone();
         let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
-        Ok(BuiltIn { executable, info: self.info, topology: self.topology, settings })
+        Ok(BuiltIn {
+            executable,
+            info: self.info,
+            topology: self.topology,
+            settings,
+            own_client: self.own_client,
+        })
     }
 }
 
@@ -156,6 +168,13 @@ impl Catalog {
     #[must_use]
     pub fn target<N: Node + 'static>(mut self) -> Self {
         self.targets.push(TargetEntry::of::<N>());
+        self
+    }
+
+    /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
+    #[must_use]
+    pub fn target_with_transport<N: Node + 'static>(mut self, host: RunNode, client: MakeClient) -> Self {
+        self.targets.push(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() });
         self
     }
 

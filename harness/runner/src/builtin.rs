@@ -9,10 +9,11 @@ use ordalia_cluster::LaunchSpec;
 use ordalia_history::OpError;
 use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
+use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_record::TargetSettings;
 use ordalia_schedule::FaultKind;
-use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
+use ordalia_target::{Async, Client, MakeClient, NodePlace, NodeReport, Target};
 use ordalia_workload::Reply;
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
@@ -26,6 +27,8 @@ pub struct BuiltIn {
     pub topology: Topology,
     /// Options and bugs.
     pub settings: TargetSettings,
+    /// Its clients, if they do not use the wire protocol.
+    pub own_client: Option<MakeClient>,
 }
 
 impl Target for BuiltIn {
@@ -87,11 +90,17 @@ impl Target for BuiltIn {
         for (name, value) in &self.settings.options {
             pair(name, value.clone());
         }
-        let env = [("RUST_BACKTRACE", "1"), (HostSettings::TOKEN, place.token.as_str())];
+        let addresses: Vec<String> = place.addresses.values().map(SocketAddr::to_string).collect();
+        let env = [
+            ("RUST_BACKTRACE", "1".to_owned()),
+            (HostSettings::TOKEN, place.token.clone()),
+            (HostSettings::ADDRESSES, addresses.join(",")),
+            (ORDER_VARIABLE, place.order_file().display().to_string()),
+        ];
         LaunchSpec {
             program: self.executable.clone(),
             args,
-            env: env.map(|(name, value)| (name.to_owned(), value.to_owned())).into(),
+            env: env.map(|(name, value)| (name.to_owned(), value)).into(),
             working_folder: None,
             data_folder: place.data.clone(),
             files: BTreeMap::new(),
@@ -107,7 +116,10 @@ impl Target for BuiltIn {
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
-        Box::new(Caller { node, address, name: name.to_owned(), connection: None })
+        match self.own_client {
+            Some(make) => make(address),
+            None => Box::new(Caller { node, address, name: name.to_owned(), connection: None }),
+        }
     }
 }
 

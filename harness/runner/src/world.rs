@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use ordalia_cluster::{Cluster, PortReservation, reserve_port};
@@ -39,6 +40,8 @@ pub(crate) struct World<'t> {
     pub(crate) for_clients: Vec<NodeId>,
     pub(crate) network: Option<Network>,
     pub(crate) disks: DiskCounts,
+    /// The file from which each node reads an order to lie.
+    pub(crate) order_files: BTreeMap<NodeId, PathBuf>,
     pub(crate) cluster: RwLock<Cluster>,
     _companion: Option<Companion>,
     _ports: Vec<PortReservation>,
@@ -95,6 +98,7 @@ impl<'t> World<'t> {
             addresses,
             network,
             disks,
+            order_files: places.iter().map(|place| (place.node, place.order_file())).collect(),
             cluster,
             _companion: companion,
             _ports: ports,

@@ -225,6 +225,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
 /// A target that runs this program as its nodes.
 fn sensors() -> BuiltIn {
     BuiltIn {
+        own_client: None,
         executable: std::env::current_exe().unwrap(),
         info: Sensor::INFO,
         topology: Topology::of::<Sensor>(),

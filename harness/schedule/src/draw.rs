@@ -24,6 +24,8 @@ pub(crate) struct Draw<'a> {
     pub(crate) has_leader: bool,
     /// Whether partitions may divide the first of several groups alone.
     within_first: bool,
+    /// The number of liars, and who they are once that is drawn.
+    liars: (usize, Option<Vec<NodeId>>),
 }
 
 impl<'a> Draw<'a> {
@@ -31,7 +33,14 @@ impl<'a> Draw<'a> {
         let groups = subject.members();
         let mut nodes = groups.concat();
         nodes.sort_unstable();
-        Self { rng, nodes, groups, has_leader: subject.has_leader(), within_first: subject.within_first }
+        Self {
+            rng,
+            nodes,
+            groups,
+            has_leader: subject.has_leader(),
+            within_first: subject.within_first,
+            liars: (subject.liars.max(1).into(), None),
+        }
     }
 
     /// The leader, one node, or sometimes a minority or all.
@@ -49,6 +58,21 @@ impl<'a> Draw<'a> {
         };
         let selection = selections[self.rng.index(selections.len())];
         self.targets(selection)
+    }
+
+    /// The liars, which are the same each time. Half of the seeds have the first node among them, which often leads first.
+    pub(crate) fn liars(&mut self) -> Vec<NodeId> {
+        let (count, drawn) = &mut self.liars;
+        let draw = || {
+            let mut nodes = self.rng.shuffled(&self.nodes);
+            if self.rng.one_in(2) {
+                nodes.sort_by_key(|node| node.index() != 0);
+            }
+            nodes.truncate(*count);
+            nodes.sort_unstable();
+            nodes
+        };
+        drawn.get_or_insert_with(draw).clone()
     }
 
     /// Draws nodes from any group.

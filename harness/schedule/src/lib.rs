@@ -13,7 +13,6 @@
 
 mod check;
 mod cluster_view;
-mod crash_limit;
 mod draw;
 mod families;
 mod family;
@@ -23,6 +22,7 @@ mod file;
 mod generate;
 mod kind;
 mod label;
+mod limits;
 mod link_state;
 mod links;
 mod parts;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use ordalia_node::NodeId;
+use ordalia_node::byzantine::Strategy;
 use serde::{Deserialize, Serialize};
 
 use crate::DiskFault;
@@ -92,6 +93,13 @@ pub enum Injection {
         /// The number of effects that a node still carries out.
         after: u64,
     },
+    /// Make these nodes lie. After the end they are honest.
+    Lie {
+        /// The nodes.
+        nodes: Vec<NodeId>,
+        /// How they lie.
+        strategy: Strategy,
+    },
     /// Change these links. The end takes the change back. Changes of several faults add up.
     Links {
         /// The links.
@@ -160,6 +168,7 @@ impl Injection {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
             | Injection::Crash { nodes, .. }
+            | Injection::Lie { nodes, .. }
             | Injection::Clock { nodes, .. }
             | Injection::Disk { nodes, .. } => Some(nodes),
             Injection::Links { .. } => None,
@@ -183,6 +192,7 @@ impl Injection {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
             | Injection::Crash { nodes, .. }
+            | Injection::Lie { nodes, .. }
             | Injection::Clock { nodes, .. }
             | Injection::Disk { nodes, .. } => Some(nodes),
             Injection::Links { .. } => None,

@@ -73,11 +73,12 @@ impl Profile {
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
     /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
-    /// the guarantees of the target hold. If there are none, pauses and delays.
+    /// the guarantees of the target hold. If there are none, pauses and delays. Lies are added for a target that expects them.
     pub fn usual(scope: &Scope) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::of(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
-        let usual = claimed([FaultKind::Kill, FaultKind::Partition]);
+        let mut usual = claimed([FaultKind::Kill, FaultKind::Partition]);
+        usual.kinds.extend(scope.expects_liars().then(|| (FaultKind::Byzantine, BTreeSet::new())));
         if usual.is_none() { claimed([FaultKind::Pause, FaultKind::Delay]) } else { usual }.to_string()
     }
 
@@ -164,7 +165,9 @@ impl Profile {
     /// Adds one name. False if it is unknown.
     fn add(&mut self, name: &str, scope: &Scope) -> bool {
         if name == "all" {
-            for kind in &scope.claimed {
+            for kind in
+                scope.claimed.iter().filter(|kind| **kind != FaultKind::Byzantine || scope.expects_liars())
+            {
                 self.kinds.entry(*kind).or_default();
             }
             return true;
@@ -239,7 +242,7 @@ mod tests {
         assert_eq!(Profile::parse("none").unwrap(), Profile::none());
         assert_eq!(Profile::parse("moments"), Profile::parse("triggers"), "the name of earlier versions");
         assert_eq!(Profile::parse("partition, kill").unwrap(), Profile::default());
-        assert_eq!(Profile::parse("all").unwrap().kinds.len(), FaultKind::ALL.len());
+        assert_eq!(Profile::parse("all").unwrap().kinds.len(), FaultKind::ALL.len() - 1, "no liars");
         assert_eq!(Profile::default().to_string(), "kill,partition");
     }
 

@@ -16,6 +16,8 @@ pub struct Scope {
     assumes: Assumptions,
     /// How many nodes may crash at a time, if only some may.
     crash_limit: Option<CrashLimit>,
+    /// Whether faults may violate the assumptions.
+    is_beyond: bool,
     /// Whether its nodes exchange messages.
     has_links: bool,
     /// Whether its nodes elect a leader.
@@ -60,15 +62,25 @@ impl Scope {
     /// The scope of a target that supports these kinds and has these assumptions.
     pub fn new(kinds: &[FaultKind], assumes: Assumptions, has_links: bool) -> Self {
         let possible = FaultKind::ALL.iter().filter(|kind| kinds.contains(kind));
-        let possible: Vec<FaultKind> =
-            possible.filter(|kind| has_links || !kind.is_of_links()).copied().collect();
+        let possible: Vec<FaultKind> = possible
+            .filter(|kind| has_links || !kind.is_of_links() && **kind != FaultKind::Byzantine)
+            .copied()
+            .collect();
         let claimed = possible.iter().copied().filter(|kind| kind.is_within(&assumes)).collect();
-        Self { possible, claimed, assumes, crash_limit: assumes.crash_limit(), has_links, has_leader: true }
+        Self {
+            possible,
+            claimed,
+            assumes,
+            crash_limit: assumes.crash_limit(),
+            is_beyond: false,
+            has_links,
+            has_leader: true,
+        }
     }
 
     /// Every kind of fault.
     pub fn everything() -> Self {
-        Self::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true)
+        Self::new(FaultKind::ALL, Assumptions::ASYNCHRONOUS, true).beyond(true)
     }
 
     /// Allows all supported kinds if `beyond` is true, even if they violate the assumptions of the target.
@@ -76,7 +88,7 @@ impl Scope {
     pub fn beyond(mut self, beyond: bool) -> Self {
         if beyond {
             self.claimed.clone_from(&self.possible);
-            self.crash_limit = None;
+            (self.crash_limit, self.is_beyond) = (None, true);
         }
         self
     }
@@ -96,6 +108,16 @@ impl Scope {
         self
     }
 
+    /// The usual number of liars among so many nodes: as many as are tolerated, or one more beyond the assumptions.
+    pub fn liars(&self, nodes: u16) -> u16 {
+        self.assumes.liars.of(nodes) + u16::from(self.is_beyond)
+    }
+
+    /// Whether the target is made for nodes that lie.
+    pub(crate) fn expects_liars(&self) -> bool {
+        FaultKind::Byzantine.is_within(&self.assumes)
+    }
+
     /// A drawn schedule with no more crashes at a time than may be used.
     pub fn fit(&self, schedule: Schedule) -> Schedule {
         match self.crash_limit {
@@ -110,7 +132,7 @@ impl Scope {
     /// The first fault that may not, with the reason.
     pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
         schedule.faults.iter().try_for_each(|timed| self.check_fault(timed).map_err(|why| (timed, why)))?;
-        let over = self.crash_limit.and_then(|limit| schedule.first_over(limit));
+        let over = schedule.exceeds(&self.assumes).filter(|_| !self.is_beyond);
         over.map_or(Ok(()), |timed| Err((timed, self.too_many())))
     }
 
@@ -168,10 +190,7 @@ impl Schedule {
     /// The kinds of fault in this schedule that violate these assumptions, each once.
     pub fn beyond(&self, assumptions: &Assumptions) -> Vec<FaultKind> {
         let is_there = |kind: &&FaultKind| self.faults.iter().any(|timed| timed.fault.kind() == **kind);
-        let over = assumptions
-            .crash_limit()
-            .and_then(|limit| self.first_over(limit))
-            .map(|timed| timed.fault.kind());
+        let over = self.exceeds(assumptions).map(|timed| timed.fault.kind());
         let is_beyond = |kind: &FaultKind| !kind.is_within(assumptions) || over == Some(*kind);
         FaultKind::ALL.iter().filter(is_there).copied().filter(is_beyond).collect()
     }
@@ -195,7 +214,7 @@ mod tests {
     #[test]
     fn all_means_all_supported_kinds_and_others_are_refused() {
         let all = Profile::parse_for("all", &real()).unwrap();
-        assert!(all.kinds.keys().eq(FaultKind::real()));
+        assert!(all.kinds.keys().eq(FaultKind::real().iter().filter(|kind| **kind != FaultKind::Byzantine)));
         let expected = "clock faults are not supported by this target; use the simulator: ordalia sim";
         assert_eq!(refused("kill,clock", &real()), expected);
         assert!(matches!(Profile::parse_for("all,disk:flip", &real()), Err(ProfileError::Scope(_))));

@@ -46,6 +46,16 @@ pub struct NodePlace {
     pub token: String,
 }
 
+impl NodePlace {
+    /// The file from which one of our own nodes reads an order to lie.
+    pub fn order_file(&self) -> PathBuf {
+        self.log.with_file_name(ordalia_node::byzantine::ORDER_FILE)
+    }
+}
+
+/// A function that makes the client of a node at an address.
+pub type MakeClient = fn(SocketAddr) -> Box<dyn Client>;
+
 /// The response of a node to a status request.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeReport {

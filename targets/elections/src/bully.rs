@@ -209,13 +209,7 @@ impl Node for Bully {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        const ELECTION: Trigger = Trigger {
-            name: "election",
-            events: &["become-candidate"],
-            has_leader: false,
-            in_status: Some(|status| status.role == "candidate"),
-        };
-        FaultModel { triggers: &[ELECTION], ..Assumptions::SYNCHRONOUS.into() }
+        FaultModel { triggers: &[Trigger::ELECTION], ..Assumptions::SYNCHRONOUS.into() }
     }
 
     fn purpose(message: &Message) -> Purpose {

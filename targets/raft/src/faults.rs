@@ -7,13 +7,7 @@ use ordalia_node::{Assumptions, FaultModel, OptionInfo, Status, Timing, Trigger,
 
 /// The triggers: protocol steps at which a fault can be injected.
 pub const TRIGGERS: &[Trigger] = &[
-    Trigger {
-        name: "election",
-        events: &["become-candidate"],
-        // There is usually no leader during an election.
-        has_leader: false,
-        in_status: Some(|status| status.role == "candidate"),
-    },
+    Trigger::ELECTION,
     Trigger {
         name: "append",
         events: &["append"],
@@ -40,6 +34,7 @@ pub fn fault_model(options: &BTreeMap<String, String>, known: &[OptionInfo]) -> 
     };
     let clocks = if value("reads") == "lease" { Timing::Bounded } else { Timing::Any };
     FaultModel {
+        needs_all_disks: false,
         assumes: Assumptions { clocks, ..Assumptions::ASYNCHRONOUS },
         triggers: TRIGGERS,
         election_timeout: value("election-timeout-ms").parse().ok().map(Duration::from_millis),

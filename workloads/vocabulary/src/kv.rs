@@ -49,6 +49,16 @@ pub enum KvRequest {
 impl KvRequest {
     /// The request types on the wire.
     pub const TYPES: &'static [&'static str] = &["read", "write", "cas", "delete", "transfer"];
+
+    /// The key, if the request has one.
+    pub fn key(&self) -> Option<&Key> {
+        match self {
+            Self::Read { key } | Self::Write { key, .. } | Self::Cas { key, .. } | Self::Delete { key } => {
+                Some(key)
+            }
+            Self::Transfer { .. } => None,
+        }
+    }
 }
 
 /// An answer of a key-value store.
@@ -81,4 +91,43 @@ mod tests {
         let body: Body = serde_json::from_value(json!({"type": "read", "key": 5})).unwrap();
         assert_eq!(body.read::<KvRequest>().unwrap(), KvRequest::Read { key: Key::new("5") });
     }
+}
+
+impl KvAnswer {
+    /// The same answer with a guarantee.
+    pub fn with(self, guarantee: Guarantee) -> Qualified {
+        Qualified { answer: self, guarantee, served_by: None }
+    }
+}
+
+/// The writes of keys that begin with this must never be lost.
+pub const CRITICAL: &str = "critical";
+
+/// What an answer promises. The terms for registers are from Lamport, *On Interprocess Communication*, 1986.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Guarantee {
+    /// A read returns a value that was written. A write may be lost.
+    Authentic,
+    /// Writes are durable. A read is not older than what the same node has read or written before.
+    Monotonic,
+    /// Writes are durable. A read returns the last write, or a concurrent one.
+    Regular,
+    /// All operations are linearizable.
+    #[default]
+    Atomic,
+}
+
+/// An answer that says what it promises. On the wire it is a [`KvAnswer`] with more fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Qualified {
+    /// The answer.
+    #[serde(flatten)]
+    pub answer: KvAnswer,
+    /// What it promises.
+    #[serde(default)]
+    pub guarantee: Guarantee,
+    /// The replica that a load balancer chose.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub served_by: Option<NodeId>,
 }

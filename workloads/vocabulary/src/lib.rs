@@ -6,10 +6,12 @@ pub mod coordination;
 pub mod detection;
 pub mod kv;
 pub mod leader;
+pub mod ledger;
 pub mod lock;
 pub mod lookup;
 pub mod recipes;
 pub mod replicated;
+pub mod word_count;
 
 #[cfg(test)]
 mod tests {

@@ -5,8 +5,10 @@
 #![allow(dead_code, clippy::unwrap_used)]
 
 use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::process::{Child, Command, Output, Stdio};
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
@@ -25,6 +27,36 @@ pub fn ordalia_with(args: &[&str]) -> Output {
 /// A folder for results, removed at the end of the test.
 pub fn results() -> TempDir {
     tempfile::tempdir().unwrap()
+}
+
+/// Reports that a test is skipped because something is not installed. `ORDALIA_DEMAND_REAL` makes that a failure.
+pub fn skip(why: &str) {
+    assert!(std::env::var_os("ORDALIA_DEMAND_REAL").is_none(), "required, but missing: {why}");
+    // The output of eprintln is captured if a test passes.
+    let mut errors = std::io::stderr();
+    writeln!(errors, "skipped: {}", why.trim()).unwrap();
+}
+
+/// Polls until there is a value. The limit only ends a test that would hang.
+pub fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+    let begun = Instant::now();
+    loop {
+        if let Some(found) = look() {
+            return found;
+        }
+        assert!(begun.elapsed() < Duration::from_secs(120), "still waiting for {what}");
+        std::thread::sleep(Duration::from_millis(20));
+    }
+}
+
+/// A process that is killed at the end of the test.
+pub struct Background(pub Child);
+
+impl Drop for Background {
+    fn drop(&mut self) {
+        let _ = self.0.kill();
+        let _ = self.0.wait();
+    }
 }
 
 /// The exit status.
@@ -81,7 +113,7 @@ pub fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
             if !["cli", "docs", "examples", "tests", "benches", "target"].contains(&name) {
                 sources(&path, found);
             }
-        } else if !["tests.rs", "fixtures.rs"].contains(&name) && !name.ends_with(".md") {
+        } else if !["tests.rs", "fixtures.rs", "build.rs"].contains(&name) && !name.ends_with(".md") {
             found.push(path);
         }
     }

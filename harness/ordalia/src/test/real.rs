@@ -168,6 +168,7 @@ fn generate(
         groups,
         triggers: model.triggers.iter().filter(|trigger| trigger.in_status.is_some()).copied().collect(),
         election_timeout: model.election_timeout,
+        liars: plan.liars.unwrap_or(scope.liars(nodes)),
     };
     random_schedule(plan, seed, &subject, &profile).map(|drawn| scope.fit(drawn))
 }

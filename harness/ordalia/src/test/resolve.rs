@@ -61,7 +61,29 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Fa
         (own.check_options)(settings, nodes.unwrap_or(own.nodes))
             .map_err(|why| Failure::wrong("options", why))?;
     }
+    check_liars(&target, plan, nodes.unwrap_or(target.nodes()))?;
     Ok(Resolved { target, workload, schedule, nodes })
+}
+
+/// Checks that the cluster has the requested number of liars, and tolerates them.
+fn check_liars(target: &Startable, plan: &TestPlan, nodes: u16) -> Result<(), Failure> {
+    let Some(liars) = plan.liars else { return Ok(()) };
+    let name = target.info().name;
+    let Startable::Own(own) = target else {
+        return Err(Failure::usage(format!("--liars: the nodes of {name} cannot lie")));
+    };
+    let tolerated = (own.topology.fault_model)(&plan.options).assumes.liars.of(nodes);
+    if liars > nodes {
+        return Err(Failure::usage(format!(
+            "--liars: expected at most the {nodes} nodes of the cluster, found {liars}"
+        )));
+    }
+    if liars > tolerated && !plan.beyond_assumptions {
+        return Err(Failure::usage(format!(
+            "--liars: {name} tolerates {tolerated} of {nodes} nodes, found {liars}; --beyond-assumptions allows more"
+        )));
+    }
+    Ok(())
 }
 
 /// Reads a recorded schedule. A file with another content is wrong usage; one that cannot be read is not.

@@ -214,9 +214,11 @@ impl SimTests {
     /// # Errors
     /// The plan names something that does not exist, or its settings do not fit together.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
-        let plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
+        let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let Resolved { target, workload, schedule, nodes } = resolve(catalog, &plan)?;
         let target = own(target)?;
+        // A number of liars is meant for one size.
+        plan.nodes = plan.nodes.or(plan.liars.map(|_| target.nodes));
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
             return Err(Failure::usage(unknown("invariant", name, invariants.into_iter())));

@@ -4,6 +4,7 @@
 //! and ends. Faults may overlap: a node that two faults have killed is restarted when the second one ends, and the
 //! changes of a link add up.
 
+mod liars;
 mod links;
 mod processes;
 mod trigger;
@@ -13,6 +14,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ordalia_history::FaultPhase;
+use ordalia_node::byzantine::Order;
 use ordalia_record::FaultRecord;
 use ordalia_schedule::{Injection, Schedule, TimedFault};
 use serde_json::Value;
@@ -135,6 +137,9 @@ impl<'a> Nemesis<'a> {
         match injection {
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
+            Injection::Lie { nodes, strategy } => {
+                liars::begin(self.world, nodes, Order { fault, strategy: *strategy })
+            }
             Injection::Links { links, change } => self.links.change(fault, links, *change),
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => {
                 Effect::failed(SIMULATED)
@@ -146,6 +151,9 @@ impl<'a> Nemesis<'a> {
         match injection {
             Injection::Kill(nodes) => self.processes.restart(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
+            Injection::Lie { nodes, strategy } => {
+                liars::end(self.world, nodes, Order { fault, strategy: *strategy })
+            }
             Injection::Links { links, change } => self.links.restore(fault, links, *change),
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => Effect::default(),
         }

@@ -79,6 +79,7 @@ impl Target for Foreign {
 pub fn a_cluster_that_answers_no_client_is_found() {
     let results = tempfile::tempdir().unwrap();
     let target = Foreign(BuiltIn {
+        own_client: None,
         executable: std::env::current_exe().unwrap(),
         info: Mute::INFO,
         topology: Topology::of::<Mute>(),

@@ -1,6 +1,7 @@
 //! The kinds of fault. A new kind is one file here, one `mod` line and one line in `families!`.
 
 mod bandwidth;
+mod byzantine;
 mod clock;
 mod crash;
 mod delay;
@@ -88,4 +89,5 @@ families! {
     clock::Clock,
     disk::Disk,
     restart_all::RestartAll,
+    byzantine::Byzantine,
 }

@@ -75,7 +75,8 @@ impl Swarm {
             Concurrency::PerNode(clients_per_node)
         };
         let (options, drawn) = self.target_options(seed, nodes);
-        let FaultModel { assumes, triggers, election_timeout } = (self.fault_model)(&options);
+        let FaultModel { assumes, triggers, election_timeout, needs_all_disks } =
+            (self.fault_model)(&options);
         let schedule = self.schedule.clone().unwrap_or_else(|| {
             let mut scope = self.scope_under(&assumes);
             // A fault names each of its links, and a large cluster has up to a million.
@@ -86,8 +87,15 @@ impl Swarm {
             let interval_ms = plan.fault_interval.map_or(interval_ms, span::in_ms);
             let profile = Profile { interval_ms, ..self.profile.clone().unwrap_or(swept) };
             let (groups, triggers) = ((self.groups)(nodes, &options), triggers.to_vec());
-            let subject = Subject { groups, within_first: true, triggers, election_timeout };
-            self.draw_faults(other, &subject, profile, &scope)
+            let subject = Subject {
+                groups,
+                within_first: true,
+                triggers,
+                election_timeout,
+                liars: plan.liars.unwrap_or(scope.liars(nodes)),
+            };
+            let drawn = self.draw_faults(other, &subject, profile, &scope);
+            if needs_all_disks && !plan.beyond_assumptions { drawn.without_lasting() } else { drawn }
         });
         SimSettings {
             seed,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_history::Name;
+use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeId, Refusal, Status, Ticket, Time};
 use ordalia_record::NodeDeath;
 
@@ -39,6 +40,8 @@ pub(super) struct SimNode<N: Node> {
     pub(super) paused_by: Vec<u64>,
     /// The faults that keep it down.
     pub(super) killed_by: Vec<u64>,
+    /// Present while a fault makes it lie.
+    pub(super) liar: Option<Liar<N::Message>>,
     pub(super) state: State<N>,
     /// After a crash: the node as it would start from its disk, for the invariants.
     pub(super) after_crash: Option<Box<N>>,
@@ -102,6 +105,7 @@ impl<N: Node> SimNode<N> {
             incarnation: 0,
             paused_by: Vec::new(),
             killed_by: Vec::new(),
+            liar: None,
             state: State::Down,
             after_crash: None,
         }

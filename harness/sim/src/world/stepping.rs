@@ -1,6 +1,7 @@
 //! Runs a node: batches of inputs, timers and durable writes. Effects are executed in the same order as by the real
 //! host.
 
+use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
 use ordalia_schedule::Link;
 
@@ -284,7 +285,7 @@ impl<N: Node> SimNode<N> {
         running.env.set_now(now);
         while let Some(arrival) = running.inbox.pop_front() {
             match arrival {
-                Arrival::Input(input) => running.step(input, disk, ready)?,
+                Arrival::Input(input) => running.step(input, self.liar.as_mut(), disk, ready)?,
                 Arrival::Unreadable(ticket, refusal) => {
                     let refused = Effect::Reply { ticket, result: Err(refusal) };
                     outgoing::<N>(disk, &mut running.held, ready).push(refused);
@@ -298,7 +299,7 @@ impl<N: Node> SimNode<N> {
             let timer = *timer;
             running.timers.remove(&timer);
             on_timer(timer);
-            running.step(Input::Timer(timer), disk, ready)?;
+            running.step(Input::Timer(timer), self.liar.as_mut(), disk, ready)?;
         }
         Ok(())
     }
@@ -318,11 +319,17 @@ impl<N: Node> Running<N> {
     fn step(
         &mut self,
         input: Input<N>,
+        liar: Option<&mut Liar<N::Message>>,
         disk: &mut Disk<N::Record>,
         ready: &mut Vec<Effect<N>>,
     ) -> Result<(), String> {
         let Self { node, env, effects, .. } = self;
-        guarded(|| node.step(input, env, effects))?;
+        guarded(|| {
+            node.step(input, env, effects);
+            if let Some(liar) = liar {
+                liar.corrupt(node, env, effects);
+            }
+        })?;
         self.apply_effects(disk, ready);
         Ok(())
     }

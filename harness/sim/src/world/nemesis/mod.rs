@@ -3,12 +3,14 @@
 
 mod clocks;
 mod disks;
+mod liars;
 mod links;
 mod processes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::FaultPhase;
+use ordalia_node::byzantine::Order;
 use ordalia_node::{Node, NodeId, Trigger};
 use ordalia_record::FaultRecord;
 use ordalia_schedule::{ClusterView, DiskFault, Injection, Leader, Link, Roles, TimedFault, is_new_leader};
@@ -29,6 +31,8 @@ pub(super) struct Nemesis {
     /// The nodes that are killed in the middle of a step, each with the fault, and the number of effects that the node
     /// still carries out.
     crashes: BTreeMap<(NodeId, u64), u64>,
+    /// The nodes that have lied under each fault, as far as they have stopped.
+    liars: BTreeMap<u64, Vec<NodeId>>,
     /// Whether all faults were stopped. Then no fault begins any more.
     stopped: bool,
 }
@@ -73,6 +77,7 @@ impl Nemesis {
             states: vec![FaultState::default(); faults],
             awaiting_trigger: BTreeSet::new(),
             crashes: BTreeMap::new(),
+            liars: BTreeMap::new(),
             stopped: false,
         }
     }
@@ -262,6 +267,9 @@ impl<N: Node> World<'_, N> {
         match injection {
             Injection::Kill(nodes) => self.begin_kill(fault, nodes),
             Injection::Pause(nodes) => self.begin_pause(fault, nodes),
+            Injection::Lie { nodes, strategy } => {
+                self.begin_lies(nodes, Order { fault, strategy: *strategy })
+            }
             Injection::Crash { nodes, after } => self.begin_crash(fault, nodes, *after),
             Injection::Links { links, change } => self.begin_change(fault, links, *change),
             Injection::Clock { nodes, jump_ms, drift_ppm } => {
@@ -276,6 +284,7 @@ impl<N: Node> World<'_, N> {
         match injection {
             Injection::Kill(nodes) => self.end_kill(fault, nodes),
             Injection::Pause(nodes) => self.end_pause(fault, nodes),
+            Injection::Lie { nodes, .. } => self.end_lies(nodes, fault),
             Injection::Crash { nodes, .. } => self.end_crash(fault, nodes),
             Injection::Links { links, change } => self.end_change(fault, links, *change, affected),
             Injection::Clock { nodes, .. } => self.end_drift(fault, nodes),

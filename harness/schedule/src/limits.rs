@@ -1,8 +1,8 @@
-//! Keeps a schedule within the number of crashes that a target tolerates at a time.
+//! Keeps a schedule within the number of crashes and liars that a target tolerates.
 
 use std::collections::BTreeSet;
 
-use ordalia_node::{CrashLimit, Hazard, NodeId};
+use ordalia_node::{Assumptions, CrashLimit, Hazard, NodeId};
 
 use crate::{FaultKind, Schedule, Targets, TimedFault};
 
@@ -14,8 +14,22 @@ impl FaultKind {
 }
 
 impl Schedule {
+    /// A fault with which more nodes crash or lie than is assumed.
+    pub(crate) fn exceeds(&self, assumes: &Assumptions) -> Option<&TimedFault> {
+        let mut lies = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
+        let has_too_many = nodes_hit(lies.clone()) > usize::from(assumes.liars.of(self.nodes));
+        lies.next_back().filter(|_| has_too_many).or_else(|| self.first_over(assumes.crash_limit()?))
+    }
+
+    /// The same schedule without the faults that take a node down for good.
+    #[must_use]
+    pub fn without_lasting(mut self) -> Self {
+        self.faults.retain(|timed| !timed.fault.is_lasting());
+        Self::new(self.nodes, self.seed, self.faults)
+    }
+
     /// The first fault with which more nodes are down, or not yet repaired, than the limit allows.
-    pub(crate) fn first_over(&self, limit: CrashLimit) -> Option<&TimedFault> {
+    fn first_over(&self, limit: CrashLimit) -> Option<&TimedFault> {
         let mut faults = self.faults.iter().enumerate();
         faults.find(|(at, fault)| is_over(&self.faults[..*at], fault, limit)).map(|(_, fault)| fault)
     }
@@ -37,15 +51,19 @@ impl Schedule {
 fn is_over(earlier: &[TimedFault], fault: &TimedFault, limit: CrashLimit) -> bool {
     let is_recent = |other: &&TimedFault| other.end_ms().saturating_add(limit.repair_ms) > fault.at_ms;
     let recent = earlier.iter().filter(is_recent).chain([fault]).filter(|one| one.fault.kind().crashes());
-    // A role may be any node, so it counts as one more.
+    fault.fault.kind().crashes() && nodes_hit(recent) > usize::from(limit.nodes)
+}
+
+/// The number of different nodes that these faults hit. A role may be any node, so it counts as one more.
+fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
     let (mut named, mut roles) = (BTreeSet::<NodeId>::new(), 0);
-    for targets in recent.filter_map(|one| one.fault.targets()) {
+    for targets in faults.filter_map(|one| one.fault.targets()) {
         match targets {
             Targets::Nodes(nodes) => named.extend(nodes),
             Targets::Role(_) => roles += 1,
         }
     }
-    fault.fault.kind().crashes() && named.len() + roles > usize::from(limit.nodes)
+    named.len() + roles
 }
 
 /// Takes one node out of a fault. False if it has only one.

@@ -1,0 +1,45 @@
+//! The orders to lie that the controller gives to a real node.
+//!
+//! An order is a file, so it holds after a restart, a paused node gets it too, and no client can give one.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use ordalia_node::Time;
+use ordalia_node::byzantine::{ORDER_VARIABLE, Order};
+
+/// The interval at which the file is read.
+const INTERVAL: Duration = Duration::from_millis(20);
+
+pub(crate) struct Orders {
+    file: Option<PathBuf>,
+    next_read: Time,
+    current: Option<Order>,
+    confirmed: Option<Order>,
+}
+
+impl Orders {
+    pub(crate) fn open() -> Self {
+        let file = std::env::var_os(ORDER_VARIABLE).map(PathBuf::from);
+        Self { file, next_read: Time::ZERO, current: None, confirmed: None }
+    }
+
+    pub(crate) fn current(&mut self, now: Time) -> Option<Order> {
+        if let Some(file) = self.file.as_ref().filter(|_| now >= self.next_read) {
+            self.next_read = now + INTERVAL;
+            self.current = fs::read(file).ok().and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        }
+        self.current
+    }
+
+    /// Leaves the evidence that the node has followed an order.
+    pub(crate) fn confirm(&mut self, order: Order) {
+        if self.confirmed.replace(order) != Some(order)
+            && let Some(file) = &self.file
+            && let Err(error) = fs::write(file.with_extension(order.fault.to_string()), "")
+        {
+            tracing::warn!(%error, "cannot confirm an order to lie");
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! Changes one number or truth value in any JSON message.
+
+use serde_json::Value;
+
+use super::{Lie, Strategy};
+
+/// The message with one value changed. The change is small, so that the message stays plausible.
+pub(super) fn falsify(json: &str, lie: Lie) -> String {
+    let mut message: Value = serde_json::from_str(json).unwrap_or_default();
+    let mut all = Vec::new();
+    leaves(&mut message, &mut all);
+    let (choice, bits) = match lie.strategy {
+        Strategy::Random => (lie.random >> 4, u64::from(lie.random % 15) + 1),
+        Strategy::Flip => (lie.random, 1),
+        // The same for all liars and receivers.
+        _ => (0, 1),
+    };
+    let from_end = choice as usize % all.len().max(1);
+    match all.into_iter().nth_back(from_end) {
+        Some(Value::Bool(truth)) => *truth = !*truth,
+        Some(number) => *number = number.as_u64().map(|number| number ^ bits).into(),
+        None => {}
+    }
+    message.to_string()
+}
+
+fn leaves<'a>(value: &'a mut Value, found: &mut Vec<&'a mut Value>) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(|item| leaves(item, found)),
+        Value::Object(fields) => fields.values_mut().for_each(|field| leaves(field, found)),
+        leaf if leaf.is_u64() || leaf.is_boolean() => found.push(leaf),
+        _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_value_changes_and_colluders_change_the_same() {
+        let lie = |strategy, random| {
+            falsify(r#"["a",[true,6]]"#, Lie { strategy, to: crate::NodeId::new(1), random })
+        };
+        assert_eq!(lie(Strategy::Flip, 1), r#"["a",[false,6]]"#);
+        assert_eq!(lie(Strategy::Random, 8), r#"["a",[true,15]]"#);
+        assert!((0..9).all(|random| lie(Strategy::Collude, random) == r#"["a",[true,7]]"#));
+    }
+}

@@ -1,0 +1,124 @@
+//! Byzantine nodes: a [`Liar`] stands between any node and the network, and changes what the node sends to its peers.
+//!
+//! The node itself runs unchanged, and so do its answers to clients. It stands for the client's own library, which
+//! nobody could protect against. A target that knows its messages can lie better: see [`Node::lie`].
+
+mod falsify;
+
+use std::collections::VecDeque;
+use std::mem::discriminant;
+use std::time::Duration;
+
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+
+use crate::{Effects, Env, Node, NodeId, Time};
+
+/// The environment variable with the file from which a real node reads its [`Order`]. Without the file it is honest.
+pub const ORDER_VARIABLE: &str = "ORDALIA_LIAR";
+/// The name of that file, beside the log of the node. With its first lie, the node creates one with the number of the
+/// fault as its extension.
+pub const ORDER_FILE: &str = "liar.json";
+
+/// How long a message is delayed.
+const DELAY: Duration = Duration::from_millis(500);
+
+/// How a node lies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Strategy {
+    /// One number of each message is wrong.
+    Random,
+    /// One bit of each message is flipped.
+    Flip,
+    /// Messages are sent late.
+    Delay,
+    /// Nothing is sent.
+    Silent,
+    /// Half of the peers hear something else than the others.
+    Equivocate,
+    /// What was true earlier is sent again.
+    Replay,
+    /// All liars tell the same lie.
+    Collude,
+    /// Proofs and time stamps are made up, where messages have them.
+    Forge,
+}
+
+/// An order to lie.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Order {
+    /// The number of the fault.
+    pub fault: u64,
+    /// How to lie.
+    pub strategy: Strategy,
+}
+
+/// The occasion for one lie.
+#[derive(Clone, Copy, Debug)]
+pub struct Lie {
+    /// How to lie.
+    pub strategy: Strategy,
+    /// The receiver.
+    pub to: NodeId,
+    /// A random number.
+    pub random: u32,
+}
+
+impl Lie {
+    /// Whether the receiver is in the half that is deceived by an equivocation. All liars choose the same half.
+    pub fn deceives(self) -> bool {
+        self.to.number() % 2 == 1
+    }
+}
+
+/// Changes the messages of a node. Drivers call it after each step.
+#[derive(Debug)]
+pub struct Liar<M> {
+    /// Its order.
+    pub order: Order,
+    /// The number of messages that have passed it.
+    pub messages: u64,
+    /// The first message of each type.
+    first: Vec<M>,
+    delayed: VecDeque<(Time, NodeId, M)>,
+}
+
+impl<M: Clone + std::fmt::Debug + Serialize + serde::de::DeserializeOwned> Liar<M> {
+    /// A liar with this order.
+    pub fn new(order: Order) -> Self {
+        Self { order, messages: 0, first: Vec::new(), delayed: VecDeque::new() }
+    }
+
+    /// Replaces the messages among the effects of one step. Delayed ones leave with a later step.
+    pub fn corrupt<N: Node<Message = M>>(&mut self, node: &N, env: &mut Env, effects: &mut Effects<N>) {
+        effects.replace_messages(|to, message| {
+            self.messages += 1;
+            let lie = Lie { strategy: self.order.strategy, to, random: env.rng().random() };
+            node.lie(lie, &message)
+                .unwrap_or_else(|| self.blind_lie(lie, message, env.now()).into_iter().collect())
+        });
+        let due = self.delayed.partition_point(|(at, ..)| *at <= env.now());
+        self.delayed.drain(..due).for_each(|(_, to, message)| effects.send(to, message));
+    }
+
+    /// A lie that needs no knowledge of the message.
+    fn blind_lie(&mut self, lie: Lie, message: M, now: Time) -> Option<M> {
+        match lie.strategy {
+            Strategy::Silent => None,
+            Strategy::Delay => {
+                self.delayed.push_back((now + DELAY, lie.to, message));
+                None
+            }
+            Strategy::Replay => {
+                let earlier =
+                    self.first.iter().find(|first| discriminant(*first) == discriminant(&message)).cloned();
+                self.first.extend(earlier.is_none().then(|| message.clone()));
+                earlier.or(Some(message))
+            }
+            Strategy::Equivocate if !lie.deceives() => Some(message),
+            // What is no message any more would be dropped by its receiver.
+            _ => serde_json::from_str(&falsify::falsify(&serde_json::to_string(&message).ok()?, lie)).ok(),
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! Byzantine faults. Of two that overlap on a node, the later one replaces the earlier one.
+
+use std::fs;
+
+use ordalia_node::NodeId;
+use ordalia_node::byzantine::Order;
+use ordalia_record::{read_json, write_json};
+use serde_json::json;
+
+use super::Effect;
+use crate::world::World;
+
+pub(super) fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
+    let written = nodes.iter().try_for_each(|node| write_json(&world.order_files[node], &order));
+    written.map_or_else(|error| Effect::failed(&error), |()| Effect::default())
+}
+
+pub(super) fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
+    for file in nodes.iter().map(|node| &world.order_files[node]) {
+        if read_json(file, "an order").ok() == Some(order)
+            && let Err(error) = fs::remove_file(file)
+        {
+            return Effect::failed(&error);
+        }
+    }
+    let has_lied = |node: &&NodeId| world.order_files[node].with_extension(order.fault.to_string()).exists();
+    let liars: Vec<&NodeId> = nodes.iter().filter(has_lied).collect();
+    Effect { effective: (!liars.is_empty()).then_some(true), evidence: json!({ "lied": liars }), error: None }
+}

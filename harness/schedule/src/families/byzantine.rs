@@ -1,0 +1,72 @@
+//! Nodes lie to their peers.
+//!
+//! A lie stays in the state of those who believed it. So a node that has lied once counts as a liar for the whole test,
+//! and all faults of a drawn schedule have the same liars.
+
+use ordalia_node::byzantine::Strategy;
+use ordalia_node::{Hazard, NodeId};
+use serde::{Deserialize, Serialize};
+
+use crate::family::{Family, FamilyInfo, Variant, weighted};
+use crate::label::targets_label;
+use crate::{Injection, Roles, Targets};
+
+/// Makes nodes lie. After the end they are honest again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Byzantine {
+    /// The nodes.
+    pub targets: Targets,
+    /// How they lie.
+    pub strategy: Strategy,
+}
+
+pub(crate) const INFO: FamilyInfo = FamilyInfo {
+    name: "byzantine",
+    about: "nodes lie to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
+    evidence: "a message of a node while it lied",
+    hazards: &[Hazard::Lie],
+    traits: &[],
+    variants: &[
+        Variant::new("random", 2, "one number of each message is wrong"),
+        Variant::new("flip", 2, "one bit of each message is flipped"),
+        Variant::new("delay", 2, "messages are sent half a second late"),
+        Variant::new("silent", 2, "nothing is sent"),
+        Variant::new("equivocate", 2, "half of the peers hear something else than the others"),
+        Variant::new("replay", 2, "what was true earlier is sent again"),
+        Variant::new("collude", 2, "all liars tell the same lie"),
+        Variant::new("forge", 2, "view changes and time stamps are made up, where the target has them"),
+    ],
+    table: &[
+        weighted("random", 1, 500, 2000),
+        weighted("flip", 1, 500, 2000),
+        weighted("delay", 1, 1000, 3000),
+        weighted("silent", 1, 500, 2000),
+        weighted("equivocate", 2, 1000, 3000),
+        weighted("replay", 1, 1000, 3000),
+        weighted("collude", 1, 500, 2000),
+        weighted("forge", 2, 1000, 3000),
+    ],
+    draw: |variant, draw| {
+        let strategy = serde_json::from_value(variant.into()).unwrap_or(Strategy::Random);
+        Byzantine { targets: Targets::Nodes(draw.liars()), strategy }.into()
+    },
+};
+
+impl Family for Byzantine {
+    fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
+        self.targets.resolve(roles).map(|nodes| Injection::Lie { nodes, strategy: self.strategy })
+    }
+
+    fn label(&self, resolved: Option<&Injection>) -> String {
+        format!("byzantine {}: {:?}", targets_label(&self.targets, resolved), self.strategy).to_lowercase()
+    }
+
+    fn targets(&self) -> Option<&Targets> {
+        Some(&self.targets)
+    }
+
+    fn targets_mut(&mut self) -> Option<&mut Targets> {
+        Some(&mut self.targets)
+    }
+}

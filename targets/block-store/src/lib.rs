@@ -1,0 +1,245 @@
+//! `block-store`: a file system whose files are blocks, each kept by r data nodes.
+//!
+//! Sources: Ghemawat, Gobioff and Leung, *The Google File System*, SOSP 2003; Shvachko et al., *The Hadoop Distributed File
+//! System*, MSST 2010.
+//!
+//! | file | GFS | |
+//! |---|---|---|
+//! | `name_node.rs` | §2.6, §4.3, §4.4 | the last node: a durable log of edits; it learns the places of blocks from reports |
+//! | `data_node.rs` | §3.2, §4.5, §5.2 | pipelines, generation stamps, checksums |
+//! | `client.rs` | §2.4, §3.1 | runs in each data node |
+//!
+//! A write replaces a file. It gets a new *generation stamp*, sends each block down a *pipeline* of r data nodes, and
+//! commits the stamp at the name node. A read asks for the stamp, and takes only blocks that have it. So each file is an
+//! atomic register, and the requests are those of a key-value store.
+//!
+//! # Assumptions
+//!
+//! Messages arrive in time. A data node that crashes loses all its blocks, as if its disk was replaced. Fewer than r nodes
+//! are down or being repaired at a time. A disk that flips bits (`--bad-disk on`) counts as one of them.
+//!
+//! # Left out
+//!
+//! Appends and the leases that they need, racks, folders, and a second name node.
+
+mod client;
+mod data_node;
+mod invariants;
+mod name_node;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status,
+};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use serde::{Deserialize, Serialize};
+
+use data_node::DataNode;
+use name_node::NameNode;
+
+/// The interval of reports and repairs.
+const TICK: Duration = Duration::from_millis(100);
+/// The largest block, in bytes: blocks are kept in memory, and sent whole.
+const LARGEST_BLOCK: u64 = 1 << 20;
+
+const REPLICAS: OptionInfo = OptionInfo::new("replicas", "3", "the number of data nodes that keep a block");
+const BLOCK_SIZE: OptionInfo = OptionInfo::new("block-size", "128", "the bytes of a block");
+const BAD_DISK: OptionInfo =
+    OptionInfo::one_of("bad-disk", &["off", "on"], "whether the disk of n1 flips a bit in some blocks");
+
+ordalia_node::bugs! {
+    NoChecksum = "no-checksum", "checksums are not verified", with "bad-disk" = "on";
+    AckOne = "ack-one", "the first node of a pipeline acknowledges for all";
+    StaleReplica = "stale-replica", "a data node serves a block whatever its generation stamp";
+    DeleteBeforeVerified = "delete-before-verified", "a block is deleted at its old place as soon as the copy is ordered";
+}
+
+/// The name of a block: its file, its index there, and its generation stamp.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Block(Arc<str>, u32, u64);
+
+impl std::fmt::Debug for Block {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "block {} of {} with stamp {}", self.1, self.0, self.2)
+    }
+}
+
+/// The bytes of a block, and the CRC-32 that its writer has computed.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct Data(Arc<[u8]>, u32);
+
+impl std::fmt::Debug for Data {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} B", self.0.len())
+    }
+}
+
+/// One version of a file: an edit of the name node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct File {
+    name: Arc<str>,
+    stamp: u64,
+    blocks: u32,
+}
+
+impl File {
+    fn blocks(&self) -> impl Iterator<Item = Block> {
+        (0..self.blocks).map(|index| Block(self.name.clone(), index, self.stamp))
+    }
+}
+
+/// A message between nodes. Those of clients have the number of an attempt.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// To the name node: asks for a stamp and pipelines for so many blocks.
+    Create(u64, Key, u32),
+    /// To the name node: asks for the current version.
+    Open(u64, Key),
+    /// The answer to both: the file if it exists, and the data nodes of each block.
+    Located(u64, Option<File>, Vec<Vec<NodeId>>),
+    /// Stores a block, and passes it to these nodes. The last one answers the client, if there is one.
+    Put(Block, Data, Vec<NodeId>, Option<(NodeId, u64)>),
+    /// The answer to it, with the index of the block.
+    Stored(u64, u32),
+    /// To the name node: all blocks are stored.
+    Commit(u64, File),
+    /// The answer to it.
+    Committed(u64),
+    /// Reads a block.
+    Get(u64, Block),
+    /// The answer to it, with the index of the block.
+    Got(u64, u32, Option<Data>),
+    /// To the name node: all blocks of the sender whose checksums are right.
+    Report(BTreeSet<Block>),
+    /// From the name node: copy a block to this node.
+    Copy(Block, NodeId),
+    /// From the name node: delete these blocks.
+    Delete(Vec<Block>),
+}
+
+/// A record of the name node.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Edit {
+    /// The stamps up to this one may be in use.
+    Reserved(u64),
+    /// A file has this version.
+    Committed(File),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Reports and repairs are due.
+    Tick,
+    /// The attempt with this number has failed.
+    Retry(u64),
+}
+
+#[derive(Debug)]
+enum Role {
+    Name(NameNode),
+    Data(DataNode),
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct BlockStore(Role);
+
+type Out = Effects<BlockStore>;
+
+fn replicas(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
+    REPLICAS.read_number(options, 1 + u64::from(has_bad_disk(options))..=9).map(|replicas| replicas as u16)
+}
+
+fn has_bad_disk(options: &BTreeMap<String, String>) -> bool {
+    BAD_DISK.text(options) == "on"
+}
+
+impl Node for BlockStore {
+    type Message = Message;
+    type Record = Edit;
+    type Timer = Timer;
+    type Request = KvRequest;
+    type Reply = KvAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "block-store",
+        about: "files in replicated blocks, with a name node, pipelines, generation stamps and checksums",
+        supports: &["read", "write"],
+        options: &[REPLICAS, BLOCK_SIZE, BAD_DISK],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["read-write"];
+    const NODES: u16 = 6;
+    const CLAIMS: &[Claim] = &[
+        invariants::NO_BLOCK_LOST.claim().fails_under("kill:majority", "3 or more nodes down"),
+        Claim::new("atomic", "each file is an atomic register").fails_under("byzantine", "1 liar"),
+        Claim::new("authentic", "a flipped bit is never returned").with("--bad-disk on"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Edit>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        out.set_timer(Timer::Tick, Duration::ZERO);
+        Ok(Self(match config.nodes[config.nodes.len() - 1] {
+            last if last == config.id => Role::Name(NameNode::start(config, disk, env.now(), out)?),
+            name_node => Role::Data(DataNode::start(config, name_node)?),
+        }))
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match &mut self.0 {
+            Role::Name(node) => node.step(input, env.now(), out),
+            Role::Data(node) => node.step(input, env, out),
+        }
+    }
+
+    fn status(&self) -> Status {
+        match &self.0 {
+            Role::Name(node) => Status::of("name node").with("files", node.files.len()),
+            Role::Data(node) => Status::of("data node").with("blocks", node.blocks.len()),
+        }
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        let (data, name) = Group::split(nodes, ("data nodes", nodes.saturating_sub(1)), "name node");
+        vec![Group { takes_clients: true, ..data }, name]
+    }
+
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(
+            replicas(options).map_err(|error| error.to_string())? + 1,
+            nodes,
+            "the name node, and a data node for each of --replicas",
+        )
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[4, 5, 5, 6, 6, 7, 10]
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        let nodes = replicas(options).map_or(0, |replicas| replicas - 1 - u16::from(has_bad_disk(options)));
+        Assumptions {
+            crashes: Crashes::Limited(CrashLimit { nodes, repair_ms: 2_000 }),
+            ..Assumptions::SYNCHRONOUS
+        }
+        .into()
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::Report(_)) { Purpose::Maintenance } else { Purpose::Operation }
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![invariants::enough_copies(), invariants::no_block_lost()]
+    }
+}

@@ -1,0 +1,366 @@
+//! `byzantine-register`: registers on n servers, of which f lie, without signatures and without consensus.
+//!
+//! Sources: Dahlia Malkhi and Michael Reiter, *Byzantine Quorum Systems*, Distributed Computing 11(4), 1998, §4, and
+//! *Secure and Scalable Replication in Phalanx*, SRDS 1998; the write-back: Attiya, Bar-Noy and Dolev, JACM 42(1), 1995.
+//!
+//! Every operation first asks a *quorum* for its stamped values. A write then stores its value at a quorum, with a
+//! stamp above the (f+1)-th highest, which no liar can push up. A read returns the newest value that f+1 servers *vouch*
+//! for, so that one of them is correct. If there is none, it asks again.
+//!
+//! | `--method` | quorum | correct servers in two quorums | a read returns |
+//! |---|---|---|---|
+//! | `vouching` | 2f+1 | 1, if n = 3f+1 | a value that was written. It may be stale: f liars join one server that lags |
+//! | `masking` | ⌈(n+2f+1)/2⌉ | f+1 | the last value, or a concurrent one (*regular*) |
+//! | `write-back` | the same | f+1 | the same, and never an older one than an earlier read (*atomic*) |
+//!
+//! With masking quorums, a read also refuses a value if f+1 servers have newer ones. With fewer than 4f+1 servers they
+//! are still safe, but they include a liar, who can block them by silence.
+//!
+//! # Assumptions
+//!
+//! At most f servers lie; clients do not. Servers keep their disks. A read may wait while writes keep coming.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ordalia_node::byzantine::{Lie, Strategy};
+use ordalia_node::{
+    Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Liars, Node, NodeConfig,
+    NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Ticket, Value,
+};
+use ordalia_vocabulary::kv::{Guarantee, KvAnswer, KvRequest, Qualified};
+use rand::RngExt;
+use rand::seq::IndexedRandom;
+use serde::{Deserialize, Serialize};
+
+/// After this time a phase is sent again, to all servers.
+const RETRY: Duration = Duration::from_millis(100);
+const ATTEMPTS: u32 = 8;
+/// The number of records between two snapshots.
+const SNAPSHOT_EVERY: u64 = 1_000;
+
+const METHOD: OptionInfo = OptionInfo::one_of(
+    "method",
+    &["vouching", "masking", "write-back"],
+    "quorums of 2f+1, masking quorums, or those with a write-back",
+)
+.drawn(&["masking", "write-back"]);
+const TOLERATE: OptionInfo = OptionInfo::new("tolerate", "1", "f, the number of servers that may lie");
+const PROMISE: OptionInfo = OptionInfo::one_of(
+    "promise",
+    &["own", "regular", "atomic"],
+    "what the answers promise; more than the method's own guarantee fails",
+);
+
+ordalia_node::bugs! {
+    AnyValue = "any-value", "a read takes the newest of f+1 answers, whether they agree or not";
+}
+
+/// A value with its stamp: a counter, and the number of its write to break ties.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stamped((u64, u64), Value);
+
+/// A message between a client and a server. Each has the random number of its operation.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// Asks for the value of a key.
+    Query(u64, Key),
+    /// The answer to it.
+    Value(u64, Key, Stamped),
+    /// Stores a value, unless the server has a newer one.
+    Store(u64, Key, Stamped),
+    /// The answer to it.
+    Stored(u64),
+}
+
+#[derive(Debug)]
+struct Operation {
+    ticket: Ticket,
+    key: Key,
+    /// The argument of a write.
+    value: Option<Value>,
+    answers: BTreeMap<NodeId, Stamped>,
+    /// The second phase: what is stored, and where it is.
+    storing: Option<(Stamped, BTreeSet<NodeId>)>,
+    attempts: u32,
+}
+
+/// The node: a server, and the library of its clients.
+#[derive(Debug)]
+pub struct ByzantineRegister {
+    id: NodeId,
+    nodes: Vec<NodeId>,
+    f: usize,
+    /// What its method guarantees, and what it says.
+    method: Guarantee,
+    promise: Guarantee,
+    /// The value of each key, and the one before it, for lies.
+    registers: BTreeMap<Key, (Stamped, Stamped)>,
+    stores: u64,
+    operations: BTreeMap<u64, Operation>,
+    bugs: Bugs,
+}
+
+type Out = Effects<ByzantineRegister>;
+
+fn tolerated(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
+    TOLERATE.read_number(options, 1..=30).map(|f| f as u16)
+}
+
+impl Node for ByzantineRegister {
+    type Message = Message;
+    type Record = (Key, Stamped);
+    /// The number of an operation.
+    type Timer = u64;
+    type Request = KvRequest;
+    type Reply = Qualified;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "byzantine-register",
+        about: "registers on quorums of servers that may lie: authentic, regular or atomic",
+        supports: &["read", "write"],
+        options: &[METHOD, TOLERATE, PROMISE],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["read-write"];
+    const NODES: u16 = 4;
+    const CLAIMS: &[Claim] = &[
+        Claim::new("authentic", "a read returns a value that was written")
+            .with("--method vouching")
+            .fails_under("byzantine", "f+1 liars"),
+        Claim::new("regular", "no read is stale").with("--method masking").fails_with(
+            "--method vouching --promise regular",
+            "none",
+            "quorums of 2f+1",
+        ),
+        Claim::new("regular", "no liar makes a read stale")
+            .with("--method masking")
+            .fails_under("byzantine", "f+1 liars"),
+        Claim::new("atomic", "reads and writes are linearizable").with("--method write-back").fails_with(
+            "--method masking --promise atomic",
+            "delay,loss",
+            "no write-back",
+        ),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Self::Record>,
+        _: &mut Env,
+        _: &mut Out,
+    ) -> Result<Self, StartError> {
+        let guarantee = |option: OptionInfo| match option.text(&config.options) {
+            "masking" | "regular" => Some(Guarantee::Regular),
+            "write-back" | "atomic" => Some(Guarantee::Atomic),
+            _ => None,
+        };
+        let method = guarantee(METHOD).unwrap_or(Guarantee::Authentic);
+        Ok(Self {
+            id: config.id,
+            nodes: config.nodes.clone(),
+            f: tolerated(&config.options)?.into(),
+            method,
+            promise: guarantee(PROMISE).unwrap_or(method),
+            stores: disk.records.len() as u64,
+            registers: disk
+                .records
+                .into_iter()
+                .map(|(key, stamped)| (key, (stamped, Stamped::default())))
+                .collect(),
+            operations: BTreeMap::new(),
+            bugs: Bugs::among(&config.bugs),
+        })
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request: KvRequest::Read { key } } => {
+                self.begin(ticket, key, None, env, out)
+            }
+            Input::Request { ticket, request: KvRequest::Write { key, value } } => {
+                self.begin(ticket, key, Some(value), env, out)
+            }
+            Input::Request { ticket, .. } => {
+                out.refuse(ticket, ErrorCode::NotSupported, "a register has read and write")
+            }
+            Input::Message { from, message } => self.on_message(from, message, env, out),
+            Input::Timer(number) => self.retry(number, env, out),
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("node").with("keys", self.registers.len())
+    }
+
+    /// Only the server lies.
+    fn lie(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
+        let (number, key, Stamped(stamp, value)) = match message {
+            Message::Value(number, key, stamped) => (*number, key, stamped.clone()),
+            Message::Stored(_) => return None,
+            Message::Query(..) | Message::Store(..) => return Some(vec![message.clone()]),
+        };
+        let stamped = match lie.strategy {
+            Strategy::Silent | Strategy::Delay | Strategy::Flip => return None,
+            Strategy::Equivocate if !lie.deceives() => Stamped(stamp, value),
+            Strategy::Replay | Strategy::Equivocate => {
+                self.registers.get(key).map(|(_, before)| before.clone()).unwrap_or_default()
+            }
+            Strategy::Random => Stamped((stamp.0, lie.random.into()), format!("lie {}", lie.random).into()),
+            Strategy::Collude => Stamped((stamp.0.saturating_add(1), 0), "a lie".into()),
+            Strategy::Forge => Stamped((u64::MAX, 0), value),
+        };
+        Some(vec![Message::Value(number, key.clone(), stamped)])
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+
+    fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(
+            3 * tolerated(options).map_err(|error| error.to_string())? + 1,
+            nodes,
+            "f liars need 3f+1 servers",
+        )
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[4, 4, 5, 5, 5, 6, 7, 9]
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        Assumptions { liars: Liars::AtMost(tolerated(options).unwrap_or(1)), ..Assumptions::ASYNCHRONOUS }
+            .into()
+    }
+}
+
+impl ByzantineRegister {
+    fn quorum(&self) -> usize {
+        if self.method == Guarantee::Authentic {
+            2 * self.f + 1
+        } else {
+            (self.nodes.len() + 2 * self.f + 1).div_ceil(2)
+        }
+    }
+
+    fn begin(&mut self, ticket: Ticket, key: Key, value: Option<Value>, env: &mut Env, out: &mut Out) {
+        let number = env.rng().random();
+        self.operations.insert(
+            number,
+            Operation { ticket, key, value, answers: BTreeMap::new(), storing: None, attempts: 1 },
+        );
+        self.ask(number, self.nodes.len(), env, out);
+    }
+
+    fn retry(&mut self, number: u64, env: &mut Env, out: &mut Out) {
+        let Some(operation) = self.operations.get_mut(&number) else { return };
+        operation.attempts += 1;
+        if operation.attempts <= ATTEMPTS {
+            return self.ask(number, self.nodes.len(), env, out);
+        }
+        out.refuse(operation.ticket, ErrorCode::Timeout, "no quorum agreed");
+        self.operations.remove(&number);
+    }
+
+    /// Sends the current phase to so many random servers.
+    fn ask(&mut self, number: u64, servers: usize, env: &mut Env, out: &mut Out) {
+        let Some(Operation { key, storing, .. }) = self.operations.get(&number) else { return };
+        let message = match storing {
+            None => Message::Query(number, key.clone()),
+            Some((stamped, _)) => Message::Store(number, key.clone(), stamped.clone()),
+        };
+        out.set_timer(number, RETRY);
+        let servers: Vec<NodeId> = self.nodes.sample(env.rng(), servers).copied().collect();
+        servers.into_iter().for_each(|server| self.send(server, message.clone(), env, out));
+    }
+
+    fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {
+        match message {
+            Message::Query(number, key) => {
+                let stamped =
+                    self.registers.get(&key).map(|(stamped, _)| stamped.clone()).unwrap_or_default();
+                self.send(from, Message::Value(number, key, stamped), env, out);
+            }
+            Message::Store(number, key, stamped) => {
+                self.store(key, stamped, out);
+                self.send(from, Message::Stored(number), env, out);
+            }
+            Message::Value(number, _, stamped) => self.on_value(from, number, stamped, env, out),
+            Message::Stored(number) => {
+                let quorum = self.quorum();
+                let Some(Operation { storing: Some((_, servers)), .. }) = self.operations.get_mut(&number)
+                else {
+                    return;
+                };
+                if servers.insert(from) && servers.len() >= quorum {
+                    self.finish(number, out);
+                }
+            }
+        }
+    }
+
+    fn store(&mut self, key: Key, stamped: Stamped, out: &mut Out) {
+        let (current, before) = self.registers.entry(key.clone()).or_default();
+        if stamped.0 > current.0 {
+            *before = std::mem::replace(current, stamped.clone());
+            out.persist((key, stamped));
+            self.stores += 1;
+            if self.stores.is_multiple_of(SNAPSHOT_EVERY) {
+                out.snapshot(
+                    Vec::new(),
+                    self.registers.iter().map(|(key, (stamped, _))| (key.clone(), stamped.clone())).collect(),
+                );
+            }
+        }
+    }
+
+    fn on_value(&mut self, from: NodeId, number: u64, stamped: Stamped, env: &mut Env, out: &mut Out) {
+        let Some(mut operation) = self.operations.remove(&number) else { return };
+        operation.answers.insert(from, stamped);
+        let decided = operation.storing.is_none().then(|| self.decide(number, &operation)).flatten();
+        let operation = self.operations.entry(number).or_insert(operation);
+        let Some(stamped) = decided else { return };
+        operation.storing = Some((stamped, BTreeSet::new()));
+        if operation.value.is_some() || self.method == Guarantee::Atomic {
+            self.ask(number, self.quorum(), env, out);
+        } else {
+            self.finish(number, out);
+        }
+    }
+
+    /// The value to write or to return, if the answers are enough.
+    fn decide(&self, number: u64, operation: &Operation) -> Option<Stamped> {
+        let mut answers: Vec<&Stamped> = operation.answers.values().collect();
+        answers.sort_by_key(|stamped| std::cmp::Reverse(stamped.0));
+        // A correct server has at least this stamp.
+        let credible = answers.get(self.f)?.0;
+        match &operation.value {
+            None if self.bugs.has(Bug::AnyValue) => Some(answers[0].clone()),
+            _ if answers.len() < self.quorum() => None,
+            Some(value) => Some(Stamped((credible.0.saturating_add(1), number), value.clone())),
+            None => {
+                let vouched = answers
+                    .iter()
+                    .find(|one| answers.iter().filter(|other| other == one).count() > self.f)?;
+                (self.method == Guarantee::Authentic || vouched.0 >= credible).then(|| (*vouched).clone())
+            }
+        }
+    }
+
+    fn finish(&mut self, number: u64, out: &mut Out) {
+        let Some(Operation { ticket, value, storing: Some((stamped, _)), .. }) =
+            self.operations.remove(&number)
+        else {
+            return;
+        };
+        out.cancel_timer(number);
+        let answer = if value.is_some() { KvAnswer::WriteOk } else { KvAnswer::ReadOk { value: stamped.1 } };
+        out.reply(ticket, Ok(answer.with(self.promise)));
+    }
+
+    fn send(&mut self, to: NodeId, message: Message, env: &mut Env, out: &mut Out) {
+        if to == self.id { self.on_message(to, message, env, out) } else { out.send(to, message) }
+    }
+}

@@ -1,0 +1,343 @@
+//! `chain`: a ledger as a chain of blocks, by proof of work or by proof of stake.
+//!
+//! Source: Satoshi Nakamoto, *Bitcoin: A Peer-to-Peer Electronic Cash System*, 2008, §5.
+//!
+//! Each node collects payments in its *mempool*. When it wins a lottery, it makes a block of them on the tip of its chain.
+//! Nothing is hashed: the time until a node wins is drawn from the exponential distribution that hashing would give. All
+//! nodes have the same power or stake. Two blocks at about the same time are a *fork*; `ledger.rs` chooses the branch.
+//!
+//! | `--consensus` | a payment is confirmed | assumes |
+//! |---|---|---|
+//! | `work` | under some further blocks; it is then very probably final | messages are much faster than blocks; most power is up |
+//! | `stake` | when two thirds of the nodes have finalized it: `finality.rs` | nothing but their disks |
+//!
+//! So in a partition, each side of `work` confirms its own payments, and `stake` stops confirming. `attacker.rs` measures
+//! how often a secret chain catches up.
+//!
+//! # Left out
+//!
+//! Signatures, fees, the adjustment of the difficulty, and nodes that lie: blocks and votes are believed as they come.
+
+mod attacker;
+mod finality;
+mod ledger;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, Cluster, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant,
+    InvariantInfo, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose,
+    Recovered, StartError, Status, Theory,
+};
+use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, REORGANISE};
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+
+use attacker::Attacker;
+use finality::Finality;
+pub use finality::Link;
+pub use ledger::{Block, Id};
+use ledger::{GENESIS, Ledger};
+
+/// The mean time between two blocks of all honest nodes.
+const INTERVAL: Duration = Duration::from_millis(250);
+/// The interval at which a node shows its tip.
+const TICK: Duration = Duration::from_millis(200);
+
+const CONSENSUS: OptionInfo = OptionInfo::one_of(
+    "consensus",
+    &["work", "stake"],
+    "proof of work, or proof of stake with finality votes",
+);
+const CONFIRMATIONS: OptionInfo =
+    OptionInfo::new("confirmations", "6", "with proof of work, the blocks on top of a confirmed one");
+const DIFFICULTY: OptionInfo = OptionInfo::one_of(
+    "difficulty",
+    &["equal", "mixed"],
+    "with mixed, n1 makes blocks of three times the work, a third as often",
+);
+const ATTACKER: OptionInfo =
+    OptionInfo::new("attacker", "0", "the percentage of all power that mines secret chains");
+const DEFICIT: OptionInfo =
+    OptionInfo::new("deficit", "2", "how many blocks behind a secret chain begins, Nakamoto's z");
+
+ordalia_node::bugs! {
+    LongestByCount = "longest-by-count", "the chain with the most blocks wins, not that with the most work", with "difficulty" = "mixed";
+    DoubleVote = "double-vote", "after a reorganisation a node votes again at the same height", with "consensus" = "stake";
+    MempoolLost = "mempool-lost", "the payments of blocks that are given up do not return to the mempool", with "consensus" = "stake";
+}
+
+/// A coin and its receiver.
+pub type Payment = (u64, u64);
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// Blocks, each after its parent.
+    Blocks(Vec<Block>),
+    /// Asks for the chain after the first of these blocks that is in it.
+    GetBlocks(Vec<Id>),
+    /// The tip of the sender, its mempool, and its last finalized and justified checkpoints.
+    Inventory(Id, Vec<Payment>, Link),
+    /// A finality vote.
+    Vote(Link),
+}
+
+/// A record on disk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// A payment of a client of this node.
+    Paid(Payment),
+    /// A block.
+    Block(Block),
+    /// Its own vote.
+    Voted(Link),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// The node has won the lottery.
+    Mined,
+    /// The attacker has.
+    MinedSecretly,
+    /// It shows its tip.
+    Tick,
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct Chain {
+    id: NodeId,
+    peers: Vec<NodeId>,
+    ledger: Ledger,
+    /// The work of its blocks.
+    work: u32,
+    confirmations: u64,
+    finality: Option<Finality>,
+    attacker: Option<Attacker>,
+}
+
+type Out = Effects<Chain>;
+
+impl Node for Chain {
+    type Message = Message;
+    type Record = Record;
+    type Timer = Timer;
+    type Request = LedgerRequest;
+    type Reply = LedgerAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "chain",
+        about: "a ledger by proof of work, or by proof of stake with the finality votes of Casper FFG",
+        supports: LedgerRequest::TYPES,
+        options: &[CONSENSUS, CONFIRMATIONS, DIFFICULTY, ATTACKER, DEFICIT],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["payments"];
+    const CLAIMS: &[Claim] = &[
+        COMMON_PREFIX.claim().fails_under("partition:halves", "partitions"),
+        Claim::new("no-double-spend", "no coin is spent twice").fails_under("partition:halves", "partitions"),
+        Claim::new("ledger-grows", "every payment is confirmed in the end")
+            .fails_under("byzantine", "1 liar"),
+        COMMON_PREFIX.claim().with("--consensus stake"),
+        Claim::new("no-double-spend", "no coin is spent twice")
+            .with("--consensus stake")
+            .fails_under("byzantine", "1 liar"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Record>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        let (options, bugs, is_first) = (&config.options, Bugs::among(&config.bugs), config.id.index() == 0);
+        let mut node = Self {
+            id: config.id,
+            peers: config.peers().collect(),
+            ledger: Ledger::new(bugs),
+            work: if is_first && DIFFICULTY.text(options) == "mixed" { 3 } else { 1 },
+            confirmations: CONFIRMATIONS.read_number(options, 0..=12)?,
+            finality: (CONSENSUS.text(options) == "stake").then(|| Finality::new(config.nodes.len(), bugs)),
+            attacker: Attacker::of(options)?.filter(|_| is_first),
+        };
+        for record in disk.records {
+            match record {
+                Record::Paid(payment) => node.ledger.offer(payment),
+                Record::Block(block) => drop(node.ledger.add(block)),
+                Record::Voted(link) => node.finality.iter_mut().for_each(|finality| finality.recover(link)),
+            }
+        }
+        node.ledger.choose(node.checkpoints().1);
+        node.draw_lottery(env, out);
+        node.attacker.iter().for_each(|attacker| attacker.draw_lottery(env, out));
+        out.set_timer(Timer::Tick, TICK);
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request: LedgerRequest::Pay { coin, to } } => {
+                out.persist(Record::Paid((coin, to)));
+                self.ledger.offer((coin, to));
+                out.reply(ticket, Ok(LedgerAnswer::PayOk));
+            }
+            Input::Request { ticket, request: LedgerRequest::Ledger } => {
+                let height = self.confirmed();
+                out.reply(
+                    ticket,
+                    Ok(LedgerAnswer::LedgerOk { height, payments: self.ledger.payments(height) }),
+                );
+            }
+            Input::Message { from, message } => self.on_message(from, message, out),
+            Input::Timer(Timer::Mined) => self.mine(env, out),
+            Input::Timer(Timer::MinedSecretly) => {
+                self.attacker.iter_mut().for_each(|attacker| attacker.mine(env, out))
+            }
+            Input::Timer(Timer::Tick) => {
+                out.set_timer(Timer::Tick, TICK);
+                out.send_all(
+                    &self.peers,
+                    &Message::Inventory(self.ledger.tip(), self.ledger.mempool(), self.checkpoints()),
+                );
+            }
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("node").with("height", self.ledger.tip().0).with("confirmed", self.confirmed())
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(3, nodes, "no node may have half of the power")
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        let crashes = Crashes::Limited(CrashLimit { nodes: 1, repair_ms: 500 });
+        if CONSENSUS.text(options) == "stake" {
+            FaultModel::default()
+        } else {
+            Assumptions { crashes, ..Assumptions::SYNCHRONOUS }.into()
+        }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::Inventory(..)) { Purpose::Maintenance } else { Purpose::Operation }
+    }
+
+    fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let growth =
+            Theory { figure: "growth", formula: "1 / interval", value: 1.0 / INTERVAL.as_secs_f64() };
+        Attacker::of(options).ok().flatten().iter().map(Attacker::theory).chain([growth]).collect()
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![common_prefix(), ledger::most_work(), finality::not_slashable()]
+    }
+}
+
+/// The time until the next win of a lottery.
+fn exponential(mean: Duration, env: &mut Env) -> Duration {
+    mean.mul_f64(libm::log(1.0 - env.rng().random::<f64>()).abs())
+}
+
+impl Chain {
+    fn draw_lottery(&self, env: &mut Env, out: &mut Out) {
+        out.set_timer(Timer::Mined, exponential(INTERVAL * (self.peers.len() as u32 + 1) * self.work, env));
+    }
+
+    fn mine(&mut self, env: &mut Env, out: &mut Out) {
+        self.draw_lottery(env, out);
+        let block = self.ledger.next_block(env.rng().random(), self.work);
+        out.send_all(&self.peers, &Message::Blocks(vec![block.clone()]));
+        self.on_message(self.id, Message::Blocks(vec![block]), out);
+    }
+
+    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Out) {
+        let before = self.checkpoints();
+        match message {
+            Message::Blocks(blocks) => {
+                // A block whose parent is unknown comes again after the next inventory.
+                blocks
+                    .into_iter()
+                    .filter(|block| self.ledger.add(block.clone()))
+                    .for_each(|block| out.persist(Record::Block(block)));
+                return self.follow(out);
+            }
+            Message::GetBlocks(known) => out.send(from, Message::Blocks(self.ledger.blocks_after(&known))),
+            Message::Inventory(tip, payments, checkpoints) => {
+                payments.into_iter().for_each(|payment| self.ledger.offer(payment));
+                self.finality.iter_mut().for_each(|finality| finality.adopt(checkpoints, &self.ledger));
+                if !self.ledger.knows(tip) {
+                    out.send(from, Message::GetBlocks(self.ledger.locator()));
+                }
+            }
+            Message::Vote(link) => {
+                self.finality.iter_mut().for_each(|finality| finality.count(from, link, &self.ledger))
+            }
+        }
+        if self.checkpoints() != before {
+            self.follow(out);
+        }
+    }
+
+    /// Goes to the best branch, and votes for it.
+    fn follow(&mut self, out: &mut Out) {
+        let given_up = self.ledger.choose(self.checkpoints().1);
+        if given_up > 0 {
+            out.node_event(NodeEvent::new(0, NodeEventKind::Ok, REORGANISE, given_up));
+        }
+        self.attacker.iter_mut().for_each(|attacker| attacker.on_height(self.ledger.tip().0, out));
+        if let Some(link) = self.finality.as_mut().and_then(|finality| finality.vote(&self.ledger)) {
+            out.persist(Record::Voted(link));
+            out.send_all(&self.peers, &Message::Vote(link));
+            self.on_message(self.id, Message::Vote(link), out);
+        }
+    }
+
+    /// The last finalized and justified checkpoints.
+    fn checkpoints(&self) -> Link {
+        self.finality.as_ref().map_or((GENESIS, GENESIS), |finality| (finality.finalized, finality.justified))
+    }
+
+    /// The height up to which payments are confirmed.
+    fn confirmed(&self) -> u64 {
+        self.finality
+            .as_ref()
+            .map_or(self.ledger.tip().0.saturating_sub(self.confirmations), |finality| finality.finalized.0)
+    }
+}
+
+const COMMON_PREFIX: InvariantInfo = InvariantInfo {
+    name: "common-prefix",
+    source: "Garay, Kiayias, Leonardos 2015",
+    about: "all confirmed blocks are on one chain",
+    otherwise: "a confirmed payment is taken back",
+};
+
+fn common_prefix() -> Invariant<Chain> {
+    let mut confirmed: Vec<(Id, NodeId)> = Vec::new();
+    Invariant::new(COMMON_PREFIX, move |cluster: &dyn Cluster<Chain>, changed| {
+        let Some(own) =
+            cluster.node(changed).and_then(|node| node.ledger.chain.get(..=node.confirmed() as usize))
+        else {
+            return Ok(());
+        };
+        // A block stands for all before it.
+        if let Some((block, (_, node))) =
+            own.iter().zip(&confirmed).next_back().filter(|(own, (other, _))| *own != other)
+        {
+            return Err(format!("{changed} confirmed another block at height {} than {node} had", block.0));
+        }
+        confirmed.extend(own.iter().skip(confirmed.len()).map(|block| (*block, changed)));
+        Ok(())
+    })
+}

@@ -1,0 +1,58 @@
+//! The sending end of a link: each connection of the node becomes one call of `Link`.
+
+use std::error::Error;
+use std::net::SocketAddr;
+
+use ordalia_node::{NodeId, Value};
+use serde::Deserialize;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+
+use crate::convert;
+use crate::proto::node_client::NodeClient;
+
+pub(crate) struct Link {
+    pub from: NodeId,
+    /// The gRPC address of the peer, and the proxy to which its sidecar passes the messages.
+    pub to: SocketAddr,
+    pub via: SocketAddr,
+    pub token: String,
+}
+
+#[derive(Deserialize)]
+struct Line {
+    #[serde(default)]
+    token: String,
+    body: Value,
+}
+
+impl Link {
+    /// When a call ends, the node sees its connection close, and opens a new one.
+    pub async fn serve(self, listener: TcpListener) {
+        while let Ok((stream, _)) = listener.accept().await {
+            if let Err(error) = self.carry(stream).await {
+                tracing::debug!(to = %self.to, %error, "a gRPC link has ended");
+            }
+        }
+    }
+
+    async fn carry(&self, stream: TcpStream) -> Result<(), Box<dyn Error + Send + Sync>> {
+        // The writing half is kept here, so that the connection ends with this call.
+        let (reading, _writing) = stream.into_split();
+        let messages = futures_util::stream::unfold(
+            (BufReader::new(reading).lines(), self.token.clone()),
+            |(mut lines, token)| async {
+                let line: Line = serde_json::from_str(&lines.next_line().await.ok()??).ok()?;
+                (line.token == token).then(|| (convert::peer_message(&line.body), (lines, token)))
+            },
+        );
+        let mut request = tonic::Request::new(messages);
+        for (name, value) in
+            [("from", self.from.to_string()), ("via", self.via.to_string()), ("token", self.token.clone())]
+        {
+            request.metadata_mut().insert(name, value.parse()?);
+        }
+        NodeClient::connect(format!("http://{}", self.to)).await?.link(request).await?;
+        Ok(())
+    }
+}

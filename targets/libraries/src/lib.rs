@@ -1,0 +1,182 @@
+//! Consensus libraries of others as targets. They do no I/O themselves, so they run unchanged in the simulator too.
+//!
+//! A [`Library`] only orders commands. [`Embedded`] adds the key-value store and its clients.
+//!
+//! Left out: snapshots, so the logs grow; membership changes; fast reads, so each read is a command.
+
+mod omni_paxos;
+mod raft_rs;
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Debug};
+use std::time::Duration;
+
+use ordalia_node::{
+    Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
+    Recovered, StartError, Status, Theory,
+};
+use ordalia_state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+/// The target `raft-rs`.
+pub type RaftRs = Embedded<raft_rs::Core>;
+/// The target `omnipaxos`.
+pub type OmniPaxos = Embedded<omni_paxos::Core>;
+
+/// The interval of the ticks by which the libraries measure time.
+const TICK: Duration = Duration::from_millis(25);
+
+/// The adapter of a library.
+pub trait Library: Sized + 'static {
+    /// Its message.
+    type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
+    /// A change of its storage.
+    type Change: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
+    /// The name of the target.
+    const NAME: &str;
+    /// Its description.
+    const ABOUT: &str;
+    /// Its options.
+    const OPTIONS: &[OptionInfo] = &[];
+
+    /// Starts it with the storage that these changes give.
+    ///
+    /// # Errors
+    /// It refuses the configuration or the storage.
+    fn start(config: &NodeConfig, incarnation: u64, changes: Vec<Self::Change>) -> Result<Self, StartError>;
+    /// Lets one tick pass.
+    fn tick(&mut self, env: &mut Env);
+    /// Gives it a message.
+    fn receive(&mut self, from: NodeId, message: Self::Message);
+    /// Proposes a command, which may be lost.
+    fn propose(&mut self, command: Command);
+    /// Stores and sends what it has produced, and returns the next places of the log.
+    fn drain(&mut self, out: &mut Effects<Embedded<Self>>) -> Vec<Option<Command>>;
+    /// Its term, and the leader that it knows.
+    fn leader(&self) -> (u64, Option<NodeId>);
+}
+
+/// A record on disk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Record<C> {
+    /// The node has started.
+    Started,
+    /// The library has changed its storage.
+    Changed(C),
+}
+
+/// The timer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tick;
+
+/// A node with a library.
+pub struct Embedded<L> {
+    id: NodeId,
+    library: L,
+    machine: Machine,
+    clients: Clients,
+}
+
+impl<L> Debug for Embedded<L> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.machine.fmt(f)
+    }
+}
+
+/// The node with the number that a library uses for it.
+fn node(number: u64) -> Option<NodeId> {
+    u16::try_from(number).ok().filter(|number| *number > 0).map(NodeId::new)
+}
+
+impl<L: Library> Node for Embedded<L> {
+    type Message = L::Message;
+    type Record = Record<L::Change>;
+    type Timer = Tick;
+    type Request = KvRequest;
+    type Reply = KvAnswer;
+
+    const INFO: NodeInfo =
+        NodeInfo { name: L::NAME, about: L::ABOUT, supports: REQUESTS, options: L::OPTIONS, bugs: &[] };
+    const WORKLOADS: &'static [&'static str] = &["register"];
+    const CLAIMS: &'static [Claim] = &[
+        AGREEMENT.claim().fails_under("byzantine", "1 liar"),
+        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "1 liar"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Self::Record>,
+        _: &mut Env,
+        out: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        let (mut incarnation, mut changes) = (0, Vec::new());
+        for record in disk.records {
+            match record {
+                Record::Started => incarnation += 1,
+                Record::Changed(change) => changes.push(change),
+            }
+        }
+        out.persist(Record::Started);
+        out.set_timer(Tick, TICK);
+        let library = L::start(config, incarnation, changes)?;
+        Ok(Self {
+            id: config.id,
+            library,
+            machine: Machine::default(),
+            clients: Clients::new(config.id, incarnation),
+        })
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request } => {
+                self.library.propose(self.clients.open(ticket, request, env.now()))
+            }
+            Input::Message { from, message } => self.library.receive(from, message),
+            Input::Timer(Tick) => {
+                out.set_timer(Tick, TICK);
+                self.library.tick(env);
+                self.clients
+                    .overdue(env.now(), out)
+                    .into_iter()
+                    .for_each(|command| self.library.propose(command));
+            }
+            Input::HttpReply { .. } => {}
+        }
+        for command in self.library.drain(out) {
+            if let Some((id, outcome)) = self.machine.apply(command.as_ref())
+                && let Some(ticket) = self.clients.close(id)
+            {
+                out.reply(ticket, outcome);
+            }
+        }
+    }
+
+    fn status(&self) -> Status {
+        let (term, leader) = self.library.leader();
+        let role = leader.map_or("candidate", |leader| if leader == self.id { "leader" } else { "follower" });
+        Status { term: Some(term), leader, ..Status::of(role) }.with("applied_index", self.machine.applied)
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(2, nodes, "there is nothing to replicate")
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[2, 3, 3, 3, 4, 5, 5, 7]
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        FaultModel { election_timeout: Some(TICK * 12), ..FaultModel::default() }
+    }
+
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+        vec![Theory { figure: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![agreement(|node: &Self| Some((&node.machine, 0)))]
+    }
+}

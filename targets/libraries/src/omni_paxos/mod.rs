@@ -1,0 +1,136 @@
+//! The crate `omnipaxos` (Ng, Haridi and Carbone, *Omni-Paxos*, EuroSys 2023).
+//!
+//! It assumes *sessions* like those of TCP: messages arrive once and in order, and it is told when a session has broken.
+//! So the adapter numbers the messages, drops those that are late, and reports each gap as a new session.
+//!
+//! In version 0.2.4, a node that has promised a higher ballot than that of a stable leader never follows that leader, and
+//! never replaces it. The adapter works around this: after a time outside, the node begins an election.
+
+mod storage;
+
+use std::collections::BTreeMap;
+
+use omnipaxos::messages::sequence_paxos::{PaxosMessage, PaxosMsg};
+use omnipaxos::util::LogEntry;
+use omnipaxos::{ClusterConfig, ServerConfig, messages};
+use ordalia_node::{Effects, Env, NodeConfig, NodeId, OptionInfo, StartError};
+use ordalia_state_machine::Command;
+use serde::{Deserialize, Serialize};
+
+use crate::{Library, OmniPaxos, Record, node};
+use storage::{Change, Entry, Journal, Storage};
+
+const REJOIN: OptionInfo = OptionInfo::one_of(
+    "rejoin",
+    &["on", "off"],
+    "whether a node that the library leaves outside begins an election",
+);
+/// The ticks after which it does so.
+const PATIENCE: u32 = 80;
+
+/// A message of the library in a session.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "omnipaxos")]
+pub struct Message {
+    /// The incarnation of the sender, and the number of the message on its link.
+    number: (u64, u64),
+    message: messages::Message<Entry>,
+}
+
+/// The library.
+pub struct Core {
+    paxos: omnipaxos::OmniPaxos<Entry, Storage>,
+    journal: Journal,
+    decided: usize,
+    rejoins: bool,
+    /// The ticks since it last led or followed.
+    outside: u32,
+    incarnation: u64,
+    sent: BTreeMap<NodeId, u64>,
+    received: BTreeMap<NodeId, (u64, u64)>,
+}
+
+impl Library for Core {
+    type Message = Message;
+    type Change = Vec<Change>;
+    const NAME: &str = "omnipaxos";
+    const ABOUT: &str = "a key-value store on the crate omnipaxos 0.2";
+    const OPTIONS: &[OptionInfo] = &[REJOIN];
+
+    fn start(config: &NodeConfig, incarnation: u64, changes: Vec<Vec<Change>>) -> Result<Self, StartError> {
+        let (storage, journal) = Storage::recover(changes.into_iter().flatten());
+        let nodes = config.nodes.iter().map(|node| node.number().into()).collect();
+        let server = ServerConfig {
+            pid: config.id.number().into(),
+            election_tick_timeout: 6,
+            resend_message_tick_timeout: 8,
+            buffer_size: 64,
+            ..ServerConfig::default()
+        };
+        let paxos = ClusterConfig { configuration_id: 1, nodes, flexible_quorum: None }
+            .build_for_server(server, storage);
+        let paxos = paxos.map_err(|error| StartError::Config(error.to_string()))?;
+        Ok(Self {
+            paxos,
+            journal,
+            decided: 0,
+            rejoins: REJOIN.text(&config.options) == "on",
+            outside: 0,
+            incarnation,
+            sent: BTreeMap::new(),
+            received: BTreeMap::new(),
+        })
+    }
+
+    fn tick(&mut self, _: &mut Env) {
+        self.paxos.tick();
+        self.outside = if self.leader().1.is_some() { 0 } else { self.outside.saturating_add(1) };
+    }
+
+    fn receive(&mut self, from: NodeId, Message { number, message }: Message) {
+        let last = self.received.entry(from).or_default();
+        if number <= *last {
+            return;
+        }
+        if number != (last.0, last.1 + 1) {
+            self.paxos.reconnected(from.number().into());
+        }
+        *last = number;
+        let is_below_promise = matches!(&message, messages::Message::SequencePaxos(PaxosMessage { msg: PaxosMsg::Prepare(prepare), .. }) if prepare.n < self.paxos.get_promise());
+        self.paxos.handle_incoming(message);
+        if self.rejoins && is_below_promise && self.outside > PATIENCE {
+            self.outside = 0;
+            self.paxos.try_become_leader();
+        }
+    }
+
+    fn propose(&mut self, command: Command) {
+        // It refuses only after a change of the membership.
+        let _ = self.paxos.append(Entry(command.into()));
+    }
+
+    fn drain(&mut self, out: &mut Effects<OmniPaxos>) -> Vec<Option<Command>> {
+        match self.journal.take() {
+            changes if changes.is_empty() => {}
+            changes => out.persist(Record::Changed(changes)),
+        }
+        let mut messages = Vec::new();
+        self.paxos.take_outgoing_messages(&mut messages);
+        for message in messages {
+            let Some(to) = node(message.get_receiver()) else { continue };
+            let sent = self.sent.entry(to).and_modify(|sent| *sent += 1).or_insert(1);
+            out.send(to, Message { number: (self.incarnation, *sent), message });
+        }
+        let entries = self.paxos.read_decided_suffix(self.decided).unwrap_or_default();
+        self.decided += entries.len();
+        let command = |entry| {
+            if let LogEntry::Decided(Entry(command)) = entry { Some(Command::clone(&command)) } else { None }
+        };
+        entries.into_iter().map(command).collect()
+    }
+
+    fn leader(&self) -> (u64, Option<NodeId>) {
+        let leader = self.paxos.get_current_leader().filter(|(_, is_accepting)| *is_accepting);
+        (self.paxos.get_promise().n.into(), leader.and_then(|(leader, _)| node(leader)))
+    }
+}

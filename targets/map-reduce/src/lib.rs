@@ -1,0 +1,156 @@
+//! `map-reduce`: a master has workers count words, and the result is right whichever workers fail.
+//!
+//! Source: Jeffrey Dean and Sanjay Ghemawat, *MapReduce: Simplified Data Processing on Large Clusters*, OSDI 2004, §3.
+//!
+//! A *map task* counts one text, and keeps the result on its worker, divided into R partitions. A *reduce task* fetches one
+//! partition from all of them, and adds it up. The first node is the master (`master.rs`); the others are workers.
+//!
+//! A task may run several times: as a *backup* of a slow one (§3.6), or because its output was lost with its worker (§3.3).
+//! Each run is an *attempt* with its own number, and the master commits exactly one.
+//!
+//! # Assumptions
+//!
+//! Tasks are deterministic, and no node lies. Messages may be lost and late. If the master crashes, its jobs fail (§3.3).
+//!
+//! # Left out
+//!
+//! Files: the input comes with the request, and the output goes with the answer. The time of a task is drawn.
+
+mod master;
+mod worker;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{
+    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered,
+    StartError, Status,
+};
+use ordalia_vocabulary::word_count::{CountWords, Counts};
+use serde::{Deserialize, Serialize};
+
+use master::Master;
+use worker::Worker;
+
+const MASTER: NodeId = NodeId::new(1);
+/// The number of partitions, the paper's R.
+const PARTITIONS: usize = 3;
+/// The interval of heartbeats.
+const TICK: Duration = Duration::from_millis(50);
+/// After this time a job fails, and what workers keep for it is dropped.
+const JOB_TIMEOUT: Duration = Duration::from_secs(5);
+
+const BACKUP_AFTER: OptionInfo = OptionInfo::new(
+    "backup-after-ms",
+    "120",
+    "the time after which a task that is not done gets another attempt",
+);
+
+ordalia_node::bugs! {
+    DoubleCount = "double-count", "the output of every attempt of a map task is used";
+    ZombieCommit = "zombie-commit", "a late attempt of a reduce task commits its output too";
+    MapNotRedone = "map-not-redone", "a completed map task stays completed when its worker is lost";
+}
+
+/// The number of one run of a task.
+pub type Attempt = u64;
+/// Words with their counts.
+pub type Lines = Vec<(String, u64)>;
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// To a worker: count this text.
+    Map(Attempt, String),
+    /// To a worker: add up this partition of these outputs.
+    Reduce(Attempt, usize, Vec<(Attempt, NodeId)>),
+    /// To the master: an attempt is done. That of a reduce task has its output.
+    Done(Attempt, Lines),
+    /// A reduce attempt asks for a partition of the output of a map attempt.
+    Fetch(Attempt, usize, Attempt),
+    /// The answer to it.
+    Fetched(Attempt, Attempt, Lines),
+    /// To the master: the sender has restarted, and no longer has the output of this attempt.
+    Lost(Attempt),
+    /// To the master: the sender is alive.
+    Heartbeat,
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Heartbeats and new attempts are due.
+    Tick,
+    /// An attempt has had its time.
+    Finish(Attempt),
+}
+
+#[derive(Debug)]
+enum Role {
+    Master(Master),
+    Worker(Worker),
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct MapReduce(Role);
+
+type Out = Effects<MapReduce>;
+
+impl Node for MapReduce {
+    type Message = Message;
+    type Record = ();
+    type Timer = Timer;
+    type Request = CountWords;
+    type Reply = Counts;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "map-reduce",
+        about: "a master and workers that count words, with backup tasks and re-execution",
+        supports: CountWords::TYPES,
+        options: &[BACKUP_AFTER],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["word-count"];
+    const CLAIMS: &[Claim] = &[Claim::new("sequential-output", "the output is that of a sequential run")
+        .fails_under("byzantine", "1 liar")];
+
+    fn start(
+        config: &NodeConfig,
+        _: Recovered<()>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        out.set_timer(Timer::Tick, Duration::ZERO);
+        Ok(Self(if config.id == MASTER {
+            Role::Master(Master::start(config, env)?)
+        } else {
+            Role::Worker(Worker::new(config.id))
+        }))
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match &mut self.0 {
+            Role::Master(master) => master.step(input, env, out),
+            Role::Worker(worker) => worker.step(input, env, out),
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of(if matches!(self.0, Role::Master(_)) { "master" } else { "worker" })
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        let (master, workers) = Group::split(nodes, ("master", 1), "workers");
+        vec![workers, Group { takes_clients: true, ..master }]
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(2, nodes, "a master and a worker")
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::Heartbeat) { Purpose::Maintenance } else { Purpose::Operation }
+    }
+}

@@ -1,0 +1,236 @@
+//! `durability`: which acknowledged writes are lost?
+//!
+//! Each thread has two keys of its own, one of them critical. It writes new numbers with cas, so each write names the one
+//! before it. The writes that survived are the ancestors of the final value. A lost write is a violation unless its
+//! answer said that it may be lost; those are counted.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::wording::{OfKey, by_key, describe, of_key};
+use ordalia_checker::{
+    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope,
+    Stats, Unit, View,
+};
+use ordalia_history::{Event, EventType, Operation, Outcome, Value};
+use ordalia_node::Body;
+use ordalia_verdict::text::time;
+use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
+use ordalia_workload::generators::{self, ClientGenerator};
+use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use serde_json::json;
+
+use crate::Register;
+use crate::properties::averages::mean;
+use crate::settings::{paced, request_key};
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "durability";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["read", "cas"];
+/// The value of the final reads, by which the checker finds them.
+const FINALLY: &str = "finally";
+/// The third element of the result of a write that promises nothing.
+const UNSAFE: &str = "may be lost";
+/// The time that replicas have to catch up before the final reads, and between two attempts.
+const SETTLE_NS: u64 = 3_000_000_000;
+const RETRY_NS: u64 = 100_000_000;
+
+/// The checker of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "durable",
+    about: "no acknowledged write is lost unless its answer said so, and no failed write takes effect",
+    make: |_| Box::new(Durable),
+}];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Durability {
+    settings: WorkloadSettings,
+}
+
+impl Durability {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+}
+
+fn keys(thread: Thread) -> [Value; 2] {
+    [format!("k{thread}").into(), format!("{CRITICAL}{thread}").into()]
+}
+
+/// The operations of one thread. One in four is for its critical key.
+struct Client {
+    keys: [Value; 2],
+    /// The value of each key, unless it must be read first.
+    known: [Option<Value>; 2],
+    done: u64,
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        let which = |done: u64| usize::from(done.is_multiple_of(4));
+        let result = |last: &Event| if last.f == "read" { last.value.clone() } else { last.value[1].clone() };
+        self.known[which(self.done)] = last.filter(|last| last.kind == EventType::Ok).map(result);
+        self.done += 1;
+        let key = Some(self.keys[which(self.done)].clone());
+        Some(match &self.known[which(self.done)] {
+            Some(from) => Op { f: "cas", key, value: json!([from, self.done]) },
+            None => Op { f: "read", key, value: Value::Null },
+        })
+    }
+}
+
+impl Workload for Durability {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        paced(
+            &self.settings,
+            generators::per_client(|thread| Client { keys: keys(thread), known: [None, None], done: 0 }),
+        )
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let read = |key| -> Box<dyn Generator> {
+            Box::new(generators::until_ok(generators::delay(
+                RETRY_NS,
+                generators::repeat(Op { f: "read", key: Some(key), value: FINALLY.into() }),
+            )))
+        };
+        let reads = generators::each_thread(move |thread| generators::phases(keys(thread).map(read).into()));
+        Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let (key, from, to) = (request_key(op), op.value[0].clone(), op.value[1].clone());
+        Body::of(&match op.f {
+            "cas" => KvRequest::Cas { key, create_if_not_exists: from.is_null(), from, to },
+            _ => KvRequest::Read { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(Qualified { guarantee: Guarantee::Authentic, .. }) if op.f == "cas" => {
+                Completion::ok(json!([op.value[0], op.value[1], UNSAFE]))
+            }
+            _ => Register::new(&self.settings).complete(op, request, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(Durable),
+            Box::new(Stats::default().expecting(["cas"]).sparing(["read"])),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+/// The writes of a key in order, each with whether it has survived. `None` without a final read.
+fn fates<'a>(of: &OfKey<'a>) -> Option<Vec<(&'a Operation, bool)>> {
+    let last = of.operations.iter().rfind(|one| one.input == FINALLY && one.outcome == Outcome::Ok)?;
+    let writes: BTreeMap<u64, &Operation> =
+        of.operations.iter().filter_map(|one| Some((one.input[1].as_u64()?, *one))).collect();
+    let before = |number: &u64| writes.get(number)?.input[0].as_u64().filter(|before| before < number);
+    let survivors: BTreeSet<u64> = std::iter::successors(last.output.as_u64(), before).collect();
+    Some(writes.iter().map(|(number, write)| (*write, survivors.contains(number))).collect())
+}
+
+struct Durable;
+
+impl Checker for Durable {
+    fn name(&self) -> &str {
+        "durable"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["lost", "failed_but_applied"]);
+        for of in by_key(&seen.operations) {
+            let key = of_key(of.key);
+            let Some(fates) = fates(&of) else {
+                findings.unknown("nothing", || format!("{key}it was not read at the end"));
+                continue;
+            };
+            // A store that may lose writes may also refuse one in one state, and apply it in another.
+            let is_safe = of
+                .operations
+                .iter()
+                .any(|one| one.f == "cas" && one.outcome == Outcome::Ok && one.output[2] != UNSAFE);
+            for (write, has_survived) in fates {
+                let start = || format!("{key}{} at {}", describe(write), time(write.invoked_ns));
+                match (write.outcome, has_survived) {
+                    (Outcome::Ok, false) if write.output[2] != UNSAFE => {
+                        findings.broken("lost", || {
+                            format!(
+                                "{} was acknowledged as durable, but the final value does not come from it",
+                                start()
+                            )
+                        });
+                    }
+                    (Outcome::Fail, true) if is_safe => {
+                        findings.broken("failed_but_applied", || {
+                            format!(
+                                "{} was refused, but it took effect; a write must be executed once",
+                                start()
+                            )
+                        });
+                    }
+                    _ => {}
+                }
+            }
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let (mut lost, mut critical, mut longest_ns) = (0, 0, 0);
+        for of in by_key(&run.history.operations) {
+            let mut fates = fates(&of).unwrap_or_default();
+            fates.retain(|(write, _)| write.outcome == Outcome::Ok);
+            for row in fates.split(|(_, has_survived)| *has_survived).filter(|row| !row.is_empty()) {
+                lost += row.len();
+                critical += if of.key.and_then(Value::as_str).is_some_and(|key| key.starts_with(CRITICAL)) {
+                    row.len()
+                } else {
+                    0
+                };
+                longest_ns = row[row.len() - 1]
+                    .0
+                    .completed_ns
+                    .unwrap_or(0)
+                    .saturating_sub(row[0].0.invoked_ns)
+                    .max(longest_ns);
+            }
+        }
+        let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
+        vec![
+            Figure::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
+            Figure::cost("lost_critical", "lost writes of critical keys", Unit::Count, critical as f64),
+            Figure::cost(
+                "lost_ms",
+                "longest time whose writes were lost",
+                Unit::Milliseconds,
+                longest_ns as f64 / 1e6,
+            ),
+            Figure::cost(
+                "write_ms",
+                "mean latency of a write",
+                Unit::Milliseconds,
+                mean(writes.filter_map(|write| Some(write.latency_ns()? as f64 / 1e6))),
+            ),
+        ]
+    }
+}

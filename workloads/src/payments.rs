@@ -1,0 +1,226 @@
+//! `payments`: clients try to spend each coin twice, at different nodes, and read which payments are confirmed.
+//!
+//! Source of the properties: *persistence* and *liveness* in Garay, Kiayias and Leonardos, *The Bitcoin Backbone
+//! Protocol*, EUROCRYPT 2015.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_checker::{
+    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope, Unit,
+    View,
+};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_node::Body;
+use ordalia_verdict::text::time;
+use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use serde_json::json;
+
+use crate::properties::averages::mean;
+use crate::settings::{lenient_stats, paced_up_to};
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "payments";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
+/// The maximum rate, whatever the settings say: each read returns all payments so far.
+const MOST_A_SECOND: f64 = 30.0;
+/// The time that the last payments have to be confirmed.
+const CONFIRM_NS: u64 = 9_000_000_000;
+
+/// The checkers of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: "no-double-spend",
+        about: "a coin is never confirmed for two receivers",
+        make: |_| Box::new(NoDoubleSpend),
+    },
+    CheckerInfo {
+        name: "ledger-grows",
+        about: "in the end every coin that was spent is confirmed",
+        make: |_| Box::new(LedgerGrows),
+    },
+];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Payments {
+    settings: WorkloadSettings,
+}
+
+impl Payments {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+}
+
+fn ledger() -> Op {
+    Op { f: "ledger", key: None, value: Value::Null }
+}
+
+fn payment(pair: &Value) -> Option<(u64, u64)> {
+    pair[0].as_u64().zip(pair[1].as_u64())
+}
+
+impl Workload for Payments {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let pay = |coin: u64, to: u64| Op { f: "pay", key: None, value: json!([coin, to]) };
+        // Every fourth coin is spent once. This also keeps the threads from always having the same kind of operation.
+        let ops = (0..).flat_map(move |coin| {
+            [ledger(), pay(coin, 1), pay(coin, 2)].into_iter().take(if coin % 4 == 0 { 2 } else { 3 })
+        });
+        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(ops))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::each_thread(|_| {
+            generators::delay(CONFIRM_NS, generators::ops([ledger(), ledger()]))
+        }))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Body::of(
+            &payment(&op.value).map_or(LedgerRequest::Ledger, |(coin, to)| LedgerRequest::Pay { coin, to }),
+        )
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match (op.f, reply.answer()) {
+            ("ledger", Some(LedgerAnswer::LedgerOk { height, payments })) => {
+                Completion::ok(json!({ "height": height, "payments": payments }))
+            }
+            ("ledger", _) => Completion::unread(op, reply),
+            (_, Some(LedgerAnswer::PayOk)) => Completion::ok(op.value.clone()),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(NoDoubleSpend),
+            Box::new(LedgerGrows),
+            Box::new(lenient_stats().expecting(REQUIRES.iter().copied())),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+fn succeeded<'a>(seen: &'a View<'_>, f: &'a str) -> impl DoubleEndedIterator<Item = &'a Operation> {
+    seen.operations.iter().filter(move |one| one.f == f && one.outcome == Outcome::Ok)
+}
+
+fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
+    read.output["payments"].as_array().into_iter().flatten().filter_map(payment)
+}
+
+/// `n2 at 1.200 s`
+fn place(one: &Operation) -> String {
+    format!("{} at {}", one.node.as_deref().unwrap_or("a node"), time(one.invoked_ns))
+}
+
+struct NoDoubleSpend;
+
+impl Checker for NoDoubleSpend {
+    fn name(&self) -> &str {
+        "no-double-spend"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let (mut findings, mut first, mut reported) =
+            (Findings::of(&["double_spend"]), BTreeMap::new(), BTreeSet::new());
+        for read in succeeded(seen, "ledger") {
+            for (coin, to) in confirmed(read) {
+                let (other, earlier) = *first.entry(coin).or_insert((to, read));
+                if other != to && reported.insert(coin) {
+                    findings.broken("double_spend", || {
+                        format!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", place(earlier), place(read))
+                    });
+                }
+            }
+        }
+        if first.is_empty() {
+            findings.unknown("nothing", || "no payment was confirmed".to_owned());
+        }
+        findings.conclude()
+    }
+}
+
+struct LedgerGrows;
+
+impl Checker for LedgerGrows {
+    fn name(&self) -> &str {
+        "ledger-grows"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["never_confirmed"]);
+        let due_ns = succeeded(seen, "pay")
+            .next_back()
+            .map_or(u64::MAX, |last| last.invoked_ns.saturating_add(CONFIRM_NS));
+        let last: BTreeMap<_, _> = succeeded(seen, "ledger")
+            .filter(|read| read.invoked_ns >= due_ns)
+            .map(|read| (&read.node, read))
+            .collect();
+        for read in last.values() {
+            let coins: BTreeMap<u64, u64> = confirmed(read).collect();
+            if let Some(lost) = succeeded(seen, "pay")
+                .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
+            {
+                findings.broken("never_confirmed", || {
+                    format!("{} accepted a payment with coin {}, but {} had not confirmed any; each must get into the ledger", place(lost), lost.input[0], place(read))
+                });
+            }
+        }
+        if last.is_empty() {
+            findings.unknown("nothing", || {
+                "the ledger was not read long enough after the last payment".to_owned()
+            });
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let seconds = run.load_ns as f64 / 1e9;
+        let height = run.load("ledger").filter_map(|read| read.output["height"].as_f64()).fold(0.0, f64::max);
+        let depths = || run.load(REORGANISE).filter_map(|event| event.output.as_f64());
+        vec![
+            Figure::cost(
+                "caught_up",
+                "races in which the attacker caught up",
+                Unit::Fraction,
+                mean(run.load(RACE).map(|race| race.output == true)),
+            ),
+            Figure::quality("growth", "confirmed blocks", Unit::PerSecond, height / seconds),
+            Figure::cost(
+                "reorganisations",
+                "reorganisations per node and minute",
+                Unit::Count,
+                depths().count() as f64 * 60.0 / seconds / f64::from(run.nodes),
+            ),
+            Figure::cost(
+                "deepest",
+                "blocks given up in the deepest one",
+                Unit::Count,
+                depths().fold(0.0, f64::max),
+            ),
+        ]
+    }
+}

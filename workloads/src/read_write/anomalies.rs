@@ -1,0 +1,147 @@
+//! The anomalies of registers whose values are written once.
+//!
+//! Source: Lamport, *On Interprocess Communication*, 1986, part II. A value is *older* than another if its write had
+//! completed before that of the other began. Concurrent writes may take effect in any order.
+
+use std::collections::{BTreeMap, HashMap};
+
+use ordalia_checker::wording::{OfKey, by_key, describe, of_key, show};
+use ordalia_checker::{
+    Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, Verdict, View, models,
+};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_vocabulary::kv::Guarantee;
+use serde::Deserialize;
+
+/// Checks one guarantee, if the reads promise it.
+pub(super) struct Promised(pub Guarantee);
+
+/// A read, and the earlier operation that had a newer value. Without one, nobody wrote the value of the read.
+type Anomaly<'a> = (&'a Operation, Option<&'a Operation>);
+
+fn is_read(one: &Operation) -> bool {
+    one.f == "read" && one.outcome == Outcome::Ok
+}
+
+fn value(one: &Operation) -> &Value {
+    if one.f == "read" { &one.output[0] } else { &one.input }
+}
+
+/// The reads that violate a guarantee. For `Atomic` these are the *inversions*, in which a read has an older value than an
+/// earlier read; linearizability rules out more.
+fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
+    let all = || of.operations.iter().copied();
+    let writes: HashMap<&Value, &Operation> = all()
+        .filter(|one| one.f == "write" && one.outcome != Outcome::Fail)
+        .map(|write| (&write.input, write))
+        .collect();
+    let source = |one: &Operation| {
+        writes.get(value(one)).filter(|write| Some(write.invoke_index) < one.complete_index)
+    };
+    let is_witness = |one: &Operation| match guarantee {
+        Guarantee::Authentic => false,
+        Guarantee::Monotonic => true,
+        Guarantee::Regular => one.f == "write",
+        Guarantee::Atomic => one.f == "read",
+    };
+    let mut witnesses: Vec<&Operation> =
+        all().filter(|one| one.outcome == Outcome::Ok && is_witness(one)).collect();
+    witnesses.sort_by_key(|one| std::cmp::Reverse(one.complete_index));
+    let scope = |one: &'a Operation| one.node.as_ref().filter(|_| guarantee == Guarantee::Monotonic);
+    // In each scope, the completed operation whose value was written last, and when that write began.
+    let (mut newest, mut found) = (BTreeMap::new(), Vec::new());
+    for read in all().filter(|one| is_read(one)) {
+        while let Some(witness) = witnesses.pop_if(|one| one.complete_index < Some(read.invoke_index)) {
+            let began = source(witness).map(|write| write.invoke_index);
+            if newest.get(&scope(witness)).and_then(|(known, _)| *known) < began {
+                newest.insert(scope(witness), (began, witness));
+            }
+        }
+        match (source(read), newest.get(&scope(read))) {
+            (None, _) if !value(read).is_null() => {
+                found.extend((guarantee == Guarantee::Authentic).then_some((read, None)))
+            }
+            (write, Some((began, witness)))
+                if write.is_none_or(|it| it.outcome == Outcome::Ok && it.complete_index < *began) =>
+            {
+                found.push((read, Some(*witness)))
+            }
+            _ => {}
+        }
+    }
+    found
+}
+
+fn sentence((read, witness): Anomaly<'_>) -> String {
+    let start = format!(
+        "{}{} at {} returned {}",
+        of_key(read.key.as_ref()),
+        describe(read),
+        read.node.as_deref().unwrap_or("a node"),
+        show(value(read))
+    );
+    match witness {
+        None => format!("{start}, which nobody had written"),
+        Some(witness) => format!(
+            "{start}, although the earlier {} had the newer value {}",
+            describe(witness),
+            show(value(witness))
+        ),
+    }
+}
+
+impl Checker for Promised {
+    fn name(&self) -> &str {
+        match self.0 {
+            Guarantee::Authentic => "authentic",
+            Guarantee::Monotonic => "monotonic-at-node",
+            Guarantee::Regular => "regular",
+            Guarantee::Atomic => "atomic",
+        }
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["anomaly"]);
+        let mut reads = seen.operations.iter().filter(|one| is_read(one));
+        if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
+            findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());
+            return findings.conclude();
+        }
+        let implies =
+            |promise| self.0 == Guarantee::Authentic || [self.0, Guarantee::Atomic].contains(&promise);
+        if !reads.all(|read| Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies)) {
+            let mut judgement = Judgement::new(Verdict::Valid);
+            judgement.detail("not_checked", "the target does not promise it");
+            return judgement;
+        }
+        if self.0 == Guarantee::Atomic {
+            let plain: Vec<Operation> = seen
+                .operations
+                .iter()
+                .map(|one| Operation { output: value(one).clone(), ..one.clone() })
+                .collect();
+            return models::Register::with_cas(Value::Null)
+                .checker()
+                .judge(&View { events: seen.events, operations: plain.into() }, budget);
+        }
+        for anomaly in by_key(&seen.operations).iter().flat_map(|of| anomalies(of, self.0)) {
+            findings.broken("anomaly", || sentence(anomaly));
+        }
+        findings.conclude()
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let (name, title) = match self.0 {
+            Guarantee::Authentic => ("fabricated", "reads of values that nobody wrote"),
+            Guarantee::Regular => ("stale", "stale reads"),
+            Guarantee::Atomic => ("inverted", "reads older than an earlier read"),
+            Guarantee::Monotonic => return super::balance::figures(run),
+        };
+        let count: usize = by_key(&run.history.operations).iter().map(|of| anomalies(of, self.0).len()).sum();
+        vec![Figure::cost(name, title, Unit::Count, count as f64)]
+    }
+}

@@ -1,0 +1,48 @@
+//! How a load balancer spreads the reads, if their answers name the replicas that served them.
+
+use std::collections::{BTreeMap, HashMap};
+
+use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_history::Operation;
+
+use crate::properties::averages::mean;
+use crate::properties::outages::{Outages, overlaps};
+
+/// By this time after a crash or a restart, the balancer has noticed it.
+const NOTICED_NS: u64 = 500_000_000;
+
+pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+    let outages = Outages::of(&run.history.events);
+    let reads: Vec<(&Operation, &str)> =
+        run.load("read").filter_map(|read| Some((read, read.output[2].as_str()?))).collect();
+    let is_one_down = |read: &Operation| {
+        [read.invoked_ns, read.invoked_ns.saturating_sub(NOTICED_NS)].iter().all(|ns| outages.down(*ns) == 1)
+    };
+    // The replica of each key while all nodes were up, and the reads of each replica in each such period.
+    let (mut usual, mut periods, mut moved) =
+        (HashMap::new(), BTreeMap::<usize, BTreeMap<&str, u32>>::new(), Vec::new());
+    for (read, replica) in reads {
+        if !outages
+            .all
+            .iter()
+            .any(|fault| overlaps(fault, read.invoked_ns.saturating_sub(NOTICED_NS), read.invoked_ns))
+        {
+            usual.insert(&read.key, replica);
+            let period = outages.all.partition_point(|fault| fault.start_ns <= read.invoked_ns);
+            *periods.entry(period).or_default().entry(replica).or_default() += 1;
+        } else if is_one_down(read) {
+            moved.extend(usual.get(&read.key).map(|usual| *usual != replica));
+        }
+    }
+    let busiest: u32 = periods.values().filter_map(|loads| loads.values().max()).sum();
+    let average: f64 = periods.values().map(|loads| mean(loads.values().copied())).sum();
+    vec![
+        Figure::cost(
+            "load_factor",
+            "load of the busiest replica over the mean",
+            Unit::Count,
+            f64::from(busiest) / average,
+        ),
+        Figure::cost("moved", "reads that move while one node is down", Unit::Fraction, mean(moved)),
+    ]
+}

@@ -1,0 +1,106 @@
+//! `read-write`: registers without cas, each judged by what the target promises.
+//!
+//! An answer names its [`Guarantee`]; one that names none is atomic. Anomalies that it does not rule out are counted.
+
+mod anomalies;
+mod balance;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_history::Value;
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use serde_json::json;
+
+use crate::Register;
+use anomalies::Promised;
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "read-write";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["read", "write"];
+
+/// The checkers of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: "authentic",
+        about: "every read returns a value that was written",
+        make: |_| Box::new(Promised(Guarantee::Authentic)),
+    },
+    CheckerInfo {
+        name: "monotonic-at-node",
+        about: "if promised: a node never returns less than it has read or written",
+        make: |_| Box::new(Promised(Guarantee::Monotonic)),
+    },
+    CheckerInfo {
+        name: "regular",
+        about: "if promised: no read returns a value that was overwritten before it began",
+        make: |_| Box::new(Promised(Guarantee::Regular)),
+    },
+    CheckerInfo {
+        name: "atomic",
+        about: "if promised: reads and writes are linearizable",
+        make: |_| Box::new(Promised(Guarantee::Atomic)),
+    },
+];
+
+/// The workload. Its operations are those of [`Register`], with a read for each cas.
+#[derive(Clone, Copy, Debug)]
+pub struct ReadWrite(Register);
+
+impl ReadWrite {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self(Register::new(settings))
+    }
+}
+
+impl Workload for ReadWrite {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        Box::new(generators::map(
+            |op| if op.f == "cas" { Op { f: "read", value: Value::Null, ..op } } else { op },
+            self.0.load(),
+        ))
+    }
+
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        self.0.final_phase(invoked)
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.0.request(op)
+    }
+
+    /// The result of a read is its value, its guarantee, and the replica that served it.
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(Qualified { answer: KvAnswer::ReadOk { value }, guarantee, served_by })
+                if op.f == "read" =>
+            {
+                Completion::ok(json!([value, guarantee, served_by]))
+            }
+            _ if op.f == "read" && reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => {
+                Completion::ok(json!([null]))
+            }
+            _ => self.0.complete(op, request, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let mut checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
+        checkers.push(Box::new(
+            Stats { min_answered: 3, ..Stats::default() }.expecting(REQUIRES.iter().copied()),
+        ));
+        checkers.push(Box::new(Availability::default()));
+        checkers.push(Box::new(Recovery::default()));
+        checkers
+    }
+}

@@ -1,0 +1,153 @@
+//! `word-count`: clients run batch jobs, whose output must be that of a sequential program.
+//!
+//! Source of the property: Dean and Ghemawat, *MapReduce*, OSDI 2004, §3.3.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_checker::wording::{describe, show};
+use ordalia_checker::{
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Recovery, Scope, View,
+};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_node::Body;
+use ordalia_vocabulary::word_count::{CountWords, Counts};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use rand::RngExt;
+use serde_json::json;
+
+use crate::keys::rng;
+use crate::settings::{MIN_TIMEOUT, lenient_stats, paced_up_to};
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "word-count";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
+/// The only operation.
+const JOB: &str = "job";
+/// The maximum rate, whatever the settings say.
+const MOST_A_SECOND: f64 = 20.0;
+
+/// The checker of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "sequential-output",
+    about: "the output of a job is that of a sequential program",
+    make: |_| Box::new(SequentialOutput),
+}];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct WordCount {
+    settings: WorkloadSettings,
+}
+
+impl WordCount {
+    /// A workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+
+    /// Jobs of one to six texts, whose words are letters.
+    fn jobs(&self) -> impl Iterator<Item = Op> + use<> {
+        let mut rng = rng(self.settings.seed, 0);
+        std::iter::repeat_with(move || {
+            let texts = (0..rng.random_range(1..=6))
+                .map(|_| [(); 8].map(|()| rng.random_range('a'..='j').to_string()).join(" "));
+            Op { f: JOB, key: None, value: texts.collect() }
+        })
+    }
+}
+
+fn texts(value: &Value) -> impl Iterator<Item = &str> {
+    value.as_array().into_iter().flatten().filter_map(Value::as_str)
+}
+
+impl Workload for WordCount {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn least_timeout(&self) -> Duration {
+        MIN_TIMEOUT
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(self.jobs()))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::ops(self.jobs().take(3)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Body::of(&CountWords { texts: texts(&op.value).map(str::to_owned).collect() })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(Counts { counts }) => Completion::ok(json!(counts)),
+            None => Completion::unread(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(SequentialOutput),
+            Box::new(lenient_stats().expecting([JOB])),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+struct SequentialOutput;
+
+impl Checker for SequentialOutput {
+    fn name(&self) -> &str {
+        "sequential-output"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["wrong_output"]);
+        let mut jobs =
+            seen.operations.iter().filter(|one| one.f == JOB && one.outcome == Outcome::Ok).peekable();
+        if jobs.peek().is_none() {
+            findings.unknown("nothing", || "no job was completed".to_owned());
+        }
+        for (job, why) in jobs.filter_map(|job| Some((job, difference(job)?))) {
+            findings.broken("wrong_output", || {
+                format!("{} {why}; its output must be that of a sequential run", describe(job))
+            });
+        }
+        findings.conclude()
+    }
+}
+
+fn difference(job: &Operation) -> Option<String> {
+    let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
+    texts(&job.input)
+        .flat_map(str::split_whitespace)
+        .for_each(|word| *expected.entry(word).or_default() += 1);
+    for line in job.output.as_array().into_iter().flatten() {
+        match line[0].as_str().and_then(|word| expected.remove(word)) {
+            Some(count) if line[1] == count => {}
+            Some(count) => {
+                return Some(format!(
+                    "counted {} of the word {}, but there are {count}",
+                    show(&line[1]),
+                    show(&line[0])
+                ));
+            }
+            None => return Some(format!("has a line too many for the word {}", show(&line[0]))),
+        }
+    }
+    expected.keys().next().map(|word| format!("has no line for the word {word:?}"))
+}

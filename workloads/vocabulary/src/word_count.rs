@@ -1,0 +1,24 @@
+//! A batch job: count the words of some texts.
+
+use serde::{Deserialize, Serialize};
+
+/// The request that runs a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "count_words")]
+pub struct CountWords {
+    /// The texts; white space separates their words.
+    pub texts: Vec<String>,
+}
+
+impl CountWords {
+    /// The request types on the wire.
+    pub const TYPES: &'static [&'static str] = &["count_words"];
+}
+
+/// The output of a job.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "count_words_ok")]
+pub struct Counts {
+    /// Each word once, with its count, in any order.
+    pub counts: Vec<(String, u64)>,
+}
