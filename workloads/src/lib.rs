@@ -7,6 +7,7 @@ mod durability;
 mod echo;
 mod election;
 mod events;
+mod kafka;
 mod keys;
 mod leader;
 mod lock;
@@ -22,10 +23,12 @@ mod register;
 mod replicated;
 mod sensors;
 mod sequence;
+mod set;
 mod settings;
 mod store;
 mod synced;
 mod tree;
+mod unique_ids;
 mod versions;
 mod watch;
 mod word_count;
@@ -283,6 +286,41 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(WordCount::new(settings)),
         requires: word_count::REQUIRES,
         checkers: word_count::CHECKERS,
+    },
+    WorkloadInfo {
+        name: "plain-register",
+        about: "as register, without cas",
+        make: |settings| Box::new(register::Variant::Plain(Register::new(settings))),
+        requires: read_write::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "lin-kv",
+        about: "as register, with numbers as keys, as in Maelstrom",
+        make: |settings| Box::new(register::Variant::LinKv(Register::new(settings))),
+        requires: register::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: set::NAME,
+        about: "each key is written once and read at the end; no acknowledged write may be lost",
+        make: |settings| Box::new(set::Set(*settings)),
+        requires: set::REQUIRES,
+        checkers: set::CHECKERS,
+    },
+    WorkloadInfo {
+        name: unique_ids::NAME,
+        about: "no identifier may be generated twice",
+        make: |settings| Box::new(unique_ids::UniqueIds(*settings)),
+        requires: unique_ids::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: kafka::NAME,
+        about: "logs with offsets; no message may be lost, moved or skipped",
+        make: |settings| Box::new(kafka::Kafka(*settings)),
+        requires: kafka::REQUIRES,
+        checkers: kafka::CHECKERS,
     },
 ];
 

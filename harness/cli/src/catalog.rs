@@ -1,7 +1,7 @@
 //! The catalog of the program `ordalia`. Only this file names targets and workloads.
 
 use ordalia::Catalog;
-use ordalia::catalog::{MixedEntry, SystemEntry};
+use ordalia::catalog::{Files, MixedEntry, StoreEntry};
 use ordalia_block_store::BlockStore;
 use ordalia_byzantine_register::ByzantineRegister;
 use ordalia_chain::Chain;
@@ -9,7 +9,6 @@ use ordalia_coordination::Coordination;
 use ordalia_dht::Dht;
 use ordalia_dissemination::{CausalBroadcast, Gossip};
 use ordalia_elections::{Bully, Ring};
-use ordalia_etcd::Etcd;
 use ordalia_failure_detector::FailureDetector;
 use ordalia_gateway::Gateway;
 use ordalia_libraries::{OmniPaxos, RaftRs};
@@ -21,14 +20,17 @@ use ordalia_pbft::Pbft;
 use ordalia_primary_backup::PrimaryBackup;
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
-use ordalia_zookeeper::{WithZookeeper, Zookeeper};
+use ordalia_zookeeper::WithZookeeper;
 
 /// All targets, workloads and report sections.
 pub fn catalog() -> Catalog {
     let targets = Catalog::default()
         .target::<RaftKv>()
         .target::<Coordination>()
-        .target::<SensorBarrier>()
+        .target_with_store::<SensorBarrier>(StoreEntry {
+            option: ("sink", "redis"),
+            backing: ordalia_external::behind_redis,
+        })
         .target::<Echo>()
         .target::<Broadcast>()
         .target::<Bully>()
@@ -49,24 +51,12 @@ pub fn catalog() -> Catalog {
         .target::<BlockStore>()
         .target::<Chain>()
         .target::<MapReduce>()
-        .system(ZOOKEEPER)
-        .system(ETCD)
+        .with_files(Files { load: ordalia_external::load, template: ordalia_external::TEMPLATE })
         .mixed(SENSORS_ON_ZOOKEEPER);
+    let targets = ordalia_external::shipped().fold(targets, Catalog::system);
     let workloads = ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload);
     ordalia_sections::ALL.iter().copied().fold(workloads, Catalog::section)
 }
-
-const ZOOKEEPER: SystemEntry = SystemEntry {
-    info: ordalia_zookeeper::INFO,
-    installed: |options| Ok(Box::new(Zookeeper::installed(options)?)),
-    workload: "register",
-};
-
-const ETCD: SystemEntry = SystemEntry {
-    info: ordalia_etcd::INFO,
-    installed: |options| Ok(Box::new(Etcd::installed(options)?)),
-    workload: "register",
-};
 
 const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {
     target: "sensor-barrier",

@@ -9,9 +9,8 @@ mod support;
 use std::fs;
 use std::path::Path;
 
-use support::{json, ordalia, results, status, stderr_of};
+use support::{ROOT, expect_in, json, results};
 
-const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 /// Each target with one of its planted bugs.
 const TARGETS: &[(&str, &str)] = &[
@@ -35,10 +34,7 @@ const TARGETS: &[(&str, &str)] = &[
 
 /// Runs a command in a folder, expects a status, and returns all its output.
 fn run_in(folder: &Path, command: &str, expected: i32) -> String {
-    let output = ordalia().current_dir(folder).args(command.split_whitespace()).output().unwrap();
-    let text = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
-    assert_eq!(status(&output), expected, "{command}: {text}");
-    text
+expect_in(folder, command, expected, "")
 }
 
 fn run(command: &str, expected: i32) -> String {

@@ -10,10 +10,13 @@ use std::time::{Duration, Instant};
 use nix::sys::prctl;
 use ordalia_node::NodeId;
 use ordalia_node::assertion::{FILES, LOCAL_OUTPUT};
+use tokio::net::unix::pipe::pipe;
 
 use crate::process::NodeProcess;
 use crate::spawner::Spawner;
-use crate::{ClusterError, Exit, ExitNotice, LaunchSpec, PauseEvidence, StartEvidence, StopEvidence, log};
+use crate::{
+    ClusterError, Exit, ExitNotice, LaunchSpec, PauseEvidence, Pipes, StartEvidence, StopEvidence, log,
+};
 
 /// A file that is created and removed to check that a data folder is writable.
 const TEST_FILE: &str = ".ordalia-writable";
@@ -235,7 +238,7 @@ impl LaunchSpec {
         let folder = &self.data_folder;
         let no_data = |source| ClusterError::DataFolder { node, path: folder.clone(), source };
         ensure_writable(folder).map_err(no_data)?;
-        for (name, text) in &self.files {
+        for (name, text) in self.files.iter().filter(|_| incarnation == 1) {
             fs::write(folder.join(name), text).map_err(no_data)?;
         }
         let no_log = |source| ClusterError::Log { node, path: self.log_file.clone(), source };
@@ -245,11 +248,29 @@ impl LaunchSpec {
         let mut command = Command::new(&self.program);
         command.args(&self.args).env(LOCAL_OUTPUT, assertions).envs(&self.env);
         command.stdin(Stdio::piped()).stdout(output).stderr(errors);
+        if let Some(pipes) = &self.pipes {
+            connect(&mut command, pipes).map_err(ClusterError::Controller)?;
+        }
+        if let Some(namespace) = &self.namespace {
+            crate::guard::enter(&mut command, namespace.clone());
+        }
         if let Some(working_folder) = &self.working_folder {
+            // Otherwise the error would look like that of a missing program.
+            fs::metadata(working_folder).map_err(|source| ClusterError::WorkingFolder {
+                node,
+                path: working_folder.clone(),
+                source,
+            })?;
             command.current_dir(working_folder);
         }
         Ok(command)
     }
+}
+
+fn connect(command: &mut Command, pipes: &Pipes) -> io::Result<()> {
+    let ((input, stdin), (stdout, output)) = (pipe()?, pipe()?);
+    command.stdin(stdin.into_blocking_fd()?).stdout(stdout.into_blocking_fd()?);
+    pipes.send((input, output)).map_err(|_| io::ErrorKind::BrokenPipe.into())
 }
 
 fn ensure_writable(folder: &Path) -> io::Result<()> {

@@ -28,6 +28,16 @@ pub enum ClusterError {
         /// What the system said.
         source: io::Error,
     },
+    /// The working folder does not exist.
+    #[error("{node}: expected a working folder at {}: {source}", path.display())]
+    WorkingFolder {
+        /// The node.
+        node: NodeId,
+        /// The folder.
+        path: PathBuf,
+        /// What the system said.
+        source: io::Error,
+    },
     /// The log cannot be opened or written.
     #[error("{node}: expected a log that can be appended to at {}: {source}", path.display())]
     Log {

@@ -7,13 +7,16 @@
 
 #![expect(unsafe_code, reason = "a fork, and what a forked process may do: see the SAFETY comments")]
 
+use std::fs::File;
 use std::io::{self, PipeWriter, Write};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::libc;
+use nix::sched::{CloneFlags, setns};
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::stat::Mode;
@@ -44,6 +47,14 @@ pub(crate) fn put_before(command: &mut Command, mut told: PipeWriter) {
     // does not allocate or lock, and creating an error from an errno does not allocate either.
     unsafe {
         command.pre_exec(set_up);
+    }
+}
+
+/// Lets the command run in a network namespace.
+pub(crate) fn enter(command: &mut Command, namespace: Arc<File>) {
+    // SAFETY: the closure runs between fork and exec, and makes one async-signal-safe system call.
+    unsafe {
+        command.pre_exec(move || Ok(setns(&*namespace, CloneFlags::CLONE_NEWNET)?));
     }
 }
 

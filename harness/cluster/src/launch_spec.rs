@@ -1,12 +1,18 @@
 //! How to start a node.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::path::PathBuf;
+use std::sync::Arc;
 
-use serde::Serialize;
+use tokio::net::unix::pipe::{Receiver, Sender};
+use tokio::sync::mpsc;
+
+/// Who gets the standard input and output of each incarnation.
+pub type Pipes = mpsc::UnboundedSender<(Sender, Receiver)>;
 
 /// How to start a node, at first and after every kill.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, Default)]
 pub struct LaunchSpec {
     /// The program: a path, or a name in `PATH`.
     pub program: PathBuf,
@@ -18,8 +24,12 @@ pub struct LaunchSpec {
     pub working_folder: Option<PathBuf>,
     /// The folder of its data, which is created before the first start and kept over restarts.
     pub data_folder: PathBuf,
-    /// Files that are written into the data folder before every start, by name.
+    /// Files that are written into the data folder before the first start, by name. The node may change them.
     pub files: BTreeMap<String, String>,
     /// The file for its standard output and standard error. Restarts append to it.
     pub log_file: PathBuf,
+    /// With this, only standard error goes to the log.
+    pub pipes: Option<Pipes>,
+    /// The network namespace in which it runs.
+    pub namespace: Option<Arc<File>>,
 }

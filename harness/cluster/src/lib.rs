@@ -16,7 +16,7 @@
 //!
 //! # Ports
 //! [`reserve_port`] reserves a port for all incarnations of a node. Programs that cannot bind a reserved port listen
-//! on an [address of their own](own_address) instead.
+//! on an [address of their own](own_address) instead, or get a [`PortBlock`].
 
 mod cluster;
 mod error;
@@ -26,6 +26,7 @@ mod launch_spec;
 mod log;
 mod loopback;
 mod port;
+mod port_block;
 mod proc_stat;
 mod process;
 mod reaper;
@@ -34,7 +35,9 @@ mod spawner;
 pub use cluster::Cluster;
 pub use error::ClusterError;
 pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
-pub use launch_spec::LaunchSpec;
+pub use launch_spec::{LaunchSpec, Pipes};
+pub use log::RESTART_MARK;
 pub use loopback::{Listeners, installed_program, listening_process, own_address};
-pub use port::{PortReservation, reserve_port};
+pub use port::{PortReservation, allow_many_files, reserve_port};
+pub use port_block::PortBlock;
 pub use process::ExitNotice;

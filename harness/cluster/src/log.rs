@@ -4,6 +4,9 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
+/// The beginning of the line between two incarnations in a log.
+pub const RESTART_MARK: &str = "--- ordalia: started again";
+
 /// At most this many bytes at the end of a log are read.
 const TAIL_BYTES: u64 = 256 * 1024;
 
@@ -15,10 +18,7 @@ pub(crate) fn open(path: &Path, incarnation: u32) -> io::Result<File> {
     let mut file = OpenOptions::new().create(true).append(true).read(true).open(path)?;
     if incarnation > 1 {
         let torn = !ends_in_newline(&mut file)?;
-        let line = format!(
-            "{}--- ordalia: started again, incarnation {incarnation} ---\n",
-            if torn { "\n" } else { "" }
-        );
+        let line = format!("{}{RESTART_MARK}, incarnation {incarnation} ---\n", if torn { "\n" } else { "" });
         file.write_all(line.as_bytes())?;
     }
     Ok(file)

@@ -3,6 +3,7 @@
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use socket2::{Domain, Protocol, SockAddr, Socket, Type};
 
 /// A reserved port of 127.0.0.1. It is free again when this is dropped.
@@ -30,4 +31,11 @@ pub fn reserve_port() -> io::Result<PortReservation> {
         .as_socket()
         .ok_or_else(|| io::Error::other("the reserved port has no address"))?;
     Ok(PortReservation { addr, _socket: socket })
+}
+
+/// Raises the soft limit of open files, as far as that is allowed. The links of 25 nodes need more than the usual 1,024.
+pub fn allow_many_files() {
+    if let Ok((soft, hard)) = getrlimit(Resource::RLIMIT_NOFILE) {
+        let _ = setrlimit(Resource::RLIMIT_NOFILE, soft.max(hard.min(65_536)), hard);
+    }
 }

@@ -8,12 +8,14 @@ mod examples;
 mod files;
 mod gate;
 mod list;
+mod maelstrom;
 mod mutants;
 mod node;
 mod parse;
 mod results;
 mod run;
 mod sim;
+mod target;
 mod test;
 
 use std::collections::BTreeMap;
@@ -35,6 +37,7 @@ pub use results::{
 };
 pub use run::RunArgs;
 pub use sim::SimArgs;
+pub use target::{NewCommand, TargetCommand};
 pub use test::{
     BudgetArgs, DisplayArgs, InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs, processors,
 };
@@ -56,6 +59,14 @@ pub enum Command {
     Sim(SimArgs),
     /// Check a recorded history, for example for linearizability
     Check(CheckArgs),
+    /// Write a file that describes your own system
+    #[command(subcommand)]
+    New(NewCommand),
+    /// Try such a file step by step
+    #[command(subcommand)]
+    Target(TargetCommand),
+    /// Show which faults this machine can inject, and which systems are installed
+    Doctor,
     /// List targets, workloads, faults, bugs, models, checkers or claims
     List(ListArgs),
     /// Compare targets, or options of one target, under the same faults
@@ -86,6 +97,7 @@ impl Command {
     fn target_options(&mut self) -> Option<&mut BTreeMap<String, String>> {
         match self {
             Command::Run(RunArgs { target, .. })
+            | Command::Target(TargetCommand::Check { target, .. })
             | Command::Sim(SimArgs { target, .. })
             | Command::Bench(BenchArgs { target, .. })
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),

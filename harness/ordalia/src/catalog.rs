@@ -1,6 +1,7 @@
 //! The targets and workloads of a program.
 
 use std::collections::BTreeMap;
+use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::CheckerInfo;
@@ -13,8 +14,8 @@ use ordalia_record::TargetSettings;
 use ordalia_report::Section;
 use ordalia_runner::BuiltIn;
 use ordalia_sim::Simulate;
-use ordalia_target::{MakeClient, Target};
-use ordalia_workload::WorkloadInfo;
+use ordalia_target::{Backing, MakeClient, System, Target};
+use ordalia_workload::{WorkloadInfo, unsupported};
 
 use crate::exit::Failure;
 
@@ -28,6 +29,7 @@ pub(crate) use startable::{Startable, is_required};
 pub struct Catalog {
     targets: Vec<TargetEntry>,
     systems: Vec<SystemEntry>,
+    files: Option<Files>,
     mixed: Vec<MixedEntry>,
     workloads: Vec<WorkloadInfo>,
     sections: Vec<Section>,
@@ -48,6 +50,8 @@ pub struct TargetEntry {
     pub host: RunNode,
     /// Its clients in real runs, if they do not use the wire protocol.
     pub own_client: Option<MakeClient>,
+    /// An installed store for its external service.
+    pub store: Option<StoreEntry>,
     /// Simulates one test.
     pub simulate: Simulate,
     /// Checks that the nodes of a cluster of this size accept their options.
@@ -70,6 +74,7 @@ impl TargetEntry {
             topology: Topology::of::<N>(),
             host: ordalia_host::run::<N>,
             own_client: None,
+            store: None,
             simulate: ordalia_sim::simulate::<N>,
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
@@ -82,6 +87,12 @@ impl TargetEntry {
     /// The default workload.
     pub(crate) fn workload(&self) -> &'static str {
         self.workloads.first().copied().unwrap_or_default()
+    }
+
+    /// The installed store, if a plan selects it.
+    pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<StoreEntry> {
+        self.store
+            .filter(|store| plan.options.get(store.option.0).is_some_and(|value| value == store.option.1))
     }
 
     /// Checks that a cluster can have this number of nodes with these options.
@@ -114,29 +125,34 @@ impl TargetEntry {
             topology: self.topology,
             settings,
             own_client: self.own_client,
+            backing: self.chosen_store(plan).map(|store| store.backing),
         })
     }
 }
 
-/// Makes a target with its options. The error says what is not installed.
-pub type MakeSystem = fn(BTreeMap<String, String>) -> Result<Box<dyn Target>, String>;
+/// An external system. The simulator cannot run it.
+pub type SystemEntry = &'static dyn System;
 
-/// An external system that is installed on this machine. The simulator cannot run it.
+/// How a program makes targets of files.
 #[derive(Clone, Copy, Debug)]
-pub struct SystemEntry {
-    /// Its name, requests and options.
-    pub info: NodeInfo,
-    /// Makes the target from the installed system.
-    pub installed: MakeSystem,
-    /// The default workload.
-    pub workload: &'static str,
+pub struct Files {
+    /// Reads a file. The error names the line.
+    pub load: fn(&Path) -> Result<SystemEntry, String>,
+    /// The text of a new file.
+    pub template: &'static str,
+}
+
+/// An installed store that can stand behind the external service of a target.
+#[derive(Clone, Copy, Debug)]
+pub struct StoreEntry {
+    /// The option that selects it, with its value.
+    pub option: (&'static str, &'static str),
+    /// Starts it.
+    pub backing: Backing,
 }
 
 /// The option that selects the ensemble.
 pub(crate) const ENSEMBLE: &str = "ensemble";
-
-/// The default number of nodes of an external system.
-const SYSTEM_NODES: u16 = 3;
 
 /// Makes a target that uses an external system as its ensemble. The error says what is not installed.
 pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
@@ -176,6 +192,30 @@ impl Catalog {
     pub fn target_with_transport<N: Node + 'static>(mut self, host: RunNode, client: MakeClient) -> Self {
         self.targets.push(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() });
         self
+    }
+
+    /// Adds a target whose external service can have an installed store.
+    #[must_use]
+    pub fn target_with_store<N: Node + 'static>(mut self, store: StoreEntry) -> Self {
+        self.targets.push(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() });
+        self
+    }
+
+    /// Lets files be targets.
+    #[must_use]
+    pub fn with_files(self, files: Files) -> Self {
+        Self { files: Some(files), ..self }
+    }
+
+    pub(crate) fn files(&self) -> Result<Files, Failure> {
+        self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
+    }
+
+    /// The names of the workloads whose requests a target supports.
+    pub(crate) fn workloads_for(&self, info: &NodeInfo) -> String {
+        let possible =
+            self.workloads.iter().filter(|workload| unsupported(workload.requires, info.supports).is_none());
+        possible.map(|workload| workload.name).collect::<Vec<_>>().join(", ")
     }
 
     /// Adds an external system.
@@ -254,7 +294,7 @@ impl Catalog {
 
     /// The name, requests, options and bugs of every target.
     pub(crate) fn infos(&self) -> impl Iterator<Item = &NodeInfo> {
-        self.targets.iter().map(|target| &target.info).chain(self.systems.iter().map(|system| &system.info))
+        self.targets.iter().map(|target| &target.info).chain(self.systems.iter().map(|system| system.info()))
     }
 
     /// The name of the default target.
@@ -267,7 +307,18 @@ impl Catalog {
     /// # Errors
     /// There is no such target. The message lists all targets.
     pub(crate) fn startable(&self, name: &str) -> Result<Startable, Failure> {
-        let system = self.systems.iter().find(|system| system.info.name == name);
+        if TestPlan::is_file(name) {
+            return (self.files()?.load)(Path::new(name))
+                .map(Startable::System)
+                .map_err(|why| Failure::wrong("target", why));
+        }
+        if name.contains('/') && self.files.is_some() {
+            let why = format!(
+                "expected a name or a .toml file, found {name:?}; `new target` writes a file for a server, and `run --maelstrom` takes a program"
+            );
+            return Err(Failure::wrong("target", why));
+        }
+        let system = self.systems.iter().find(|system| system.info().name == name);
         let target = self.targets.iter().find(|target| target.info.name == name);
         match (system, target) {
             (Some(system), _) => Ok(Startable::System(*system)),
@@ -296,7 +347,7 @@ impl Catalog {
     /// # Errors
     /// There is no such target. The message lists all targets.
     pub(crate) fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
-        if self.systems.iter().any(|system| system.info.name == name) {
+        if TestPlan::is_file(name) || self.systems.iter().any(|system| system.info().name == name) {
             return Err(Failure::usage(format!(
                 "{name} is an external system, which only runs as real processes: ordalia run {name}"
             )));
@@ -335,7 +386,7 @@ impl Catalog {
                 let what = format!("value of --{name}");
                 return Err(unknown("options", &what, value, option.values.iter().copied()));
             }
-            if name == ENSEMBLE && self.systems.iter().any(|system| system.info.name == value) {
+            if name == ENSEMBLE && self.systems.iter().any(|system| system.info().name == value) {
                 return Err(self.no_ensemble(info.name, value));
             }
             if option.takes_number() && value.parse::<u64>().is_err() {

@@ -86,3 +86,8 @@ fn print_result(text: &[u8]) {
         note!("ordalia: the standard output cannot be written, so the result is cut off: {error}");
     }
 }
+
+/// Prints a message for another program, as one line of JSON. If nobody reads it, it is lost, as messages may be.
+pub fn print_message(message: &serde_json::Value) {
+    let _ = io::stdout().write_all(format!("{message}\n").as_bytes());
+}

@@ -49,6 +49,24 @@ impl TestPlan {
         previous.map_or(Ok(()), |()| Err(format!("--{name} is given twice")))
     }
 
+    /// Whether the name of a target is the path of a file that describes it.
+    pub fn is_file(target: &str) -> bool {
+        target.ends_with(".toml")
+    }
+
+    /// The same plan with the usual load and fault interval of a target, where it has none of its own.
+    #[must_use]
+    pub fn or_usual(self, usual: &Self) -> Self {
+        Self {
+            rate: self.rate.or(usual.rate),
+            keys: self.keys.or(usual.keys),
+            client_timeout: self.client_timeout.or(usual.client_timeout),
+            fault_interval: self.fault_interval.or(usual.fault_interval.filter(|_| self.schedule.is_none())),
+            faults: self.faults.or(usual.faults.clone().filter(|_| self.schedule.is_none())),
+            ..self
+        }
+    }
+
     /// The target as text, with its options in the order of their names.
     pub fn target_words(&self) -> String {
         let mut words = crate::Command::new([self.target.as_str()]);

@@ -1,7 +1,7 @@
 //! The state of a link, and opening and closing its connections.
 
 use std::net::SocketAddr;
-use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -29,6 +29,8 @@ pub(crate) struct Link {
     pub to: NodeId,
     pub upstream: Upstream,
     pub counters: Counters,
+    /// Whether its bytes are not lines, so that none may wait for the end of one.
+    pub is_stream: AtomicBool,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
 }
@@ -44,7 +46,15 @@ impl Link {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(u64::from(from.number()) << 16 | u64::from(to.number()));
         let bucket = Mutex::new(None);
-        Self { from, to, upstream, counters: Counters::default(), rng: Mutex::new(rng), bucket }
+        Self {
+            from,
+            to,
+            upstream,
+            counters: Counters::default(),
+            is_stream: AtomicBool::new(false),
+            rng: Mutex::new(rng),
+            bucket,
+        }
     }
 
     pub fn rng(&self) -> MutexGuard<'_, ChaCha8Rng> {

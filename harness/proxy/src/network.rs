@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener as StdListener};
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Mutex};
 
 use ordalia_node::NodeId;
@@ -66,6 +67,11 @@ impl Network {
             }
         }
         Ok(network)
+    }
+
+    /// Lets all links carry any protocol, not only lines. Cuts, delays and limits of the bandwidth then keep it intact.
+    pub fn carry_streams(&self) {
+        self.links.values().for_each(|entry| entry.link.is_stream.store(true, Relaxed));
     }
 
     /// The address that node `from` must use for node `to`.

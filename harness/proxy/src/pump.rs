@@ -190,6 +190,9 @@ impl Forward<'_> {
             counters.held.add(count_messages(bytes), count);
             let rng = &mut *self.link.rng();
             self.frames.split(bytes, &mut Shaper { rule, rng, counters, now }, &mut self.queue);
+            if self.link.is_stream.load(Relaxed) {
+                self.frames.flush(now + rule.delay, &mut self.queue);
+            }
             return Ok(());
         }
         self.frames.passed(bytes);

@@ -127,6 +127,12 @@ pub struct RunInfo {
     pub fault_interval_ms: u64,
     /// Whether the nodes were connected through proxies.
     pub proxied: bool,
+    /// Whether each node had a network namespace instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub namespaces: bool,
+    /// The file that describes the target, as it was named on the command line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub target_file: Option<String>,
     /// The time limit for the recovery after the last heal, in milliseconds; absent in runs of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub liveness_ms: Option<u64>,

@@ -1,6 +1,5 @@
 //! The built-in targets. This executable runs their nodes, and clients use the wire protocol of `ordalia-host`.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_record::TargetSettings;
 use ordalia_schedule::FaultKind;
-use ordalia_target::{Async, Client, MakeClient, NodePlace, NodeReport, Target};
+use ordalia_target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
 use ordalia_workload::Reply;
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
@@ -29,6 +28,8 @@ pub struct BuiltIn {
     pub settings: TargetSettings,
     /// Its clients, if they do not use the wire protocol.
     pub own_client: Option<MakeClient>,
+    /// The installed store behind its external service.
+    pub backing: Option<Backing>,
 }
 
 impl Target for BuiltIn {
@@ -68,6 +69,10 @@ impl Target for BuiltIn {
         (self.topology.external_service)(&self.settings.options, &bugs, seed)
     }
 
+    fn backing(&self) -> Option<Backing> {
+        self.backing
+    }
+
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
         let mut args = vec!["node".to_owned(), self.info.name.to_owned(), "--until-eof".to_owned()];
         let mut pair = |name: &str, value: String| args.extend([format!("--{name}"), value]);
@@ -101,10 +106,9 @@ impl Target for BuiltIn {
             program: self.executable.clone(),
             args,
             env: env.map(|(name, value)| (name.to_owned(), value)).into(),
-            working_folder: None,
             data_folder: place.data.clone(),
-            files: BTreeMap::new(),
             log_file: place.log.clone(),
+            ..LaunchSpec::default()
         }
     }
 

@@ -4,11 +4,16 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
-use ordalia_target::{Client, Target};
+use ordalia_target::Client;
 use ordalia_workload::{Op, Reply, Thread};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until};
+
+use crate::client_cuts::ClientCuts;
+use crate::world::World;
 
 /// An operation that is sent to a node.
 #[derive(Debug)]
@@ -34,23 +39,18 @@ pub(crate) struct Clients {
 }
 
 impl Clients {
-    /// Starts one task for each thread. `addresses` says where each node listens.
-    pub(crate) fn start(
-        target: &dyn Target,
-        addresses: &BTreeMap<NodeId, SocketAddr>,
-        threads: usize,
-        timeout: Duration,
-    ) -> Self {
+    /// Starts one task for each thread.
+    pub(crate) fn start(world: &World<'_>, threads: usize, timeout: Duration) -> Self {
         let (report, done) = mpsc::unbounded_channel();
         let mut tasks = JoinSet::new();
         let mut jobs = Vec::with_capacity(threads);
         for thread in 0..threads {
             let (sender, receiver) = mpsc::channel(1);
             let connect = |(node, address): (&NodeId, &SocketAddr)| {
-                (*node, target.client(*node, *address, &format!("c{thread}")))
+                (*node, world.target.client(*node, *address, &format!("c{thread}")))
             };
-            let clients = addresses.iter().map(connect).collect();
-            tasks.spawn(serve(thread, clients, receiver, report.clone(), timeout));
+            let clients = world.addresses.iter().map(connect).collect();
+            tasks.spawn(serve(thread, clients, receiver, report.clone(), world.client_cuts.clone(), timeout));
             jobs.push(sender);
         }
         Self { jobs, done, _tasks: tasks }
@@ -79,11 +79,20 @@ async fn serve(
     mut clients: BTreeMap<NodeId, Box<dyn Client>>,
     mut jobs: mpsc::Receiver<Job>,
     report: mpsc::UnboundedSender<Done>,
+    cuts: ClientCuts,
     timeout: Duration,
 ) {
     while let Some(job) = jobs.recv().await {
         let Some(client) = clients.get_mut(&job.node) else { return };
-        let reply = client.call(&job.request, timeout).await;
+        let deadline = Instant::now() + timeout;
+        let reply = if cuts.drops(job.node) { None } else { Some(client.call(&job.request, timeout).await) };
+        let reply = match reply.filter(|_| !cuts.drops(job.node)) {
+            Some(reply) => reply,
+            None => {
+                sleep_until(deadline).await;
+                Reply::Lost(OpError::with_text("timeout", "the client is cut off"))
+            }
+        };
         if report.send(Done { thread, job, reply }).is_err() {
             return;
         }

@@ -30,12 +30,12 @@ pub enum RunError {
     #[error(transparent)]
     Proxy(#[from] ProxyError),
     /// A node did not start.
-    #[error("node {node} did not come up within {waited_s} s: {why}{}", log_lines(log_tail))]
+    #[error("node {node} did not come up{}: {why}{}", waited.map_or(String::new(), |time| format!(" within {time:?}")), log_lines(log_tail))]
     NotReady {
         /// The node.
         node: NodeId,
-        /// The time limit in seconds.
-        waited_s: u64,
+        /// The time limit; `None` if the process ended before.
+        waited: Option<std::time::Duration>,
         /// The last observation.
         why: String,
         /// The last lines of its log.
@@ -67,6 +67,9 @@ pub enum RunError {
         /// The kind of request.
         kind: &'static str,
     },
+    /// The programs of the target do not fit their description or their protocol.
+    #[error("{0}")]
+    Target(String),
     /// The settings are invalid.
     #[error("{0}")]
     Settings(String),

@@ -29,7 +29,11 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
         silent.update().await;
         if problems.is_empty() && silent.links.is_empty() || begun.elapsed() > limit {
             let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
-            return Ok(HealInfo { took_ms, problems, network_problems: silent.problems() });
+            return Ok(HealInfo {
+                took_ms,
+                problems,
+                network_problems: [silent.problems(), closed_paths(world)].concat(),
+            });
         }
         sleep(POLL_INTERVAL).await;
     }
@@ -59,7 +63,16 @@ async fn problems(world: &World<'_>) -> Vec<String> {
     if !world.cluster_view().await.settled() {
         problems.push("the nodes do not agree on a leader".to_owned());
     }
+    problems.extend(world.target.health().await.err());
     problems
+}
+
+/// The paths through the router that no test packet passes.
+fn closed_paths(world: &World<'_>) -> Vec<String> {
+    let Some(router) = &world.router else { return Vec::new() };
+    let pairs = world.nodes.iter().flat_map(|from| world.nodes.iter().map(|to| (*from, *to)));
+    let closed = pairs.filter(|(from, to)| !(0..3).any(|_| router.passes(*from, *to)));
+    closed.map(|(from, to)| format!("the link {from}→{to} delivers no packets")).collect()
 }
 
 /// The links on which nothing was delivered since the heal.

@@ -17,13 +17,16 @@
 //! | `heal` | heals all faults and checks that the cluster recovers |
 
 mod builtin;
+mod client_cuts;
 mod clients;
 mod counts;
 mod disks;
+pub mod doctor;
 mod error;
 mod external;
 mod heal;
 mod journal;
+mod live;
 mod load;
 mod monitor;
 mod nemesis;
@@ -32,10 +35,12 @@ mod recorder;
 mod settings;
 mod stamp;
 mod test;
+mod wires;
 mod world;
 
 pub use builtin::BuiltIn;
 pub use error::RunError;
+pub use live::Live;
 pub use observer::{Observer, Progress, Silent};
 pub use recorder::Recorder;
 pub use settings::TestSettings;

@@ -43,9 +43,6 @@ impl TestSettings {
         self.plan.real_concurrency().of(self.schedule.nodes)
     }
 
-    /// The time limit for a node to respond after its start.
-    pub(crate) const READY_LIMIT: Duration = Duration::from_secs(20);
-
     /// The longest wait for a leader before the load begins.
     pub(crate) const SETTLE_LIMIT: Duration = Duration::from_secs(10);
 

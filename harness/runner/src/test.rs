@@ -23,6 +23,7 @@ use crate::monitor::{SharedView, watch};
 use crate::nemesis::Nemesis;
 use crate::observer::{Observer, Progress};
 use crate::stamp::{binary_checksum, time_stamp, time_text};
+use crate::wires::has_router;
 use crate::world::World;
 use crate::{Recorder, RunError, TestSettings};
 
@@ -45,6 +46,8 @@ struct Test<'a> {
 
 /// Runs one test against real processes and records it. For the verdict, call
 /// [`judge_folder`](ordalia_record::judge_folder).
+///
+/// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
 ///
 /// When `interrupt` becomes true, the load ends early. The test is still completed in order.
 ///
@@ -83,7 +86,7 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        let world = World::new(self.target, self.settings, &self.folder, url.as_deref())?;
+        let world = World::new(self.target, self.settings, &self.folder, url.as_deref()).await?;
         world.start().await?;
         let path = self.folder.history();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
@@ -105,17 +108,19 @@ impl Test<'_> {
         merge_node_events(&self.folder, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.folder, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
-        self.info.findings.extend(violated);
+        self.info.findings.extend(violated.into_iter().chain(self.target.findings()));
         outcome
     }
 
     /// Starts the external service, if the target has one.
     async fn start_service(&self, events: &ServiceEvents) -> Result<Option<Server>, RunError> {
         let seed = self.settings.seed();
-        let Some(service) = self.target.external_service(seed) else { return Ok(None) };
-        let server = Server::start(service, seed, events.clone()).await;
-        let what = "the external service cannot be started";
-        server.map(Some).map_err(|source| RunError::System { what, source })
+        let Some(mut service) = self.target.external_service(seed) else { return Ok(None) };
+        let failed = |source| RunError::System { what: "the external service cannot be started", source };
+        if let Some(back) = self.target.backing() {
+            service = back(service, &self.folder.root().join("store")).await.map_err(failed)?;
+        }
+        Server::start(service, seed, events.clone()).await.map(Some).map_err(failed)
     }
 
     /// Runs the load with faults, the heal and the final phase, while the nodes are monitored.
@@ -128,7 +133,7 @@ impl Test<'_> {
             recorder,
             counts: &counts,
             interpreter: Interpreter::new(threads),
-            clients: Clients::start(self.target, &world.addresses, threads, timeout),
+            clients: Clients::start(world, threads, timeout),
             routing: Routing::new(world.for_clients.clone(), threads),
             invoked: 0,
         };
@@ -137,7 +142,8 @@ impl Test<'_> {
         let watching = watch(world, &view, recorder, &path);
         tokio::select! {
             error = watching => Err(recording(&path)(error)),
-            outcome = self.phases(world, &mut load, &view) => outcome,
+            outcome = world.complaint() => outcome,
+            outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),
         }
     }
 
@@ -159,6 +165,9 @@ impl Test<'_> {
         let begun = recorder.now_ns();
         self.info.deaths = world.deaths(begun).await;
         self.info.heal = Some(self.heal(world).await?);
+        if self.workload.converges() {
+            tokio::time::sleep(self.target.timing().settle).await;
+        }
         self.end_phase("heal", begun, &recorder);
 
         self.observer.phase("final phase");
@@ -351,7 +360,9 @@ fn describe(target: &dyn Target, workload: &dyn Workload, settings: &TestSetting
         liveness_ms: Some(span::in_ms(plan.liveness())),
         faults: faults(plan),
         fault_interval_ms: span::in_ms(plan.real_fault_interval()),
-        proxied: !plan.direct,
+        proxied: !plan.direct && !has_router(target, settings),
+        namespaces: has_router(target, settings),
+        target_file: TestPlan::is_file(&plan.target).then(|| plan.target.clone()),
         assumptions: Some(assumes.to_string()),
         beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
         ..RunInfo::default()

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
-use ordalia_cluster::{Cluster, PortReservation, reserve_port};
+use ordalia_cluster::{Cluster, LaunchSpec};
+use ordalia_namespaces::Router;
 use ordalia_node::{Group, NodeId};
 use ordalia_proxy::Network;
 use ordalia_record::{DiskTotals, LinkTotals, NodeDeath, RunFolder};
@@ -13,8 +14,10 @@ use ordalia_target::{Companion, NodePlace, Target};
 use tokio::sync::RwLock;
 use tokio::time::sleep;
 
+use crate::client_cuts::ClientCuts;
 use crate::disks::DiskCounts;
 use crate::monitor::{SharedView, ask_all};
+use crate::wires::Wires;
 use crate::{RunError, TestSettings};
 
 /// The time between two checks of a condition.
@@ -39,51 +42,37 @@ pub(crate) struct World<'t> {
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
     pub(crate) network: Option<Network>,
+    pub(crate) router: Option<Router>,
+    pub(crate) client_cuts: ClientCuts,
     pub(crate) disks: DiskCounts,
     /// The file from which each node reads an order to lie.
     pub(crate) order_files: BTreeMap<NodeId, PathBuf>,
     pub(crate) cluster: RwLock<Cluster>,
     _companion: Option<Companion>,
-    _ports: Vec<PortReservation>,
+    _ports: Vec<Companion>,
 }
 
 impl<'t> World<'t> {
     /// Reserves ports, opens the links and prepares the processes. Nothing is started yet.
-    pub(crate) fn new(
+    pub(crate) async fn new(
         target: &'t dyn Target,
         settings: &TestSettings,
         folder: &RunFolder,
         service_url: Option<&str>,
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
-        let no_port = |source| RunError::System { what: "no port is available for a node", source };
-        let ports: Vec<_> =
-            nodes.iter().map(|_| reserve_port().map_err(no_port)).collect::<Result<_, _>>()?;
-        let addresses: BTreeMap<_, _> =
-            nodes.iter().copied().zip(ports.iter().map(|port| port.addr)).collect();
-        let neighbours: BTreeMap<NodeId, Vec<NodeId>> =
-            nodes.iter().map(|node| (*node, target.neighbours(*node, &nodes))).collect();
-        let is_there = |from, to| neighbours.get(&from).is_some_and(|known| known.contains(&to));
-        let open = || Network::start_where(&nodes, settings.seed(), is_there);
-        let network = (!settings.plan.direct).then(open).transpose()?;
-        let token = format!("{:016x}", rand::random::<u64>());
-        let mut places = Vec::new();
-        for node in &nodes {
-            if let Some(network) = &network {
-                network.set_upstream(*node, addresses[node])?;
-            }
-            let peers = peer_addresses(*node, &neighbours[node], &addresses, network.as_ref())?;
-            let place = NodePlace {
-                service_url: service_url.map(str::to_owned),
-                token: token.clone(),
-                ..place(*node, &nodes, &addresses, peers, folder)?
-            };
-            places.push(place);
-        }
+        target.build(folder.root()).await.map_err(RunError::Target)?;
+        let wires = Wires::lay(target, settings)?;
+        let places = places(&wires, settings, folder, service_url)?;
+        let Wires { addresses, proxies: network, router, reservations, .. } = wires;
         let what = "the companion of the nodes cannot be started";
         let not_started = |source| RunError::System { what, source };
         let companion = target.start_companion(&places).map_err(not_started)?;
-        let launch_specs = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
+        let launch = |place: &NodePlace| LaunchSpec {
+            namespace: router.as_ref().and_then(|router| router.namespace(place.node)),
+            ..target.launch_spec(place)
+        };
+        let launch_specs = places.iter().map(|place| (place.node, launch(place))).collect();
         let cluster = RwLock::new(Cluster::new(launch_specs)?);
         let groups = target.groups(settings.schedule.nodes);
         let electing = Group::electing(&groups).into_iter();
@@ -97,26 +86,56 @@ impl<'t> World<'t> {
             nodes,
             addresses,
             network,
+            router,
+            client_cuts: ClientCuts::default(),
             disks,
             order_files: places.iter().map(|place| (place.node, place.order_file())).collect(),
             cluster,
             _companion: companion,
-            _ports: ports,
+            _ports: reservations,
         })
     }
 
     /// Starts all nodes and waits until each responds. Then waits a limited time until they agree on a leader.
     pub(crate) async fn start(&self) -> Result<(), RunError> {
-        self.cluster.write().await.start_all().await?;
-        for node in &self.nodes {
-            self.wait_ready(*node, TestSettings::READY_LIMIT).await?;
+        self.target.reset().await.map_err(RunError::Target)?;
+        for stage in self.target.start_order(self.nodes.len() as u16) {
+            for node in &stage {
+                self.cluster.write().await.start(*node).await?;
+            }
+            for node in stage {
+                self.wait_ready(node).await?;
+            }
         }
+        self.target.set_up().await.map_err(RunError::Target)?;
         let begun = Instant::now();
         // A cluster that does not agree is tested too: that is a finding, not an error of the test.
         while !self.cluster_view().await.settled() && begun.elapsed() < TestSettings::SETTLE_LIMIT {
             sleep(POLL_INTERVAL).await;
         }
+        // But probes that never pass are a mistake in the description.
+        while let Err(why) = self.target.health().await {
+            if begun.elapsed() > self.target.timing().start {
+                return Err(RunError::Target(format!(
+                    "the cluster does not work, although there was no fault: {why}"
+                )));
+            }
+            sleep(POLL_INTERVAL * 5).await;
+        }
         Ok(())
+    }
+
+    /// Fails if the target has a complaint.
+    pub(crate) fn check_target(&self) -> Result<(), RunError> {
+        self.target.complaint().map_or(Ok(()), |why| Err(RunError::Target(why)))
+    }
+
+    /// Waits for one.
+    pub(crate) async fn complaint(&self) -> Result<(), RunError> {
+        loop {
+            self.check_target()?;
+            sleep(POLL_INTERVAL * 5).await;
+        }
     }
 
     /// The current status of all nodes that elect a leader.
@@ -130,9 +149,10 @@ impl<'t> World<'t> {
 
     /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
     /// that fault restarts it.
-    pub(crate) async fn wait_ready(&self, node: NodeId, limit: Duration) -> Result<(), RunError> {
-        let begun = Instant::now();
+    pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
+        let (begun, limit) = (Instant::now(), self.target.timing().start);
         loop {
+            self.check_target()?;
             let why = match self.is_ready(node).await {
                 Ok(()) => return Ok(()),
                 Err(why) => why,
@@ -146,8 +166,15 @@ impl<'t> World<'t> {
                 if exit.as_ref().is_some_and(|exit| exit.code == Some(i32::from(PANICKED))) {
                     return Err(RunError::Panicked { node, log_tail });
                 }
-                let why = exit.map_or(why, |exit| format!("its process {exit}"));
-                return Err(RunError::NotReady { node, waited_s: limit.as_secs(), why, log_tail });
+                let waited = exit.is_none().then_some(limit);
+                let why = match exit {
+                    Some(exit) if exit.code == Some(0) => {
+                        format!("its process {exit}; a node must stay in the foreground")
+                    }
+                    Some(exit) => format!("its process {exit}"),
+                    None => why,
+                };
+                return Err(RunError::NotReady { node, waited, why, log_tail });
             }
             sleep(POLL_INTERVAL).await;
         }
@@ -156,8 +183,7 @@ impl<'t> World<'t> {
     /// Checks that the latest process of the node responds. The error says why not.
     pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), String> {
         let Some(pid) = self.cluster.read().await.pid(node) else { return Err("it is down".to_owned()) };
-        let report = self.target.status(self.addresses[&node], STATUS_TIMEOUT).await?;
-        match report.pid {
+        match self.target.ready(self.addresses[&node], STATUS_TIMEOUT).await? {
             Some(other) if i64::from(other) != i64::from(pid) => {
                 Err(format!("process {other} answers at its address, expected process {pid}"))
             }
@@ -208,41 +234,33 @@ impl<'t> World<'t> {
     }
 }
 
-/// The addresses at which a node reaches its peers.
-fn peer_addresses(
-    node: NodeId,
-    neighbours: &[NodeId],
-    addresses: &BTreeMap<NodeId, SocketAddr>,
-    network: Option<&Network>,
-) -> Result<BTreeMap<NodeId, SocketAddr>, RunError> {
-    let peers = addresses.iter().filter(|(peer, _)| neighbours.contains(peer));
-    let reached = |(peer, own): (&NodeId, &SocketAddr)| {
-        Ok((*peer, network.map_or(Ok(*own), |network| network.address(node, *peer))?))
-    };
-    peers.map(reached).collect()
-}
-
-/// The addresses and files of a node.
-fn place(
-    node: NodeId,
-    nodes: &[NodeId],
-    addresses: &BTreeMap<NodeId, SocketAddr>,
-    peers: BTreeMap<NodeId, SocketAddr>,
+/// The addresses and files of each node.
+fn places(
+    wires: &Wires,
+    settings: &TestSettings,
     folder: &RunFolder,
-) -> Result<NodePlace, RunError> {
-    let root = folder.node(node);
-    // The node may run in another working directory, so its paths must be absolute.
-    let absolute = std::path::absolute(&root).map_err(|source| RunError::Recording { path: root, source })?;
-    Ok(NodePlace {
-        node,
-        nodes: nodes.to_vec(),
-        listen: addresses[&node],
-        peers,
-        addresses: addresses.clone(),
-        data: absolute.join("data"),
-        log: absolute.join("log"),
-        events: absolute.join("events.jsonl"),
-        service_url: None,
-        token: String::new(),
-    })
+    service_url: Option<&str>,
+) -> Result<Vec<NodePlace>, RunError> {
+    let token = format!("{:016x}", rand::random::<u64>());
+    let place = |(&node, &listen)| {
+        let root = folder.node(node);
+        // The node may run in another working directory, so its paths must be absolute.
+        let absolute =
+            std::path::absolute(&root).map_err(|source| RunError::Recording { path: root, source })?;
+        Ok(NodePlace {
+            node,
+            nodes: wires.addresses.keys().copied().collect(),
+            listen,
+            peers: wires.peers[&node].clone(),
+            addresses: wires.addresses.clone(),
+            data: absolute.join("data"),
+            log: absolute.join("log"),
+            events: absolute.join("events.jsonl"),
+            service_url: service_url.map(str::to_owned),
+            token: token.clone(),
+            seed: settings.seed(),
+            trace: folder.trace(),
+        })
+    };
+    wires.addresses.iter().map(place).collect()
 }

@@ -226,6 +226,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
 fn sensors() -> BuiltIn {
     BuiltIn {
         own_client: None,
+        backing: None,
         executable: std::env::current_exe().unwrap(),
         info: Sensor::INFO,
         topology: Topology::of::<Sensor>(),

@@ -55,6 +55,7 @@ impl Target for Slow {
             data_folder: place.data.clone(),
             files: BTreeMap::new(),
             log_file: place.log.clone(),
+            ..LaunchSpec::default()
         }
     }
 

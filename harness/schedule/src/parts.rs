@@ -86,6 +86,8 @@ pub enum Injection {
     Kill(Vec<NodeId>),
     /// Pause these nodes. The end continues them.
     Pause(Vec<NodeId>),
+    /// Cuts all clients off from these nodes.
+    CutClients(Vec<NodeId>),
     /// Kill each of these nodes in the middle of a step. The end restarts them.
     Crash {
         /// The nodes.
@@ -167,6 +169,7 @@ impl Injection {
         match self {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
+            | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
             | Injection::Lie { nodes, .. }
             | Injection::Clock { nodes, .. }
@@ -191,6 +194,7 @@ impl Injection {
         match self {
             Injection::Kill(nodes)
             | Injection::Pause(nodes)
+            | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
             | Injection::Lie { nodes, .. }
             | Injection::Clock { nodes, .. }

@@ -165,9 +165,7 @@ impl Profile {
     /// Adds one name. False if it is unknown.
     fn add(&mut self, name: &str, scope: &Scope) -> bool {
         if name == "all" {
-            for kind in
-                scope.claimed.iter().filter(|kind| **kind != FaultKind::Byzantine || scope.expects_liars())
-            {
+            for kind in scope.claimed.iter().filter(|kind| scope.is_in_all(**kind)) {
                 self.kinds.entry(*kind).or_default();
             }
             return true;
@@ -242,7 +240,11 @@ mod tests {
         assert_eq!(Profile::parse("none").unwrap(), Profile::none());
         assert_eq!(Profile::parse("moments"), Profile::parse("triggers"), "the name of earlier versions");
         assert_eq!(Profile::parse("partition, kill").unwrap(), Profile::default());
-        assert_eq!(Profile::parse("all").unwrap().kinds.len(), FaultKind::ALL.len() - 1, "no liars");
+        assert_eq!(
+            Profile::parse("all").unwrap().kinds.len(),
+            FaultKind::ALL.len() - 2,
+            "no liars or cuts of clients"
+        );
         assert_eq!(Profile::default().to_string(), "kill,partition");
     }
 

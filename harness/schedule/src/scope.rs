@@ -118,6 +118,11 @@ impl Scope {
         FaultKind::Byzantine.is_within(&self.assumes)
     }
 
+    /// Whether `all` includes a kind. Without cuts of clients, a schedule of real processes can also be simulated.
+    pub(crate) fn is_in_all(&self, kind: FaultKind) -> bool {
+        kind != FaultKind::ClientCut && (kind != FaultKind::Byzantine || self.expects_liars())
+    }
+
     /// A drawn schedule with no more crashes at a time than may be used.
     pub fn fit(&self, schedule: Schedule) -> Schedule {
         match self.crash_limit {
@@ -180,6 +185,9 @@ impl Scope {
             }
             true => "; use the simulator: ordalia sim",
             false if kind.is_of_links() && !self.has_links => ", because its nodes exchange no messages",
+            false if kind == FaultKind::ClientCut && self.possible.contains(&FaultKind::Clock) => {
+                " in the simulator; use ordalia run"
+            }
             false => "",
         };
         Err(ScopeError::Impossible { kind, hint })
@@ -214,7 +222,13 @@ mod tests {
     #[test]
     fn all_means_all_supported_kinds_and_others_are_refused() {
         let all = Profile::parse_for("all", &real()).unwrap();
-        assert!(all.kinds.keys().eq(FaultKind::real().iter().filter(|kind| **kind != FaultKind::Byzantine)));
+        assert!(
+            all.kinds.keys().eq(FaultKind::real().iter().filter(|kind| ![
+                FaultKind::Byzantine,
+                FaultKind::ClientCut
+            ]
+            .contains(kind)))
+        );
         let expected = "clock faults are not supported by this target; use the simulator: ordalia sim";
         assert_eq!(refused("kill,clock", &real()), expected);
         assert!(matches!(Profile::parse_for("all,disk:flip", &real()), Err(ProfileError::Scope(_))));

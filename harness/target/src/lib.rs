@@ -3,20 +3,26 @@
 //! Workloads, schedules, checkers and reports are the same for all targets. The built-in targets share one
 //! implementation, `BuiltIn` of `ordalia-runner`. An external system needs its own launch spec and its own client.
 
+mod system;
+mod wiring;
+
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
-use ordalia_record::TargetSettings;
+use ordalia_record::{Finding, TargetSettings};
 use ordalia_schedule::FaultKind;
 use ordalia_workload::Reply;
+
+pub use system::{Sample, Samples, System};
+pub use wiring::{Ports, Transport, Wiring};
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.
 pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -44,6 +50,10 @@ pub struct NodePlace {
     pub service_url: Option<String>,
     /// The token of the run, with which our own nodes show each other that they belong to it.
     pub token: String,
+    /// The seed of the run.
+    pub seed: u64,
+    /// The file for the messages of all nodes, if the target sees them.
+    pub trace: PathBuf,
 }
 
 impl NodePlace {
@@ -70,7 +80,27 @@ pub struct NodeReport {
 /// Something that runs until it is dropped.
 pub type Companion = Box<dyn Any + Send + Sync>;
 
-/// A system under test.
+/// How long the nodes of a target may take.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Timing {
+    /// From the start of a node until it is ready.
+    pub start: Duration,
+    /// A wait before the final reads of a workload that expects replicas to converge.
+    pub settle: Duration,
+}
+
+impl Default for Timing {
+    fn default() -> Self {
+        Self { start: Duration::from_secs(20), settle: Duration::ZERO }
+    }
+}
+
+/// Puts an installed store behind an external service. The store has its files in the folder.
+pub type Backing =
+    for<'a> fn(Box<dyn ExternalService>, &'a Path) -> Async<'a, io::Result<Box<dyn ExternalService>>>;
+
+/// A system under test, for one run. The runner calls `build`, `start_companion`, `launch_spec` and `reset`, starts the
+/// nodes, and calls `set_up`. Errors that are texts are for the user.
 pub trait Target: Send + Sync {
     /// Its name and options for `run.json`.
     fn settings(&self) -> TargetSettings;
@@ -106,6 +136,66 @@ pub trait Target: Send + Sync {
     fn external_service(&self, seed: u64) -> Option<Box<dyn ExternalService>> {
         let _ = seed;
         None
+    }
+
+    /// The store behind the external service, if it is not the service's own memory.
+    fn backing(&self) -> Option<Backing> {
+        None
+    }
+
+    /// What the user should know before the run.
+    fn note(&self) -> Option<&str> {
+        None
+    }
+
+    /// How its nodes are connected.
+    fn wiring(&self) -> Wiring {
+        Wiring::default()
+    }
+
+    /// How long its nodes may take.
+    fn timing(&self) -> Timing {
+        Timing::default()
+    }
+
+    /// All nodes in stages. Each stage starts when the one before it is ready.
+    fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
+        vec![NodeId::all(nodes)]
+    }
+
+    /// Makes its programs, while the network of the machine can still be reached.
+    fn build<'a>(&'a self, _run_folder: &'a Path) -> Async<'a, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Removes what earlier runs have left.
+    fn reset(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Makes a cluster of the nodes, when all are ready for the first time.
+    fn set_up(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Whether a node has started, with the id of its process if it reports one.
+    fn ready(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<Option<u32>, String>> {
+        Box::pin(async move { self.status(address, timeout).await.map(|report| report.pid) })
+    }
+
+    /// Whether the cluster works, as far as the statuses do not show that.
+    fn health(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
+    fn complaint(&self) -> Option<String> {
+        None
+    }
+
+    /// Violations that it has seen itself, at the end of the run.
+    fn findings(&self) -> Vec<Finding> {
+        Vec::new()
     }
 
     /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is called

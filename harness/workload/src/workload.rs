@@ -171,6 +171,11 @@ pub trait Workload: Send + Sync {
         Duration::ZERO
     }
 
+    /// Whether its final reads expect that replicas have had time to catch up.
+    fn converges(&self) -> bool {
+        false
+    }
+
     /// The load, with the requested rate. It may be endless, because the time limit of the test ends it.
     fn load(&self) -> Box<dyn Generator>;
 

@@ -11,6 +11,9 @@ import tempfile
 import grpc
 from grpc_tools import protoc
 
+if len(sys.argv) != 2:
+    sys.exit(__doc__)
+
 with tempfile.TemporaryDirectory() as generated:
     folder = pathlib.Path(__file__).resolve().parent.parent / "proto"
     protoc.main(["protoc", f"-I{folder}", f"--python_out={generated}", f"--grpc_python_out={generated}", "gateway.proto"])
@@ -41,6 +44,8 @@ def refused(what, attempt):
 
 
 call(operation=Request.WRITE, value='"hello"')
+print("These requests are wrong on purpose, and must be refused.")
+print("too deep:", call(operation=Request.WRITE, value="[" * 120 + "]" * 120).error.text)
 print("wrong cas:", call(operation=Request.CAS, expected="1", value="2").error.text)
 
 raw = channel.unary_unary("/ordalia.gateway.Node/Call")
@@ -52,4 +57,5 @@ refused("forged heartbeat", lambda: node.Link(iter([PeerMessage(heartbeat=Heartb
 with socket.create_connection(sys.argv[1].split(":")) as plain:
     plain.sendall(b"this is not HTTP/2\r\n" * 10)
 
+print("The node still works.")
 print("read:", call(operation=Request.READ).value)

@@ -19,8 +19,8 @@ use crate::{LONGEST_MESSAGE, convert, proto};
 
 /// Longer than a gateway holds a request.
 const TIMEOUT: Duration = Duration::from_secs(5);
-/// The most bytes of the request of a client.
-const LONGEST_REQUEST: usize = 1 << 20;
+/// The most bytes of the request of a client: a cas of two values of 1 MB fits.
+const LONGEST_REQUEST: usize = 3 << 20;
 
 struct Sidecar {
     settings: HostSettings,

@@ -22,6 +22,12 @@ const SESSION_TIMEOUT: OptionInfo = OptionInfo {
         "after this time without a heartbeat the ensemble ends a sensor's session",
     )
 };
+const SINK: OptionInfo = OptionInfo::one_of(
+    "sink",
+    &["memory", "redis"],
+    "where the API stores the means; redis needs real processes",
+);
+
 const SAMPLING_PERIOD: OptionInfo = OptionInfo {
     draw: Some(Draw::LogUniform(100, 3000)),
     ..OptionInfo::new(
@@ -43,7 +49,7 @@ pub(crate) const API: OptionInfo = OptionInfo {
 
 /// All options: the service's and the sensors' own.
 pub const INFO: &[OptionInfo] =
-    joined!(ordalia_coordination::options::INFO, &[SESSION_TIMEOUT, SAMPLING_PERIOD, API]);
+    joined!(ordalia_coordination::options::INFO, &[SESSION_TIMEOUT, SAMPLING_PERIOD, API, SINK]);
 
 /// All defects: the sensors' own and those of the service that are visible here.
 pub const BUGS: &[BugInfo] = joined!(bugs::INFO, bugs::SERVICE);

@@ -1,7 +1,7 @@
 //! One of this project's own targets with ZooKeeper as its ensemble: the first nodes are ZooKeeper servers instead of
 //! members of our own ensemble, with a [`bridge`](crate::bridge) in front of them. The other nodes are the usual ones.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
@@ -11,11 +11,11 @@ use ordalia_cluster::LaunchSpec;
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_record::TargetSettings;
 use ordalia_schedule::FaultKind;
-use ordalia_target::{Async, Client, Companion, NodePlace, NodeReport, Target};
+use ordalia_target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
 use ordalia_vocabulary::coordination::CoordinationRequest;
 
 use crate::bridge::{Bridge, EndpointPlace};
-use crate::target::{Pace, Zookeeper, client_address};
+use crate::target::{Zookeeper, client_address};
 
 /// A target with ZooKeeper as its ensemble.
 pub struct WithZookeeper {
@@ -38,7 +38,7 @@ impl WithZookeeper {
     /// # Errors
     /// ZooKeeper is not installed; the error says what is missing.
     pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, String> {
-        let servers = Zookeeper::installed(BTreeMap::new())?;
+        let servers = Zookeeper::installed()?;
         Ok(Self { own, servers, settings, endpoints: Mutex::default() })
     }
 
@@ -75,6 +75,10 @@ impl Target for WithZookeeper {
         self.own.external_service(seed)
     }
 
+    fn backing(&self) -> Option<Backing> {
+        self.own.backing()
+    }
+
     fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
         let places: Vec<EndpointPlace> = places
             .iter()
@@ -99,7 +103,7 @@ impl Target for WithZookeeper {
         }
         let mut servers = place.addresses.clone();
         servers.retain(|node, _| Self::is_server(*node));
-        self.servers.server(place, &servers, Pace::Sessions)
+        self.servers.server(place, &servers)
     }
 
     fn status(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<NodeReport, String>> {

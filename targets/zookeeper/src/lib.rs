@@ -1,8 +1,5 @@
-//! Apache ZooKeeper as a target: starting its servers, and a client of its protocol.
-//!
-//! The servers are those of Debian's package `zookeeper` (3.8), unmodified, each as a separate process. They can be
-//! killed and paused. They connect to each other directly, so there are no proxies between them, and link faults are
-//! not possible.
+//! A client of Apache ZooKeeper, and its servers as the ensemble of our own targets. The target `zookeeper` itself is a file
+//! in `targets/external/systems`.
 //!
 //! The client is part of this project, and uses the same runtime as all other clients. So benchmarks compare the
 //! servers, not the clients, and an operation is a `fail` only if nothing was sent or the server refused it.
@@ -23,4 +20,4 @@ mod target;
 pub use connection::{Code, Connection, ConnectionError, Op, Outcome};
 pub use ensemble::WithZookeeper;
 pub use jute::Malformed;
-pub use target::{INFO, Zookeeper};
+pub use register::client;

@@ -11,13 +11,17 @@ use ordalia_workload::Reply;
 use tokio::time::timeout;
 
 use crate::connection::{Code, Connection, ConnectionError, Op, Outcome};
-use crate::target::INFO;
 
 /// The requested session timeout. Nothing depends on it, because registers are persistent nodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How often a write is tried if other clients create and remove the node at the same time.
 const WRITE_TRIES: usize = 3;
+
+/// A client for registers, each of which is a node. With `sync`, the server syncs with its leader before each read.
+pub fn client(server: SocketAddrV4, sync: bool) -> Box<dyn Client> {
+    Box::new(Registers { server, sync, connection: None })
+}
 
 /// A client of a server.
 #[derive(Debug)]
@@ -34,9 +38,11 @@ type Served = Result<KvAnswer, Refusal>;
 impl Client for Registers {
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
-            let request = match INFO.read(request) {
+            let request = match request.read() {
                 Ok(request) => request,
-                Err(refusal) => return Reply::Refused(refusal),
+                Err(error) => {
+                    return Reply::Refused(Refusal::new(ErrorCode::MalformedRequest, error.to_string()));
+                }
             };
             // After a timeout the connection is dropped with the future.
             match timeout(within, self.serve(&request, within)).await {

@@ -6,15 +6,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ordalia_cluster::{LaunchSpec, Listeners, installed_program, own_address};
-use ordalia_node::{NodeId, NodeInfo, OptionInfo, Status};
-use ordalia_record::TargetSettings;
-use ordalia_schedule::FaultKind;
-use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
+use ordalia_node::{NodeId, Status};
+use ordalia_target::{Async, NodePlace, NodeReport};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-
-use crate::register::Registers;
 
 /// The path of the program in Debian. Its manifest lists the other archives that it needs.
 const ARCHIVE: &str = "/usr/share/java/zookeeper.jar";
@@ -27,41 +23,25 @@ const ELECTION_PORT: u16 = 3888;
 /// The maximum length of the reply to a four-letter command, in bytes.
 const MAX_REPORT: u64 = 64 << 10;
 
-/// The name and options of the target.
-pub const INFO: NodeInfo = NodeInfo {
-    name: "zookeeper",
-    about: "Apache ZooKeeper as it is installed; each register is a node",
-    supports: &["read", "write", "cas", "delete"],
-    options: &[OptionInfo {
-        name: "reads",
-        values: &["sync", "local"],
-        default: "sync",
-        draw: None,
-        about: "sync: the server syncs with its leader before each read; local: reads may be stale",
-    }],
-    bugs: &[],
-};
-
-/// ZooKeeper as a target.
+/// ZooKeeper as an ensemble.
 #[derive(Debug)]
-pub struct Zookeeper {
+pub(crate) struct Zookeeper {
     java: PathBuf,
-    options: BTreeMap<String, String>,
     listeners: Listeners,
 }
 
 impl Zookeeper {
-    /// ZooKeeper with these options, if it is installed.
+    /// ZooKeeper, if it is installed.
     ///
     /// # Errors
     /// It is not installed; the error says what is missing.
-    pub fn installed(options: BTreeMap<String, String>) -> Result<Self, String> {
+    pub fn installed() -> Result<Self, String> {
         let java = installed_program("java")
             .ok_or("ZooKeeper needs java, which is not installed (Debian: default-jre-headless)")?;
         if !Path::new(ARCHIVE).is_file() {
             return Err(format!("ZooKeeper is not installed: there is no {ARCHIVE} (Debian: zookeeper)"));
         }
-        Ok(Self { java, options, listeners: Listeners::default() })
+        Ok(Self { java, listeners: Listeners::default() })
     }
 }
 
@@ -70,30 +50,14 @@ pub(crate) fn client_address(reserved: SocketAddr) -> SocketAddrV4 {
     SocketAddrV4::new(own_address(reserved), CLIENT_PORT)
 }
 
-/// The timing of a server. With short time limits it detects the loss of its leader sooner.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Pace {
-    /// The default, if sessions do not matter.
-    Plain,
-    /// Session timeouts are accurate to about two ticks.
-    Sessions,
-}
-
-impl Pace {
-    fn settings(self) -> &'static str {
-        match self {
-            Pace::Plain => "tickTime=500\ninitLimit=20\nsyncLimit=6\n",
-            Pace::Sessions => {
-                "tickTime=100\ninitLimit=100\nsyncLimit=30\nminSessionTimeout=200\nmaxSessionTimeout=600000\n"
-            }
-        }
-    }
-}
+/// The timing of a server. Session timeouts are accurate to about two ticks.
+const TIMING: &str =
+    "tickTime=100\ninitLimit=100\nsyncLimit=30\nminSessionTimeout=200\nmaxSessionTimeout=600000\n";
 
 /// The configuration of a server. `servers` are all servers with their reserved ports.
-fn configuration(place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>, pace: Pace) -> String {
+fn configuration(place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>) -> String {
     let data = place.data.display();
-    let mut text = pace.settings().to_owned();
+    let mut text = TIMING.to_owned();
     text += &format!(
         "dataDir={data}\nmaxClientCnxns=0\nclientPort={CLIENT_PORT}\nclientPortAddress={}\n",
         own_address(place.listen)
@@ -110,26 +74,12 @@ const LOGGING: &str = "log4j.rootLogger=INFO, out\nlog4j.appender.out=org.apache
     log4j.appender.out.layout=org.apache.log4j.PatternLayout\n\
     log4j.appender.out.layout.ConversionPattern=%d{ISO8601} %-5p [%t] %c{1}: %m%n\n";
 
-impl Target for Zookeeper {
-    fn settings(&self) -> TargetSettings {
-        TargetSettings { name: INFO.name.to_owned(), options: self.options.clone(), bugs: Vec::new() }
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        INFO.supports
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        &[FaultKind::Kill, FaultKind::Pause]
-    }
-
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
-        let mut servers = place.peers.clone();
-        servers.insert(place.node, place.listen);
-        self.server(place, &servers, Pace::Plain)
-    }
-
-    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
+impl Zookeeper {
+    pub(crate) fn status(
+        &self,
+        address: SocketAddr,
+        within: Duration,
+    ) -> Async<'_, Result<NodeReport, String>> {
         Box::pin(async move {
             let server = client_address(address);
             let report = timeout(within, report(server)).await;
@@ -138,20 +88,8 @@ impl Target for Zookeeper {
         })
     }
 
-    fn client(&self, _node: NodeId, address: SocketAddr, _name: &str) -> Box<dyn Client> {
-        let sync = self.options.get("reads").is_none_or(|reads| reads == "sync");
-        Box::new(Registers { server: client_address(address), sync, connection: None })
-    }
-}
-
-impl Zookeeper {
     /// How to start a server.
-    pub(crate) fn server(
-        &self,
-        place: &NodePlace,
-        servers: &BTreeMap<NodeId, SocketAddr>,
-        pace: Pace,
-    ) -> LaunchSpec {
+    pub(crate) fn server(&self, place: &NodePlace, servers: &BTreeMap<NodeId, SocketAddr>) -> LaunchSpec {
         let data = place.data.display();
         let class_path = format!("{data}:{ARCHIVE}");
         let arguments = [
@@ -166,18 +104,18 @@ impl Zookeeper {
             "zoo.cfg",
         ];
         let files = [
-            ("zoo.cfg", configuration(place, servers, pace)),
+            ("zoo.cfg", configuration(place, servers)),
             ("myid", place.node.number().to_string()),
             ("log4j.properties", LOGGING.to_owned()),
         ];
         LaunchSpec {
             program: self.java.clone(),
             args: arguments.map(str::to_owned).to_vec(),
-            env: BTreeMap::new(),
             working_folder: Some(place.data.clone()),
             data_folder: place.data.clone(),
             files: files.map(|(name, text)| (name.to_owned(), text)).into(),
             log_file: place.log.clone(),
+            ..LaunchSpec::default()
         }
     }
 }

@@ -3,6 +3,7 @@
 //! Source: Lamport, *On Interprocess Communication*, 1986, part II. A value is *older* than another if its write had
 //! completed before that of the other began. Concurrent writes may take effect in any order.
 
+use std::collections::HashSet;
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{OfKey, by_key, describe, of_key, show};
@@ -106,21 +107,24 @@ impl Checker for Promised {
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["anomaly"]);
-        let mut reads = seen.operations.iter().filter(|one| is_read(one));
+        let reads = seen.operations.iter().filter(|one| is_read(one));
         if reads.clone().next().is_none_or(|read| !read.output.is_array()) {
             findings.unknown("nothing", || "expected reads that return a value and its guarantee".to_owned());
             return findings.conclude();
         }
         let implies =
             |promise| self.0 == Guarantee::Authentic || [self.0, Guarantee::Atomic].contains(&promise);
-        if !reads.all(|read| Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies)) {
+        let is_weak = |read: &&Operation| !Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
+        let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
+        let promised: Vec<Operation> = seen.operations.iter().filter(|one| !weak_keys.contains(&one.key)).cloned().collect();
+        // The answer that a key is absent names no guarantee.
+        if !weak_keys.is_empty() && !promised.iter().any(|one| is_read(one) && !one.output[1].is_null()) {
             let mut judgement = Judgement::new(Verdict::Valid);
             judgement.detail("not_checked", "the target does not promise it");
             return judgement;
         }
         if self.0 == Guarantee::Atomic {
-            let plain: Vec<Operation> = seen
-                .operations
+            let plain: Vec<Operation> = promised
                 .iter()
                 .map(|one| Operation { output: value(one).clone(), ..one.clone() })
                 .collect();
@@ -128,7 +132,7 @@ impl Checker for Promised {
                 .checker()
                 .judge(&View { events: seen.events, operations: plain.into() }, budget);
         }
-        for anomaly in by_key(&seen.operations).iter().flat_map(|of| anomalies(of, self.0)) {
+        for anomaly in by_key(&promised).iter().flat_map(|of| anomalies(of, self.0)) {
             findings.broken("anomaly", || sentence(anomaly));
         }
         findings.conclude()

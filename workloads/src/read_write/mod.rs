@@ -12,13 +12,16 @@ use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
-use crate::Register;
+use crate::register::{Register, Variant};
 use anomalies::Promised;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "read-write";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
+
+/// The delay before a failed final write is repeated.
+const RETRY_NS: u64 = 100_000_000;
 
 /// The checkers of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
@@ -65,14 +68,14 @@ impl Workload for ReadWrite {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        Box::new(generators::map(
-            |op| if op.f == "cas" { Op { f: "read", value: Value::Null, ..op } } else { op },
-            self.0.load(),
-        ))
+        Variant::Plain(self.0).load()
     }
 
+    /// A write comes first, because some stores answer reads although they can never write again.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        self.0.final_phase(invoked)
+        let write = |number: u64| Op { f: "write", key: Some("final".into()), value: number.into() };
+let written = generators::until_ok(generators::delay(RETRY_NS, generators::ops((0..).map(write))));
+Box::new(generators::phases(vec![Box::new(written), self.0.final_phase(invoked)]))
     }
 
     fn request(&self, op: &Op) -> Body {

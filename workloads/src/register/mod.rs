@@ -5,6 +5,7 @@
 //! only once, so a read identifies the write that it saw, and a stale read is found.
 
 mod plan;
+mod variants;
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
 use ordalia_history::Value;
@@ -14,6 +15,7 @@ use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSetti
 
 use crate::settings::{paced, request_key};
 use plan::Plan;
+pub(crate) use variants::Variant;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "register";

@@ -144,6 +144,10 @@ impl Workload for Replicated {
         self.data.requires()
     }
 
+    fn converges(&self) -> bool {
+        true
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let (data, mut rng) = (self.data, rng(self.settings.seed, 0));
         let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };
@@ -182,6 +186,8 @@ impl Workload for Replicated {
         match (op.f, reply.answer()) {
             ("read", Some(ReplicaAnswer::ReadOk { messages, value })) => {
                 Completion::ok(match (self.data, value) {
+                    // Go writes an empty list as null.
+                    (Data::Broadcast | Data::Causal, _) if messages.is_null() => json!([]),
                     (Data::Broadcast | Data::Causal, _) => messages,
                     (Data::GSet, Value::Null) => json!([]),
                     (_, Value::Null) => json!(0),
@@ -189,9 +195,16 @@ impl Workload for Replicated {
                 })
             }
             ("read", _) => Completion::unread(op, reply),
-            ("topology", Some(ReplicaAnswer::TopologyOk))
-            | ("broadcast", Some(ReplicaAnswer::BroadcastOk))
-            | ("add", Some(ReplicaAnswer::AddOk)) => Completion::ok(op.value.clone()),
+            // A target that gives its nodes another topology says so.
+            ("topology", Some(ReplicaAnswer::TopologyOk)) => Completion::ok(
+                reply
+                    .answer::<Value>()
+                    .and_then(|answer| answer.get("topology").cloned())
+                    .unwrap_or_else(|| op.value.clone()),
+            ),
+            ("broadcast", Some(ReplicaAnswer::BroadcastOk)) | ("add", Some(ReplicaAnswer::AddOk)) => {
+                Completion::ok(op.value.clone())
+            }
             _ => Completion::unanswered(op, reply),
         }
     }

@@ -186,7 +186,11 @@ impl Reader<'_> {
             Key::Target => {
                 let text = self.text(value, "target", "a target such as \"NAME --option VALUE\"")?;
                 let plan = TestPlan::default().with_target(&text);
-                Setting::Target(Box::new(plan.map_err(|why| self.source.wrong(self.line(value), why))?))
+                let mut plan = plan.map_err(|why| self.source.wrong(self.line(value), why))?;
+                if let Some(folder) = self.source.path.parent().filter(|_| TestPlan::is_file(&plan.target)) {
+                    plan.target = folder.join(&plan.target).display().to_string();
+                }
+                Setting::Target(Box::new(plan))
             }
             Key::Options => Setting::Options(self.options(value)?),
             Key::Workload => Setting::Text(self.text(value, "workload", "a workload's name")?),

@@ -59,6 +59,30 @@ impl Drop for Background {
     }
 }
 
+/// The root of this repository.
+pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
+
+/// Runs a command in a folder, and returns its status and all its output. `ROOT` in it stands for [`ROOT`].
+pub fn command_in(folder: &Path, command: &str) -> (i32, String) {
+    let words = shlex::split(command).unwrap().into_iter().map(|word| word.replace("ROOT", ROOT));
+    let output = ordalia().current_dir(folder).args(words).output().unwrap();
+    (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
+}
+
+/// The same; expects a status, and a text in the output.
+#[track_caller]
+pub fn expect_in(folder: &Path, command: &str, expected: i32, text: &str) -> String {
+    let (status, said) = command_in(folder, command);
+    assert!(status == expected && said.contains(text), "{command}: expected {expected} and {text:?}, found {status}: {said}");
+    said
+}
+
+/// Whether these programs are installed. If not, the test is [skipped](skip).
+pub fn has(programs: &[&str]) -> bool {
+    let missing = programs.iter().find(|program| ordalia_cluster::installed_program(program).is_none());
+    missing.inspect(|program| skip(&format!("{program} is not installed"))).is_none()
+}
+
 /// The exit status.
 pub fn status(output: &Output) -> i32 {
     output.status.code().unwrap_or(-1)

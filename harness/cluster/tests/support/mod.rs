@@ -24,6 +24,7 @@ pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
         data_folder: folder.join("data"),
         files: BTreeMap::new(),
         log_file: folder.join("log"),
+        ..LaunchSpec::default()
     }
 }
 

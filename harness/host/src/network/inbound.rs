@@ -40,6 +40,19 @@ pub(super) fn rescue_id(line: &[u8]) -> Option<u64> {
     line["body"]["msg_id"].as_u64()
 }
 
+
+/// The deepest nesting of a request. Messages and records add levels to it, and beyond 128 nobody could read them.
+pub(super) const DEEPEST: usize = 64;
+
+pub(super) fn is_too_deep(body: &str) -> bool {
+    fn depth(value: &serde_json::Value) -> usize {
+        let members = value.as_object().into_iter().flat_map(|members| members.values());
+        value.as_array().into_iter().flatten().chain(members).map(|inner| depth(inner) + 1).max().unwrap_or(0)
+    }
+    let may_be = memchr::memchr2_iter(b'[', b'{', body.as_bytes()).nth(DEEPEST).is_some();
+    may_be && serde_json::from_str(body).is_ok_and(|value| depth(&value) > DEEPEST)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

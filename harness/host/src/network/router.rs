@@ -101,6 +101,10 @@ impl<M: Serialize + DeserializeOwned> Router<M> {
                 self.write(connection, client, PingBody { kind: "ping_ok", in_reply_to: msg_id });
                 connection.outbox.wake();
             }
+            _ if inbound::is_too_deep(line.body.get()) => {
+                let text = format!("expected values that are nested at most {} deep", inbound::DEEPEST);
+                self.refuse(connection, client, msg_id, Refusal::new(ErrorCode::MalformedRequest, text));
+            }
             _ if !line.dest.is_empty() && line.dest != self.name => {
                 let text = format!("this is {}, not {}", self.name, line.dest);
                 self.refuse(connection, client, msg_id, Refusal::new(ErrorCode::NodeNotFound, text));

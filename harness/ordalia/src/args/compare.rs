@@ -59,8 +59,14 @@ fn two_names(text: &str) -> Result<[String; 2], String> {
 
 impl CompareArgs {
     /// The settings that all sides share. None of them is random, not even in the simulator.
-    pub fn plan(&self) -> TestPlan {
-        let plan = self.test.plan(Mode::Real).with_real_defaults();
+    pub fn plan(&self, catalog: &crate::Catalog) -> TestPlan {
+        // A side that does not exist is reported later.
+        let sides = self
+            .sides
+            .iter()
+            .filter_map(|side| catalog.startable(&TestPlan::default().with_target(side).ok()?.target).ok());
+        let plan =
+            sides.fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan)).with_real_defaults();
         let mode = if self.sim { Mode::Sim } else { Mode::Real };
         TestPlan { mode, liveness: self.test.checks.liveness, seeds: self.seeds.clone().into(), ..plan }
     }

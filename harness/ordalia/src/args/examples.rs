@@ -20,6 +20,11 @@ const RUN: &[Example] = &[
         "Use three nodes, one kind of fault and a fixed seed",
         "run TARGET -n 3 --faults partition:one-way --seed 7",
     ),
+    ("Test your own system; `new target` writes such a file", "run my-kv.toml"),
+    (
+        "Test a program for Maelstrom, with its flags",
+        "run --maelstrom ./program -w g-set --nemesis partition",
+    ),
     ("Repeat the newest run with the same faults", "run --repeat results/latest"),
 ];
 

@@ -14,20 +14,23 @@ pub struct NodeArgs {
     #[command(flatten)]
     pub target: TargetArgs,
     /// Id of this node, such as n1
-    #[arg(long)]
-    pub id: NodeId,
+    #[arg(long, required_unless_present = "stdio")]
+    pub id: Option<NodeId>,
     /// Address to listen on
-    #[arg(long)]
-    pub listen: SocketAddr,
+    #[arg(long, required_unless_present = "stdio")]
+    pub listen: Option<SocketAddr>,
     /// Id and address of a peer, such as n2=127.0.0.1:4002; once for each peer
     #[arg(long = "peer", value_parser = peer)]
     pub peers: Vec<(NodeId, SocketAddr)>,
     /// Number of nodes in the cluster, if not all of them are peers
     #[arg(long)]
     pub cluster: Option<u16>,
-    /// Data folder
-    #[arg(long)]
-    pub data: PathBuf,
+    /// Data folder [default with --stdio: $ORDALIA_DATA, or a temporary one]
+    #[arg(long, required_unless_present = "stdio")]
+    pub data: Option<PathBuf>,
+    /// Be a program for Maelstrom: all messages pass through standard input and output
+    #[arg(long, conflicts_with_all = ["id", "listen", "peers", "cluster", "until_eof"])]
+    pub stdio: bool,
     /// URL of the external service
     #[arg(long, value_name = "URL", alias = "outside")]
     pub external_service: Option<String>,

@@ -5,10 +5,13 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use ordalia_plan::TestPlan;
+use ordalia_verdict::text::printable;
 
 use super::examples::examples;
 use super::{Cli, Command};
 use crate::Catalog;
+use crate::catalog::{Startable, SystemEntry};
 
 /// The commands that take the options of targets.
 const WITH_OPTIONS: [&str; 4] = ["run", "sim", "bench", "node"];
@@ -21,6 +24,9 @@ const WITH_DEFAULT: [&str; 3] = ["run", "sim", "bench"];
 /// # Errors
 /// The command line is wrong, or asks for help.
 pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Result<Command, clap::Error> {
+    let words = super::maelstrom::translate(words.into_iter().collect());
+    let file = file_among(catalog, &words)?;
+    let catalog = &file.into_iter().fold(catalog.clone(), Catalog::system);
     let mut parser = Cli::command().name(catalog.program().to_owned()).after_help(examples(catalog, ""));
     let names: Vec<String> = parser.get_subcommands().map(|command| command.get_name().to_owned()).collect();
     for name in names {
@@ -30,6 +36,9 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
         check_options(catalog, &parser, name)?;
         parser = parser.mut_subcommand(name, |command| with_target_options(catalog, command));
     }
+    parser = parser.mut_subcommand("target", |target| {
+        target.mut_subcommand("check", |check| with_target_options(catalog, check))
+    });
     for name in WITH_DEFAULT {
         let default = |target: Arg| target.required(false).default_value(catalog.default_target());
         parser = parser.mut_subcommand(name, |command| command.mut_arg("target", default));
@@ -41,9 +50,27 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     let matches = parser.try_get_matches_from(words)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
-        *options = given(catalog, matches);
+        *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
     }
     Ok(command)
+}
+
+/// The target file of a command, whose options the parser must know.
+fn file_among(catalog: &Catalog, words: &[OsString]) -> Result<Option<SystemEntry>, clap::Error> {
+    let mut words = words.iter().skip(1).filter_map(|word| word.to_str());
+    let takes_options =
+        words.next().is_some_and(|command| command == "target" || WITH_OPTIONS.contains(&command));
+    let mut before = "";
+    let file = words.find(|word| {
+        std::mem::replace(&mut before, word) != "--program" && takes_options && TestPlan::is_file(word)
+    });
+    match file.map(|file| catalog.startable(file)) {
+        Some(Ok(Startable::System(system))) => Ok(Some(system)),
+        Some(Err(failure)) => {
+            Err(clap::Error::raw(ErrorKind::InvalidValue, format!("{}\n", printable(&failure.to_string()))))
+        }
+        _ => Ok(None),
+    }
 }
 
 /// Keeps one of the two defaults in a help text such as `[default: 3n; simulated: random]`.
@@ -63,7 +90,14 @@ fn with_own_default(arg: Arg, simulated: bool) -> Arg {
 /// Checks that no option of a target has the name of an option of the command.
 fn check_options(catalog: &Catalog, parser: &clap::Command, name: &str) -> Result<(), clap::Error> {
     let own = parser.find_subcommand(name).into_iter().flat_map(clap::Command::get_arguments);
-    let own: BTreeSet<&str> = own.filter_map(Arg::get_long).collect();
+    let own: BTreeSet<&str> = own
+        .flat_map(|arg| {
+            [arg.get_id().as_str(), "help"]
+                .into_iter()
+                .chain(arg.get_long())
+                .chain(arg.get_all_aliases().into_iter().flatten())
+        })
+        .collect();
     match option_names(catalog).into_iter().find(|option| own.contains(option)) {
         None => Ok(()),
         Some(option) => {

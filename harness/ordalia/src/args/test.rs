@@ -13,7 +13,7 @@ use crate::exit::Failure;
 /// A target, its planted bugs and its options.
 #[derive(Clone, Debug, Default, Args)]
 pub struct TargetArgs {
-    /// System under test; see `list targets`
+    /// System under test: a name from `list targets`, or a file such as my-kv.toml
     pub target: String,
     /// Plant this bug in the target; can be repeated; see `list bugs`
     #[arg(long = "bug", value_name = "NAME", help_heading = "Test")]
@@ -55,7 +55,7 @@ pub struct TestArgs {
     #[arg(short, long, value_name = "NAME")]
     pub workload: Option<String>,
     /// Number of nodes [default: depends on the target; simulated: random for each seed]
-    #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    #[arg(short, long, alias = "node-count", value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub nodes: Option<u16>,
     /// Duration of the load [default: 20s; simulated: 30s]
     #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
@@ -79,7 +79,7 @@ pub struct LoadArgs {
     #[arg(short, long)]
     pub rate: Option<Rate>,
     /// Number of objects in use at a time [default: depends on the workload; simulated: random for each seed]
-    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=MOST_KEYS))]
+    #[arg(long, alias = "key-count", value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=MOST_KEYS))]
     pub keys: Option<u64>,
     /// Length of written values [default: a few bytes; simulated: random for each seed]
     #[arg(long, alias = "value-bytes", value_name = "BYTES", value_parser = bytes::parse)]
@@ -95,10 +95,10 @@ pub struct LoadArgs {
 pub struct FaultArgs {
     /// Faults to inject, comma-separated, or none; see `list faults`
     /// [default: kill,partition; simulated: random for each seed]
-    #[arg(long, value_name = "NAMES")]
+    #[arg(long, alias = "nemesis", value_name = "NAMES")]
     pub faults: Option<String>,
     /// Mean time between faults [default: 1.5s; simulated: random for each seed]
-    #[arg(long, value_name = "TIME", value_parser = span::parse)]
+    #[arg(long, value_name = "TIME", alias = "nemesis-interval", value_parser = span::parse)]
     pub fault_interval: Option<Duration>,
     /// Allow faults that the target does not claim to tolerate; violations are then expected
     #[arg(long)]

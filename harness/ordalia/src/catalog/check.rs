@@ -75,9 +75,9 @@ mod tests {
     use std::process::ExitCode;
 
     use ordalia_node::NodeInfo;
+    use ordalia_target::{Samples, System, Target};
 
     use super::*;
-    use crate::catalog::SystemEntry;
     use crate::exit::code;
 
     #[test]
@@ -86,11 +86,33 @@ mod tests {
         assert_eq!(twice(["a", "b"].into_iter()), None);
     }
 
+    #[derive(Debug)]
+    struct Kv;
+
+    impl System for Kv {
+        fn info(&self) -> &NodeInfo {
+            &NodeInfo { name: "kv", about: "", supports: &[], options: &[], bugs: &[] }
+        }
+        fn defaults(&self) -> &ordalia_plan::TestPlan {
+            unreachable!()
+        }
+        fn missing(&self) -> Option<String> {
+            None
+        }
+        fn check_size(&self, _: u16) -> Result<(), String> {
+            Ok(())
+        }
+        fn target(&self, _: &std::collections::BTreeMap<String, String>) -> Result<Box<dyn Target>, String> {
+            Err(String::new())
+        }
+        fn samples(&self) -> Samples {
+            Samples::default()
+        }
+    }
+
     #[test]
     fn two_targets_with_the_same_name_are_an_error() {
-        let info = NodeInfo { name: "kv", about: "", supports: &[], options: &[], bugs: &[] };
-        let kv = SystemEntry { info, installed: |_| Err(String::new()), workload: "" };
-        let failure = Catalog::default().system(kv).system(kv).check().unwrap_err();
+        let failure = Catalog::default().system(&Kv).system(&Kv).check().unwrap_err();
         assert_eq!(failure.to_string(), "the catalog of this program: two targets are named \"kv\"");
         assert_eq!(code(Err(failure)), ExitCode::from(254));
     }

@@ -7,7 +7,7 @@ use ordalia_plan::TestPlan;
 use ordalia_runner::BuiltIn;
 use ordalia_target::Target;
 
-use super::{Catalog, ENSEMBLE, MixedEntry, SYSTEM_NODES, SystemEntry, TargetEntry, check_bugs, unknown};
+use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
 use crate::exit::Failure;
 
 /// Whether a missing external system is an error. By default it is skipped.
@@ -52,7 +52,9 @@ impl Startable {
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.check_size(nodes, options),
-            Startable::System(_) => Ok(()),
+            Startable::System(system) => system
+                .check_size(nodes)
+                .map_err(|why| Failure::usage(format!("{}: {why}", system.info().name))),
         }
     }
 
@@ -68,7 +70,7 @@ impl Startable {
     pub fn info(&self) -> &NodeInfo {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => &entry.info,
-            Startable::System(entry) => &entry.info,
+            Startable::System(entry) => entry.info(),
         }
     }
 
@@ -76,15 +78,20 @@ impl Startable {
     pub fn workload(&self) -> &'static str {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),
-            Startable::System(entry) => entry.workload,
+            Startable::System(entry) => entry.defaults().workload.as_deref().unwrap_or_default(),
         }
+    }
+
+    /// The plan with the usual settings of this target, where it has none.
+    pub fn with_usual(&self, plan: TestPlan) -> TestPlan {
+        if let Startable::System(system) = self { plan.or_usual(system.defaults()) } else { plan }
     }
 
     /// The default number of nodes.
     pub fn nodes(&self) -> u16 {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.nodes,
-            Startable::System(_) => SYSTEM_NODES,
+            Startable::System(system) => system.defaults().nodes.unwrap_or(1),
         }
     }
 
@@ -97,10 +104,14 @@ impl Startable {
         match self {
             Startable::Own(entry) => Ok(Box::new(entry.built_in(plan)?)),
             Startable::Mixed(entry, mixed) => mixed.make(entry.built_in(plan)?).map_err(not_installed),
-            Startable::System(entry) if plan.executable.is_some() => {
-                Err(Failure::usage(format!("--executable: {} is not part of this program", entry.info.name)))
-            }
-            Startable::System(entry) => (entry.installed)(plan.options.clone()).map_err(not_installed),
+            Startable::System(entry) if plan.executable.is_some() => Err(Failure::usage(format!(
+                "--executable: {} is not part of this program",
+                entry.info().name
+            ))),
+            Startable::System(entry) => match entry.missing() {
+                Some(why) => Err(not_installed(why)),
+                None => entry.target(&plan.options).map_err(|why| Failure::wrong("options", why)),
+            },
         }
     }
 }

@@ -29,7 +29,7 @@ use crate::args::BenchArgs;
 use crate::catalog::Startable;
 use crate::exit::{Failure, Outcome};
 use crate::streams::{note, stdout};
-use crate::test::runtime;
+use crate::test::block_on;
 
 /// The share of a measurement that is ignored as warm-up.
 const WARM_UP: f64 = 0.1;
@@ -41,12 +41,24 @@ const TIME_LIMIT: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Figures {
     clients: usize,
+    /// Whether links could have faults: there are proxies, or namespaces.
     proxied: bool,
+    namespaces: bool,
     ops_per_s: f64,
     p50_us: u64,
     p99_us: u64,
     /// Counted by the proxies; absent without them.
     messages_per_op: Option<f64>,
+}
+
+impl Figures {
+    fn network(&self) -> &'static str {
+        match (self.namespaces, self.proxied) {
+            (true, _) => "userns",
+            (_, true) => "proxied",
+            _ => "direct",
+        }
+    }
 }
 
 /// Measures, and prints a table.
@@ -130,8 +142,8 @@ fn measure_target(
     let (schedule, results, command) = (Schedule::empty(args.nodes), kept.clone(), String::new());
     let settings = TestSettings { plan, schedule, results, command };
     let (_interrupted, interrupt) = watch::channel(false);
-    let test = run_test(target, workload, &settings, &Silent, interrupt);
-    let folder = runtime()?.block_on(test)?;
+    let test = async || run_test(target, workload, &settings, &Silent, interrupt).await;
+    let folder = block_on(target, test)??;
     let figures = figures(&folder, clients, proxied, warm_up)?;
     std::fs::remove_dir_all(&kept).with_context(|| format!("{}", kept.display()))?;
     Ok(figures)
@@ -156,10 +168,11 @@ fn figures(folder: &RunFolder, clients: usize, proxied: bool, warm_up: f64) -> a
     Ok(Figures {
         clients,
         proxied,
+        namespaces: info.namespaces,
         ops_per_s: latencies.len() as f64 / ((load.end_ns - begin) as f64 / 1e9),
         p50_us: found.p50_us as u64,
         p99_us: found.p99_us as u64,
-        messages_per_op: proxied.then_some(messages as f64 / operations.len().max(1) as f64),
+        messages_per_op: info.proxied.then_some(messages as f64 / operations.len().max(1) as f64),
     })
 }
 
@@ -176,7 +189,10 @@ fn table(args: &BenchArgs, all: &[Figures]) -> String {
         }
         let ratios = proxied.iter().zip(&direct).map(|(p, d)| p.ops_per_s / d.ops_per_s);
         if let Some(ratio) = statistics::median(&ratios.collect::<Vec<_>>()) {
-            text += &format!("{clients:>4} clients: proxied throughput is {ratio:.2} of direct\n");
+            text += &format!(
+                "{clients:>4} clients: {} throughput is {ratio:.2} of direct\n",
+                proxied[0].network()
+            );
         }
     }
     text
@@ -207,7 +223,7 @@ fn row(figures: &Figures) -> String {
     format!(
         "{:>4} clients {:8} {:>8.0} ops/s   p50 {:>7.2} ms   p99 {:>7.2} ms",
         figures.clients,
-        if figures.proxied { "proxied" } else { "direct" },
+        figures.network(),
         figures.ops_per_s,
         figures.p50_us as f64 / 1000.0,
         figures.p99_us as f64 / 1000.0,

@@ -21,7 +21,7 @@ use crate::streams::stdout;
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     let (results, display) = (&args.output.results, args.output.display);
     let (comparison, folder) = if args.runs.is_empty() {
-        let (plan, warm_up) = (args.plan(), args.warm_up);
+        let (plan, warm_up) = (args.plan(catalog), args.warm_up);
         let sides = Sides { catalog, sides: &args.sides, plan, warm_up, results };
         let interrupted = interrupt::flag("comparing the runs so far")?;
         if let Some(by) = &args.by {

@@ -70,6 +70,10 @@ fn targets(catalog: &Catalog) -> Vec<(String, String)> {
     let mut rows = Vec::new();
     for info in catalog.infos() {
         rows.push((info.name.to_owned(), info.about.to_owned()));
+        let system = catalog.systems().iter().find(|system| system.info().name == info.name);
+        rows.extend(system.map(|system| {
+            ("  installed".to_owned(), system.missing().map_or("yes".to_owned(), |why| format!("no: {why}")))
+        }));
         for option in info.options {
             let mut values = match option.values {
                 [] if option.takes_number() => "NUMBER".to_owned(),

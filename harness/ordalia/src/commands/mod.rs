@@ -6,10 +6,12 @@ mod check;
 mod claims;
 mod compare;
 mod convert;
+mod doctor;
 mod gate;
 mod interrupt;
 mod list;
 mod mutants;
+mod new;
 mod node;
 mod proof;
 mod report;
@@ -17,19 +19,25 @@ mod results;
 mod run;
 mod sim;
 mod table;
+mod target_check;
 mod verdict;
 mod verify;
 
 use ordalia_record::plain_or_compressed;
 
 use crate::Catalog;
-use crate::args::Command;
+use crate::args::{Command, NewCommand, TargetCommand};
 use crate::exit::Outcome;
 
 /// Executes a command.
 pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
     match command {
         Command::Run(args) => run::run(catalog, &args),
+        Command::New(NewCommand::Target { name }) => new::target(catalog, &name),
+        Command::Target(TargetCommand::Check { target, nodes }) => {
+            target_check::check(catalog, &target, nodes)
+        }
+        Command::Doctor => doctor::doctor(catalog),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Campaign(args) => campaign::campaign(catalog, &args),
         Command::Results(args) => results::results(&args),

@@ -100,7 +100,12 @@ pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<Stri
                 return Err(Failure::usage(format!("side {text:?} is given twice")));
             }
             Ok(side) => {
-                notes.extend(side.entry.note().map(|note| format!("{}: {note}", side.name)));
+                notes.extend(
+                    side.entry
+                        .note()
+                        .or(side.real.as_ref().and_then(|real| real.note()))
+                        .map(|note| format!("{}: {note}", side.name)),
+                );
                 sides.push(side);
             }
             Err(why) if is_required() => return Err(anyhow::Error::msg(why).into()),

@@ -21,7 +21,7 @@ use crate::exit::Failure;
 
 pub use keep::{Kept, keep, repeat_command};
 pub use real::RealTest;
-pub(crate) use real::runtime;
+pub(crate) use real::{as_usage, block_on, runtime};
 pub(crate) use resolve::{Resolved, resolve};
 pub(crate) use scope::{check_schedule, real as real_scope, simulated as simulated_scope};
 pub use searching::Searched;

@@ -9,7 +9,7 @@ use ordalia_plan::{Concurrency, TestPlan, span};
 use ordalia_record::{RunFolder, judge_folder};
 use ordalia_runner::{Observer, TestSettings, check_test, run_test};
 use ordalia_schedule::{Profile, ProfileError, Schedule, Scope, Subject};
-use ordalia_target::Target;
+use ordalia_target::{Target, Transport};
 use ordalia_workload::Workload;
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
@@ -23,6 +23,21 @@ use crate::exit::Failure;
 /// processors, and switching between threads costs more than it gains.
 pub(crate) fn runtime() -> anyhow::Result<Runtime> {
     ordalia_host::runtime().context("cannot create the async runtime")
+}
+
+/// Runs the work with a cluster of this target. A thread cannot leave the network of namespaces, so there it gets its own.
+pub(crate) fn block_on<T: Send>(
+    target: &dyn Target,
+    work: impl AsyncFnOnce() -> T + Send,
+) -> anyhow::Result<T> {
+    let run = || Ok(runtime()?.block_on(work()));
+    if target.wiring().transport != Transport::Packets {
+        return run();
+    }
+    std::thread::scope(|scope| {
+        let thread = std::thread::Builder::new().spawn_scoped(scope, run)?;
+        thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    })
 }
 
 /// One test with real processes. All its settings are known and checked.
@@ -44,7 +59,7 @@ impl RealTest {
         let seed = given.seeds.get(0).unwrap_or_default();
         let (plan, drawn) = match given.draw {
             true => draw(catalog, &entry, given, seed).map(|(plan, faults)| (plan, Some(faults)))?,
-            false => (given.clone(), None),
+            false => (entry.with_usual(given.clone()), None),
         };
         let nodes = plan.nodes.or(nodes).unwrap_or(entry.nodes());
         entry.check_size(nodes, &plan.options)?;
@@ -56,9 +71,13 @@ impl RealTest {
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
+        let with_note = |failure: Failure| match target.note() {
+            Some(note) => Failure::wrong("faults", format!("{failure}; {note}")),
+            None => failure,
+        };
         let schedule = match (schedule, drawn) {
             (Some(schedule), _) => {
-                check_schedule(&scope, &schedule)?;
+                check_schedule(&scope, &schedule).map_err(with_note)?;
                 schedule
             }
             (None, Some(drawn)) => {
@@ -70,7 +89,7 @@ impl RealTest {
             }
             (None, None) => {
                 plan.faults.get_or_insert_with(|| default_faults(&scope, plan.direct));
-                generate(&plan, target.as_ref(), &scope, nodes, seed)?
+                generate(&plan, target.as_ref(), &scope, nodes, seed).map_err(with_note)?
             }
         };
         let command = repeating(given, &plan, catalog.program(), results);
@@ -86,8 +105,12 @@ impl RealTest {
     }
 
     /// A note for the user, printed before the test.
-    pub fn note(&self) -> Option<&'static str> {
-        self.note
+    pub fn note(&self) -> Option<&str> {
+        self.note.or(self.target.note()).filter(|_| self.settings.schedule.nodes > 1)
+    }
+
+    pub(crate) fn target(&self) -> &dyn Target {
+        self.target.as_ref()
     }
 
     /// Runs and checks the test. It stops cleanly when `interrupted` becomes true.
@@ -100,8 +123,8 @@ impl RealTest {
         interrupted: watch::Receiver<bool>,
     ) -> Result<(RunFolder, TestVerdict), Failure> {
         let (target, workload) = (self.target.as_ref(), self.workload.as_ref());
-        let test = run_test(target, workload, &self.settings, observer, interrupted);
-        let folder = runtime()?.block_on(test).map_err(as_usage)?;
+        let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
+        let folder = block_on(target, test)?.map_err(as_usage)?;
         observer.phase("checking the history");
         let verdict = judge_folder(&folder, &workload.checkers(), &self.settings.plan.budget())?;
         Ok((folder, verdict))
@@ -110,10 +133,10 @@ impl RealTest {
 
 /// Contradictory settings are wrong usage, and so is a node that panics when it starts. Everything else is a failure of
 /// the harness.
-fn as_usage(error: ordalia_runner::RunError) -> Failure {
-    use ordalia_runner::RunError::{Panicked, Settings, Unsupported};
+pub(crate) fn as_usage(error: ordalia_runner::RunError) -> Failure {
+    use ordalia_runner::RunError::{Panicked, Settings, Target, Unsupported};
     match error {
-        Settings(_) | Unsupported { .. } | Panicked { .. } => Failure::usage(error.to_string()),
+        Settings(_) | Target(_) | Unsupported { .. } | Panicked { .. } => Failure::usage(error.to_string()),
         _ => Failure::Harness(error.into()),
     }
 }

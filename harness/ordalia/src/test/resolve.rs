@@ -37,16 +37,24 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Fa
         let why = "--executable needs real processes; the simulator can only run this build";
         return Err(Failure::wrong("target", why));
     }
+    if let (Mode::Sim, Startable::Own(own)) = (plan.mode, target)
+        && let Some((name, value)) = own.chosen_store(plan).map(|store| store.option)
+    {
+        return Err(Failure::wrong("options", format!("--{name} {value} needs real processes: ordalia run")));
+    }
     target.check(catalog, &plan.options, &plan.bugs)?;
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(target.workload()))?;
     if let Some(request) = unsupported(workload.requires, target.info().supports) {
+        let possible = catalog.workloads_for(target.info());
         let (target, workload) = (target.info().name, workload.name);
-        let why = format!("{target} does not support {request} requests, which {workload} requires");
+        let why = format!(
+            "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
+        );
         return Err(Failure::wrong("workload", why));
     }
     let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
-    TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
+    TestPlan { nodes, ..target.with_usual(plan.clone()) }.check().map_err(Failure::Usage)?;
     LoadShape { keys: plan.keys, value_bytes: plan.value_bytes, bursts: None }
         .check()
         .map_err(Failure::usage)?;

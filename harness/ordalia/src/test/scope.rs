@@ -21,6 +21,7 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     let assumes = (topology.fault_model)(&plan.options).assumes;
     let groups = (topology.groups)(most, &plan.options);
     let mut kinds = FaultKind::ALL.to_vec();
+    kinds.retain(|kind| *kind != FaultKind::ClientCut);
     kinds.retain(|kind| topology.has_records || *kind != FaultKind::Disk);
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .electing(!Group::electing(&groups).is_empty())

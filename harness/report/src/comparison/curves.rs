@@ -75,7 +75,7 @@ fn section(all: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
         Better::Neither => "",
     };
     let caption =
-        format!("Horizontal: {}.{better} The name of this figure is {}.", all.setting, curve.figure);
+        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", all.setting, curve.figure);
     Ok(html! {
         section id=(curve.figure) {
             (figure(all, &curve.title, &svg, &caption))

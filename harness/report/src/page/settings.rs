@@ -98,6 +98,7 @@ fn none_if_empty(text: String) -> String {
 fn network(info: &RunInfo) -> &'static str {
     match (info.simulated, info.proxied) {
         (true, _) => "simulated; all times are virtual",
+        _ if info.namespaces => "network namespaces, with a router between them",
         (false, true) => "through proxies of the harness",
         (false, false) => "direct connections",
     }

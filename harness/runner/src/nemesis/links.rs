@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use ordalia_proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
 use ordalia_schedule::{CutMode, Link, LinkChange, LinkState, compose};
+use ordalia_target::Transport;
 use serde_json::{Value, json};
 
 use super::Effect;
@@ -20,12 +21,13 @@ struct Change {
 /// Injects link faults.
 pub(super) struct Links<'a> {
     network: Option<&'a Network>,
+    transport: Transport,
     changes: Mutex<BTreeMap<Link, BTreeMap<u64, Change>>>,
 }
 
 impl<'a> Links<'a> {
-    pub(super) fn new(network: Option<&'a Network>) -> Self {
-        Self { network, changes: Mutex::default() }
+    pub(super) fn new(network: Option<&'a Network>, transport: Transport) -> Self {
+        Self { network, transport, changes: Mutex::default() }
     }
 
     /// Applies a change to links. The rule is active when this returns. Whether it was effective is known when it
@@ -37,7 +39,7 @@ impl<'a> Links<'a> {
         for link in &links {
             let before = network.counters(link.from, link.to).unwrap_or_default();
             changes.entry(*link).or_default().insert(fault, Change { change, before });
-            if let Err(error) = apply(network, *link, &changes) {
+            if let Err(error) = apply(network, self.transport, *link, &changes) {
                 return Effect::failed(&error);
             }
             // Messages that were in transit before the rule do not count.
@@ -57,7 +59,7 @@ impl<'a> Links<'a> {
             if let Some(begun) = changes.entry(*link).or_default().remove(&fault) {
                 seen.push((*link, begun.before, after));
             }
-            if let Err(error) = apply(network, *link, &changes) {
+            if let Err(error) = apply(network, self.transport, *link, &changes) {
                 return Effect::failed(&error);
             }
         }
@@ -65,7 +67,7 @@ impl<'a> Links<'a> {
             // There are no links between these nodes.
             return Effect::default();
         }
-        evaluate(change, &seen)
+        evaluate(change, self.transport, &seen)
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Link, BTreeMap<u64, Change>>> {
@@ -81,12 +83,17 @@ fn existing(network: &Network, links: &[Link]) -> Vec<Link> {
 /// Sets the rule of a link from the changes of all current faults.
 fn apply(
     network: &Network,
+    transport: Transport,
     link: Link,
     changes: &BTreeMap<Link, BTreeMap<u64, Change>>,
 ) -> Result<(), ProxyError> {
     let current: Vec<LinkChange> =
         changes.get(&link).into_iter().flat_map(BTreeMap::values).map(|change| change.change).collect();
-    network.set_rule(link.from, link.to, rule(&compose(&current)))
+    let mut state = compose(&current);
+    if transport == Transport::Datagrams && state.cut.take().is_some() {
+        state.loss = 1.0;
+    }
+    network.set_rule(link.from, link.to, rule(&state))
 }
 
 /// The proxy's rule for the state of a link.
@@ -111,14 +118,18 @@ fn rule(state: &LinkState) -> Rule {
 
 /// Whether a change was effective, according to the counters. A cut was effective if none of its links delivered
 /// anything, a loss if a message was lost, and so on. Without traffic, the result is unknown.
-fn evaluate(change: LinkChange, seen: &[(Link, LinkCounters, LinkCounters)]) -> Effect {
+fn evaluate(change: LinkChange, transport: Transport, seen: &[(Link, LinkCounters, LinkCounters)]) -> Effect {
     let grown = |counter: fn(&LinkCounters) -> u64| -> u64 {
         seen.iter().map(|(_, before, after)| counter(after).saturating_sub(counter(before))).sum()
     };
     let delivered = grown(|counters| counters.delivered_messages);
     let offered = grown(|counters| counters.offered_messages);
     let (name, effective) = match change {
-        LinkChange::Cut(_) => ("cut", Some(delivered == 0)),
+        // Messages that were delayed before the cut still arrive.
+        LinkChange::Cut(_) if transport == Transport::Datagrams => {
+            ("cut", (delivered == 0 || grown(|counters| counters.dropped_messages) > 0).then_some(true))
+        }
+        LinkChange::Cut(_) => ("cut", Some(grown(|counters| counters.delivered_bytes) == 0)),
         LinkChange::Loss(_) => ("lost", affected(grown(|counters| counters.dropped_messages), offered)),
         LinkChange::Duplicate(_) => {
             ("doubled", affected(grown(|counters| counters.duplicated_messages), offered))
@@ -134,7 +145,7 @@ fn evaluate(change: LinkChange, seen: &[(Link, LinkCounters, LinkCounters)]) -> 
             ("held", seen.iter().any(|(.., after)| after.held_messages > 0).then_some(true))
         }
         LinkChange::Delay { .. } | LinkChange::Bandwidth(_) | LinkChange::Jam { .. } => {
-            ("shaped", affected(offered, offered))
+            ("shaped", affected(grown(|counters| counters.offered_bytes), offered))
         }
     };
     let per_link = seen.iter().map(|(link, before, after)| {
@@ -155,7 +166,7 @@ fn evaluate(change: LinkChange, seen: &[(Link, LinkCounters, LinkCounters)]) -> 
 
 /// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be
 /// chance.
-fn affected(count: u64, offered: u64) -> Option<bool> {
+pub(super) fn affected(count: u64, offered: u64) -> Option<bool> {
     const MIN_MESSAGES: u64 = 200;
     match count {
         0 if offered < MIN_MESSAGES => None,

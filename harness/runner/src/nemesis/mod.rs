@@ -6,6 +6,7 @@
 
 mod liars;
 mod links;
+mod packets;
 mod processes;
 mod trigger;
 
@@ -17,11 +18,12 @@ use ordalia_history::FaultPhase;
 use ordalia_node::byzantine::Order;
 use ordalia_record::FaultRecord;
 use ordalia_schedule::{Injection, Schedule, TimedFault};
-use serde_json::Value;
+use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use links::Links;
+use packets::{Change, Filter};
 use processes::Processes;
 
 use crate::journal::Journal;
@@ -68,6 +70,7 @@ pub(crate) struct Nemesis<'a> {
     stop: watch::Receiver<bool>,
     processes: Processes<'a>,
     links: Links<'a>,
+    filter: Option<Filter<'a>>,
 }
 
 impl<'a> Nemesis<'a> {
@@ -78,8 +81,17 @@ impl<'a> Nemesis<'a> {
         start: std::time::Instant,
         stop: watch::Receiver<bool>,
     ) -> Self {
-        let (processes, links) = (Processes::new(world), Links::new(world.network.as_ref()));
-        Self { world, journal, start: start.into(), stop, processes, links }
+        let (processes, links) =
+            (Processes::new(world), Links::new(world.network.as_ref(), world.target.wiring().transport));
+        Self {
+            world,
+            journal,
+            start: start.into(),
+            stop,
+            processes,
+            links,
+            filter: world.router.as_ref().map(Filter::new),
+        }
     }
 
     /// Executes all faults. Each is healed at its end, or when the nemesis is stopped.
@@ -134,7 +146,14 @@ impl<'a> Nemesis<'a> {
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Effect {
+        if let Some((filter, change)) = self.filter.as_ref().zip(Change::of(injection)) {
+            return filter.begin(fault, change).await.unwrap_or_else(|error| Effect::failed(&error));
+        }
         match injection {
+            Injection::CutClients(nodes) => {
+                self.world.client_cuts.begin(fault, nodes);
+                Effect::default()
+            }
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
             Injection::Lie { nodes, strategy } => {
@@ -148,7 +167,18 @@ impl<'a> Nemesis<'a> {
     }
 
     async fn end(&self, fault: u64, injection: &Injection) -> Effect {
+        if let Some((filter, _)) = self.filter.as_ref().zip(Change::of(injection)) {
+            return filter.end(fault).await.unwrap_or_else(|error| Effect::failed(&error));
+        }
         match injection {
+            Injection::CutClients(_) => {
+                let dropped = self.world.client_cuts.end(fault);
+                Effect {
+                    effective: (dropped > 0).then_some(true),
+                    evidence: json!({"dropped": dropped}),
+                    error: None,
+                }
+            }
             Injection::Kill(nodes) => self.processes.restart(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
             Injection::Lie { nodes, strategy } => {

@@ -10,7 +10,6 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::Effect;
-use crate::TestSettings;
 use crate::world::World;
 
 /// The faults that keep a node down or paused.
@@ -50,7 +49,7 @@ impl<'a> Processes<'a> {
             }
             let started = self.world.cluster.write().await.start(*node).await;
             let outcome = done(*node, started);
-            match self.world.wait_ready(*node, TestSettings::READY_LIMIT).await {
+            match self.world.wait_ready(*node).await {
                 Ok(()) => outcome,
                 Err(error) => Effect { error: Some(error.to_string()), ..outcome },
             }

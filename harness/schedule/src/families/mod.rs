@@ -2,6 +2,7 @@
 
 mod bandwidth;
 mod byzantine;
+mod client_cut;
 mod clock;
 mod crash;
 mod delay;
@@ -90,4 +91,5 @@ families! {
     disk::Disk,
     restart_all::RestartAll,
     byzantine::Byzantine,
+    client_cut::ClientCut,
 }

@@ -4,7 +4,6 @@
 //! computed within a round. The first half of each measurement is ignored, because a JVM is slow until it has compiled
 //! the hot code.
 
-use std::collections::BTreeMap;
 use std::io::Write;
 
 use ordalia_node::NodeInfo;
@@ -78,14 +77,15 @@ fn subjects(catalog: &Catalog, args: &BenchArgs) -> Result<(Vec<Subject>, Vec<St
     let own = Subject { name: plan.target.clone(), system, plan };
     let (mut subjects, mut skipped) = (vec![own], Vec::new());
     for name in &args.beside {
-        let Some(real) = catalog.systems().iter().find(|real| real.info.name == name) else {
-            let known = catalog.systems().iter().map(|real| real.info.name);
+        let Some(real) = catalog.systems().iter().find(|real| real.info().name == name) else {
+            let known = catalog.systems().iter().map(|real| real.info().name);
             return Err(Failure::usage(unknown("system", name, known)));
         };
-        match (real.installed)(BTreeMap::new()) {
-            Ok(_) => subjects.extend(kinds_of_reads(real)),
-            Err(why) if is_required() => return Err(anyhow::Error::msg(why).into()),
-            Err(why) => {
+        Startable::System(*real).check_size(args.nodes, &[].into())?;
+        match real.missing() {
+            None => subjects.extend(kinds_of_reads(*real)),
+            Some(why) if is_required() => return Err(anyhow::Error::msg(why).into()),
+            Some(why) => {
                 note!("skipped: {why}");
                 skipped.push(why);
             }
@@ -95,15 +95,18 @@ fn subjects(catalog: &Catalog, args: &BenchArgs) -> Result<(Vec<Subject>, Vec<St
 }
 
 /// One subject for each value of the option `reads`.
-fn kinds_of_reads(real: &SystemEntry) -> Vec<Subject> {
-    let NodeInfo { name, options, .. } = real.info;
+fn kinds_of_reads(real: SystemEntry) -> Vec<Subject> {
+    let NodeInfo { name, options, .. } = *real.info();
     let reads = options.iter().filter(|option| option.name == "reads").flat_map(|option| option.values);
     let subject = |value: &&str| Subject {
         name: format!("{name}, {value} reads"),
-        system: Startable::System(*real),
+        system: Startable::System(real),
         plan: TestPlan { options: [("reads".to_owned(), (*value).to_owned())].into(), ..TestPlan::default() },
     };
-    reads.map(subject).collect()
+    let subjects: Vec<_> = reads.map(subject).collect();
+    let only =
+        || Subject { name: name.to_owned(), system: Startable::System(real), plan: TestPlan::default() };
+    if subjects.is_empty() { vec![only()] } else { subjects }
 }
 
 /// The medians of a subject, and the ratios of its throughput and median latency to those of the first subject.

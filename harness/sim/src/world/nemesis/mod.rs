@@ -270,6 +270,8 @@ impl<N: Node> World<'_, N> {
             Injection::Lie { nodes, strategy } => {
                 self.begin_lies(nodes, Order { fault, strategy: *strategy })
             }
+            // Such schedules are refused before the start.
+            Injection::CutClients(_) => Effect::default(),
             Injection::Crash { nodes, after } => self.begin_crash(fault, nodes, *after),
             Injection::Links { links, change } => self.begin_change(fault, links, *change),
             Injection::Clock { nodes, jump_ms, drift_ppm } => {
@@ -285,6 +287,7 @@ impl<N: Node> World<'_, N> {
             Injection::Kill(nodes) => self.end_kill(fault, nodes),
             Injection::Pause(nodes) => self.end_pause(fault, nodes),
             Injection::Lie { nodes, .. } => self.end_lies(nodes, fault),
+            Injection::CutClients(_) => Effect::default(),
             Injection::Crash { nodes, .. } => self.end_crash(fault, nodes),
             Injection::Links { links, change } => self.end_change(fault, links, *change, affected),
             Injection::Clock { nodes, .. } => self.end_drift(fault, nodes),

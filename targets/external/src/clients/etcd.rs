@@ -1,87 +1,83 @@
-//! Registers on etcd: each register is a key, with its value as JSON.
+//! The JSON gateway of etcd 3: each register is a key, with its value as JSON.
 
-use std::net::SocketAddrV4;
+use std::io;
+use std::net::SocketAddr;
 use std::time::Duration;
 
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
-use ordalia_history::OpError;
-use ordalia_node::{Body, ErrorCode, Key, Refusal, Value};
-use ordalia_target::{Async, Client};
+use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_node::{ErrorCode, Key, Refusal, Status, Value};
+use ordalia_target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::Reply;
 use serde_json::json;
 use tokio::time::timeout;
 
-use crate::gateway::{Gateway, GatewayError};
-use crate::target::INFO;
+use super::{Call, Connection, Http, Outcome, Served};
+use crate::lines::unfit;
 
-/// A client of a server.
-#[derive(Debug)]
-pub(crate) struct Registers {
-    pub(crate) server: SocketAddrV4,
-    /// Whether reads are serializable, so the server answers them from its own state.
-    pub(crate) serializable: bool,
-    pub(crate) gateway: Option<Gateway>,
+pub(super) struct Etcd(pub Http);
+
+/// The status of a server that knows a leader.
+pub(crate) async fn status(address: SocketAddr, within: Duration) -> Result<Status, String> {
+    let status = timeout(within, async { Etcd(Http::connect(address).await?).status().await }).await;
+    status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
 }
 
-/// The result of a request: a reply or a refusal.
-type Served = Result<KvAnswer, Refusal>;
+impl Etcd {
+    async fn post(&mut self, path: &str, body: &Value) -> io::Result<(i64, Value)> {
+        let answer = self.0.send("POST", path, &[].into(), Some(body.to_string())).await?;
+        // Errors from before the gateway are plain text.
+        let json =
+            serde_json::from_str(&answer.text).unwrap_or_else(|_| json!({"error": answer.text.trim()}));
+        Ok((answer.number.unwrap_or_default(), json))
+    }
 
-impl Client for Registers {
-    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+    async fn status(&mut self) -> io::Result<Status> {
+        let (_, status) = self.post("/v3/maintenance/status", &json!({})).await?;
+        let (_, list) = self.post("/v3/cluster/member/list", &json!({})).await?;
+        let leader =
+            list["members"].as_array().into_iter().flatten().find(|member| member["ID"] == status["leader"]);
+        // Members may have other names than ours. A term without a leader would look like an election.
+        let leader = leader.ok_or_else(|| io::Error::other("it has no leader"))?["name"]
+            .as_str()
+            .and_then(|name| name.parse().ok());
+        let number = |name: &str| status[name].as_str().and_then(|text| text.parse::<u64>().ok());
+        let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(theirs)?.into()));
+        let fields =
+            [("raftIndex", "commit_index"), ("raftAppliedIndex", "applied_index"), ("dbSize", "bytes")];
+        Ok(Status {
+            role: if status["leader"] == status["header"]["member_id"] { "leader" } else { "follower" }
+                .to_owned(),
+            term: leader.and(number("raftTerm")),
+            leader,
+            fields: fields.into_iter().filter_map(shown).collect(),
+        })
+    }
+}
+
+impl Connection for Etcd {
+    fn is_open(&mut self) -> Async<'_, bool> {
+        self.0.is_open()
+    }
+
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let request = match INFO.read(request) {
-                Ok(request) => request,
-                Err(refusal) => return Reply::Refused(refusal),
-            };
-            // After a timeout the connection is dropped with the future.
-            match timeout(within, self.serve(&request)).await {
-                Ok(Ok(Ok(answer))) => Reply::Answer(Body::of(&answer)),
-                Ok(Ok(Err(refusal))) => Reply::Refused(refusal),
-                Ok(Err(error @ GatewayError::NotConnected(_))) => {
-                    Reply::NotSent(OpError::with_text("connect-failed", error.to_string()))
+            let request = call.request.read().map_err(|error| unfit(error.to_string()))?;
+            let (path, body) = match &request {
+                KvRequest::Read { key } => {
+                    ("/v3/kv/range", json!({"key": name(key), "serializable": call.file.client.local_reads}))
                 }
-                Ok(Err(error)) => Reply::Lost(OpError::with_text("connection-lost", error.to_string())),
-                Err(_) => Reply::Lost(OpError::with_text("timeout", format!("no reply within {within:?}"))),
+                KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
+                KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": name(key)})),
+                KvRequest::Cas { key, from, to, create_if_not_exists } => {
+                    ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
+                }
+                KvRequest::Transfer { .. } => return Err(unfit("etcd has no such request")),
+            };
+            match self.post(path, &body).await? {
+                (200, answer) => parse_reply(&request, &answer).map(Outcome::from),
+                (status, answer) => Ok(Err(refusal(status, &answer)).into()),
             }
         })
-    }
-}
-
-impl Registers {
-    async fn serve(&mut self, request: &KvRequest) -> Result<Served, GatewayError> {
-        let Some((path, body)) = self.gateway_request(request) else {
-            let text = "etcd does not support choosing the leader";
-            return Ok(Err(Refusal::new(ErrorCode::NotSupported, text)));
-        };
-        let mut gateway = match self.gateway.take().filter(|gateway| !gateway.is_closed()) {
-            Some(gateway) => gateway,
-            None => Gateway::connect(self.server).await?,
-        };
-        let (status, answer) = gateway.post(path, &body).await?;
-        self.gateway = Some(gateway);
-        if status != 200 {
-            return Ok(Err(refusal(status, &answer)));
-        }
-        parse_reply(request, &answer)
-    }
-
-    /// The path and the body of the request to the gateway.
-    fn gateway_request(&self, request: &KvRequest) -> Option<(&'static str, Value)> {
-        Some(match request {
-            KvRequest::Read { key } => ("/v3/kv/range", self.range(key)),
-            KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
-            KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": name(key)})),
-            KvRequest::Cas { key, from, to, create_if_not_exists } => {
-                ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
-            }
-            KvRequest::Transfer { .. } => return None,
-        })
-    }
-
-    fn range(&self, key: &Key) -> Value {
-        json!({"key": name(key), "serializable": self.serializable})
     }
 }
 
@@ -110,7 +106,7 @@ fn exchange(key: &Key, from: &Value, to: &Value, create: bool) -> Value {
 }
 
 /// Parses a reply with status 200. Fields that are false, 0 or empty are absent.
-fn parse_reply(request: &KvRequest, answer: &Value) -> Result<Served, GatewayError> {
+fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
     let absent = || Refusal::new(ErrorCode::KeyDoesNotExist, "no such key");
     let succeeded = |txn: &Value| txn["succeeded"].as_bool().unwrap_or_default();
     Ok(match request {
@@ -136,15 +132,15 @@ fn parse_reply(request: &KvRequest, answer: &Value) -> Result<Served, GatewayErr
 }
 
 /// Parses the value in the reply to a range request for one key.
-fn value(range: &Value) -> Result<Option<Value>, GatewayError> {
+fn value(range: &Value) -> io::Result<Option<Value>> {
     let Some(pair) = range["kvs"].get(0) else { return Ok(None) };
     let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    read.map(Some).ok_or_else(|| GatewayError::Malformed(format!("the value is not JSON: {pair}")))
+    read.map(Some).ok_or_else(|| unfit(format!("the value is not JSON: {pair}")))
 }
 
 /// Converts an error, by its gRPC code (`google.rpc.Code`). Only errors from before the proposal are definite.
-fn refusal(status: u16, answer: &Value) -> Refusal {
+fn refusal(status: i64, answer: &Value) -> Refusal {
     let code = match answer["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,
         Some(4) => ErrorCode::Timeout,

@@ -1,8 +1,11 @@
 //! `ordalia node`: runs one node of a built-in target.
 
+mod stdio;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 
+use ordalia_cluster::{PortReservation, reserve_port};
 use ordalia_host::HostSettings;
 use ordalia_node::{NodeConfig, NodeId};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -16,30 +19,35 @@ use crate::catalog::check_bugs;
 use crate::exit::{Failure, Outcome};
 
 /// Runs a node until it ends.
-pub fn node(catalog: &Catalog, args: NodeArgs) -> Outcome {
+pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
     let target = catalog.find_target(&args.target.target)?;
     check_bugs(&target.info, &args.target.bugs)?;
     catalog.check_options(&target.info, &args.target.options)?;
+    let token = std::env::var(HostSettings::TOKEN).unwrap_or_default();
+    let _port = args.stdio.then(|| over_stdio(&mut args, &token)).transpose()?;
+    let (Some(id), Some(listen), Some(data)) = (args.id, args.listen, args.data) else {
+        return Err(Failure::usage("expected --id, --listen and --data, or --stdio"));
+    };
     let peers: BTreeMap<NodeId, _> = args.peers.into_iter().collect();
-    if peers.contains_key(&args.id) {
-        return Err(Failure::usage(format!("--peer: {} is this node itself", args.id)));
+    if peers.contains_key(&id) {
+        return Err(Failure::usage(format!("--peer: {} is this node itself", id)));
     }
     log_to_stderr();
     let others = NodeId::all(args.cluster.unwrap_or_default());
-    let nodes: BTreeSet<NodeId> = peers.keys().copied().chain([args.id]).chain(others).collect();
+    let nodes: BTreeSet<NodeId> = peers.keys().copied().chain([id]).chain(others).collect();
     let mut options = args.target.options;
     if let Some(url) = args.external_service {
         options.entry(NodeConfig::API_URL.to_owned()).or_insert(url);
     }
     let bugs = args.target.bugs.into_iter().collect();
-    let config = NodeConfig { id: args.id, nodes: nodes.into_iter().collect(), options, bugs };
+    let config = NodeConfig { id: id, nodes: nodes.into_iter().collect(), options, bugs };
     let settings = HostSettings {
         config,
-        listen: args.listen,
+        listen,
         peers,
-        data: args.data,
+        data,
         events: args.events,
-        token: std::env::var(HostSettings::TOKEN).unwrap_or_default(),
+        token,
         // Random for each incarnation: after a restart, a node must not draw the same numbers again, for example for
         // its sessions. Only the simulator is repeatable.
         seed: rand::random(),
@@ -48,6 +56,22 @@ pub fn node(catalog: &Catalog, args: NodeArgs) -> Outcome {
     };
     (target.host)(settings)?;
     Ok(None)
+}
+
+/// Fills in the arguments from the first message, and begins to carry the others.
+fn over_stdio(args: &mut NodeArgs, token: &str) -> anyhow::Result<PortReservation> {
+    let (init, port) = (stdio::Init::read()?, reserve_port()?);
+    let temporary = std::env::temp_dir().join(format!("ordalia-node-{:016x}", rand::random::<u64>()));
+    let data =
+        args.data.take().or(std::env::var_os("ORDALIA_DATA").map(Into::into)).unwrap_or(temporary.clone());
+    let (id, nodes) = (init.id, init.nodes());
+    let peers = init.carry(port.addr, token.to_owned(), move || {
+        let _ = std::fs::remove_dir_all(temporary);
+        std::process::exit(0);
+    })?;
+    (args.id, args.listen, args.data) = (Some(id), Some(port.addr), Some(data.join(id.to_string())));
+    args.peers = nodes.into_iter().filter(|node| *node != id).map(|node| (node, peers)).collect();
+    Ok(port)
 }
 
 /// Writes the log of the node to stderr. `ORDALIA_LOG` selects its level, such as `debug` or `ordalia_host=trace`.

@@ -1,0 +1,61 @@
+//! Mistakes in a target file, and programs that do not fit it.
+
+use std::fs;
+use std::net::TcpListener;
+
+use crate::support::{ROOT, expect_in, has, results};
+
+const FILE: &str = r#"
+[node]
+command = "python3 server.py {id} {listen} {peers} {data}"
+[client]
+protocol = "http"
+[requests]
+read = { path = "/kv/{key}", value = "/value" }
+write = { method = "PUT", path = "/kv/{key}", body = '{"value": {value}}' }
+[errors]
+absent = [404]
+"#;
+
+/// Runs the file with one change.
+#[track_caller]
+fn refused((old, new): (&str, &str), status: i32, text: &str) {
+    let folder = results();
+    fs::copy(format!("{ROOT}/harness/examples/python-kv/mended.py"), folder.path().join("server.py")).unwrap();
+    fs::write(folder.path().join("kv.toml"), FILE.replacen(old, new, 1)).unwrap();
+    expect_in(folder.path(), "run kv.toml -n 1 --faults none", status, text);
+}
+
+#[test]
+fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
+    refused(("command", "comand"), 254, r#"kv.toml:3: unknown key "comand"; did you mean "command"?"#);
+    refused(("{listen}", "{lisen}"), 254, r#"kv.toml:3: unknown placeholder "lisen"; did you mean "listen"?"#);
+    refused(("{listen}", "8080"), 254, "kv.toml:3: the nodes are not told where to listen");
+    refused(("http", "htp"), 254, r#"kv.toml:5: unknown value "htp"; did you mean "http"?"#);
+    refused(("http", "etcd"), 254, "has no meaning with the protocol etcd");
+    refused(("\"/value", "\"value"), 254, "kv.toml:7: expected a JSON pointer");
+    refused(("{value}", "{to}"), 254, "kv.toml:8: unknown placeholder");
+    refused(("[404]", "[404"), 254, "kv.toml:10:");
+    refused(("", "when.mode.fast.port = 1"), 254, "kv.toml:1: unknown option");
+    refused(("", "options.seed.default = '1'"), 254, "--seed");
+}
+
+#[test]
+fn a_node_that_does_not_come_up_is_explained() {
+    refused(("python3", "./absent"), 255, "absent: No such file");
+    refused(("python3", "sh -c 'echo no licence; exit 3'"), 255, "status 3; the last lines of its log:\n    no licence");
+    refused(("python3", "true"), 255, "must stay in the foreground");
+    refused(("", "build = 'false'"), 254, "build:");
+    let never = "start_timeout = '200ms'\n[node]\nready.log = 'up'\ncommand = \"sh -c cat";
+    refused(("[node]\ncommand = \"python3", never), 255, "within 200ms: the probe `ready` fails");
+    let taken = TcpListener::bind("127.0.0.1:0").unwrap();
+    refused(("", &format!("port = {}", taken.local_addr().unwrap().port())), 255, "is taken");
+}
+
+#[test]
+fn an_answer_that_does_not_fit_is_no_violation() {
+    if has(&["python3"]) {
+        refused(("\"/value", "\"/data"), 254, "it has nothing at \"/data\"");
+        refused((", value = \"/value\"", ""), 254, "the value is an object");
+    }
+}

@@ -1,0 +1,16 @@
+// A client for protocol = "exec". Replace `call` by calls of your own library. Usage: ADDRESS
+async function call({ type, key, value }) {
+  const options = type === "read" ? {} : { method: "PUT", body: JSON.stringify({ value }) };
+  const answer = await fetch(`http://${process.argv[2]}/kv/${key}`, options);
+  if (answer.status === 404) return { type: "error", code: 20, text: "no such key" };
+  if (!answer.ok) throw new Error(`HTTP ${answer.status}`);
+  return { type: `${type}_ok`, value: (await answer.json()).value };
+}
+
+// 11 is definite: nothing was sent. After 13 the outcome is unknown.
+const failure = (error) => ({ type: "error", code: error.cause?.code === "ECONNREFUSED" ? 11 : 13, text: `${error}` });
+
+console.log('{"type": "ready"}');
+require("node:readline").createInterface({ input: process.stdin }).on("line", async (line) => {
+  console.log(JSON.stringify(await call(JSON.parse(line)).catch(failure)));
+});

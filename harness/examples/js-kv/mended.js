@@ -1,0 +1,24 @@
+// A key-value store on one node, with one file for each key. Usage: PORT DATA
+const fs = require("node:fs/promises");
+const { json } = require("node:stream/consumers");
+
+const [port, data] = process.argv.slice(2);
+let writes = 0;
+let last = Promise.resolve();
+
+async function serve({ op, key, from, to }) {
+  const file = `${data}/${encodeURIComponent(key)}.json`;
+  const value = await fs.readFile(file).then(JSON.parse, () => null);
+  if (op === "get") return { value };
+  if (op === "cas" && value !== from) return { ok: false };
+  const fresh = `${data}/${writes++}.new`;
+  await fs.writeFile(fresh, JSON.stringify(to));
+  await fs.rename(fresh, file);
+  return { ok: true };
+}
+
+const server = require("node:http").createServer((request, response) =>
+  json(request)
+    .then((body) => (last = last.catch(() => {}).then(() => serve(body)))) // One request at a time.
+    .then((answer) => response.end(JSON.stringify(answer)), () => response.writeHead(500).end()));
+server.listen(port, () => console.log("listening"));

@@ -1,0 +1,21 @@
+//! A network for programs that cannot be told to use proxies: one Linux network namespace for each node, without root.
+//!
+//! ```text
+//! n1: 10.77.1.2 ── veth ──┐
+//!                         ├── router: nft rules, the clients, and the thread that made it
+//! n2: 10.77.2.2 ── veth ──┘
+//! ```
+//!
+//! It is a router and not a bridge, because there one transaction of nft changes all links, and can reject packets as
+//! well as drop them. So multicast does not reach other nodes.
+//!
+//! Nothing is mounted and nothing has a name. A namespace ends with its last process or file, so none is left behind.
+
+mod privileges;
+mod router;
+mod rules;
+mod tools;
+
+pub use privileges::acquire;
+pub use router::{Router, address};
+pub use rules::{End, Packets, Path, Rule};

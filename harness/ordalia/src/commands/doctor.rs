@@ -1,0 +1,51 @@
+//! `ordalia doctor`: which faults this machine can inject, and which systems it has.
+
+use std::io::Write;
+
+use ordalia_runner::doctor;
+use ordalia_schedule::FaultKind;
+
+use crate::Catalog;
+use crate::commands::table::table;
+use crate::exit::Outcome;
+use crate::streams::stdout;
+use crate::test::runtime;
+
+/// Tries each mechanism, and prints what happened.
+pub fn doctor(catalog: &Catalog) -> Outcome {
+    // Before any thread starts. Its error is reported below.
+    let _ = doctor::acquire();
+    let names = |is_wanted: fn(FaultKind) -> bool| {
+        FaultKind::ALL
+            .iter()
+            .filter(|kind| is_wanted(**kind))
+            .map(|kind| kind.name())
+            .collect::<Vec<_>>()
+            .join(", ")
+    };
+    let tried = [
+        ("processes", "kill, pause, restart-all".to_owned(), runtime()?.block_on(doctor::processes())),
+        ("--network proxy", names(FaultKind::is_of_links), runtime()?.block_on(doctor::proxies())),
+        (
+            "--network userns",
+            "partition, loss, client-cut".to_owned(),
+            runtime()?.block_on(doctor::namespaces()),
+        ),
+        (
+            "simulator only",
+            names(FaultKind::needs_simulator),
+            Ok("it needs nothing from the machine".to_owned()),
+        ),
+    ];
+    let row =
+        |is_there, name: &str, text| [if is_there { "yes" } else { "NO" }.to_owned(), name.to_owned(), text];
+    let mechanisms = tried.into_iter().map(|(name, faults, found)| {
+        row(found.is_ok(), name, format!("{faults}: {}", found.unwrap_or_else(|why| why.to_string())))
+    });
+    let systems = catalog.systems().iter().map(|system| {
+        let missing = system.missing();
+        row(missing.is_none(), system.info().name, missing.unwrap_or_else(|| "it can be started".to_owned()))
+    });
+    write!(stdout(), "{}", table(mechanisms.chain(systems), &[]))?;
+    Ok(None)
+}

@@ -1,0 +1,31 @@
+//! `ordalia new target`: writes the description of a system, for the user to edit.
+
+use std::fs::File;
+use std::io::{ErrorKind, Write};
+
+use anyhow::Context;
+
+use crate::Catalog;
+use crate::exit::{Failure, Outcome};
+use crate::streams::stdout;
+
+/// Writes `NAME.toml`, unless it exists.
+pub fn target(catalog: &Catalog, name: &str) -> Outcome {
+    let (template, program) = (catalog.files()?.template, catalog.program());
+    let name = name.strip_suffix(".toml").unwrap_or(name);
+    if name.is_empty() || name.ends_with('/') {
+        return Err(Failure::usage(format!("expected a name such as my-kv, found {name:?}")));
+    }
+    let path = format!("{name}.toml");
+    match File::create_new(&path) {
+        Err(error) if error.kind() == ErrorKind::AlreadyExists => {
+            return Err(Failure::usage(format!("{path} exists already; choose another name")));
+        }
+        file => file.and_then(|mut file| file.write_all(template.as_bytes())).context(path.clone())?,
+    }
+    writeln!(
+        stdout(),
+        "wrote {path}. Edit its command and its requests. Then:\n  {program} target check {path}\n  {program} run {path}"
+    )?;
+    Ok(None)
+}

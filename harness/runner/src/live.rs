@@ -1,0 +1,68 @@
+//! A cluster without a workload or a schedule: the caller sends the requests and injects the faults.
+
+use std::net::SocketAddr;
+
+use ordalia_node::NodeId;
+use ordalia_record::RunFolder;
+use ordalia_target::{Client, Target};
+
+use crate::world::World;
+use crate::{RunError, TestSettings};
+
+/// A running cluster. Dropping it kills the nodes. All errors say which process could not be controlled, and why.
+pub struct Live<'t>(World<'t>);
+
+impl<'t> Live<'t> {
+    /// Starts the nodes with their files in this folder, and waits until they are ready.
+    pub async fn start(
+        target: &'t dyn Target,
+        settings: &TestSettings,
+        folder: &RunFolder,
+    ) -> Result<Self, RunError> {
+        let world = World::new(target, settings, folder, None).await?;
+        world.start().await?;
+        Ok(Self(world))
+    }
+
+    /// The nodes, each with its address for clients.
+    pub fn nodes(&self) -> impl Iterator<Item = (NodeId, SocketAddr)> {
+        self.0.addresses.iter().map(|(node, address)| (*node, *address))
+    }
+
+    /// The node that leads now.
+    pub async fn leader(&self) -> Option<NodeId> {
+        self.0.cluster_view().await.leader().map(|(node, _)| node)
+    }
+
+    /// A client for each node that serves clients.
+    pub fn clients(&self) -> Vec<(NodeId, Box<dyn Client>)> {
+        let serving = self.nodes().filter(|(node, _)| self.0.for_clients.contains(node));
+        serving.map(|(node, address)| (node, self.0.target.client(node, address, "c0"))).collect()
+    }
+
+    /// The bytes that the proxies have carried; `None` if there are no proxies.
+    pub fn proxied_bytes(&self) -> Option<u64> {
+        self.0.link_totals().iter().map(|link| link.bytes).reduce(u64::saturating_add)
+    }
+
+    /// Pauses a node.
+    pub async fn pause(&self, node: NodeId) -> Result<(), RunError> {
+        Ok(self.0.cluster.read().await.pause(node).await.map(drop)?)
+    }
+
+    /// Lets it continue.
+    pub async fn resume(&self, node: NodeId) -> Result<(), RunError> {
+        Ok(self.0.cluster.read().await.resume(node).await.map(drop)?)
+    }
+
+    /// Kills a node.
+    pub async fn kill(&self, node: NodeId) -> Result<(), RunError> {
+        Ok(self.0.cluster.read().await.kill(node).await.map(drop)?)
+    }
+
+    /// Starts it again, and waits until it is ready.
+    pub async fn restart(&self, node: NodeId) -> Result<(), RunError> {
+        self.0.cluster.write().await.start(node).await?;
+        self.0.wait_ready(node).await
+    }
+}

@@ -1,0 +1,54 @@
+//! Clients are cut off from nodes that still reach their peers.
+//!
+//! A request may take effect although its answer is lost. A client library that then sends it again may execute it twice.
+
+use ordalia_node::{Hazard, NodeId};
+use serde::{Deserialize, Serialize};
+
+use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::label::targets_label;
+use crate::selection::{self, Selection};
+use crate::{Injection, Roles, Targets};
+
+/// Cuts all clients off from some nodes. The end connects them again.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ClientCut {
+    /// The nodes.
+    pub targets: Targets,
+}
+
+pub(crate) const INFO: FamilyInfo = FamilyInfo {
+    name: "client-cut",
+    about: "clients cannot reach some nodes (real processes only)",
+    evidence: "a request or an answer that was dropped",
+    hazards: &[Hazard::Cut],
+    traits: &[Trait::OnRequest],
+    variants: selection::VARIANTS,
+    table: &[
+        weighted("leader", 2, 500, 2500),
+        weighted("one", 2, 500, 2500),
+        weighted("minority", 1, 500, 2500),
+        weighted("majority", 1, 300, 1500),
+        weighted("all", 1, 300, 1000),
+    ],
+    draw: |variant, draw| ClientCut { targets: draw.targets(Selection::named(variant)) }.into(),
+};
+
+impl Family for ClientCut {
+    fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
+        self.targets.resolve(roles).map(Injection::CutClients)
+    }
+
+    fn label(&self, resolved: Option<&Injection>) -> String {
+        format!("cut clients from {}", targets_label(&self.targets, resolved))
+    }
+
+    fn targets(&self) -> Option<&Targets> {
+        Some(&self.targets)
+    }
+
+    fn targets_mut(&mut self) -> Option<&mut Targets> {
+        Some(&mut self.targets)
+    }
+}

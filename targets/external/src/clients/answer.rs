@@ -1,0 +1,181 @@
+//! What an answer of HTTP or Redis means, according to the description.
+
+use std::{fmt, io};
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_node::{Body, ErrorCode, Value};
+use ordalia_workload::Reply;
+use serde_json::json;
+
+use super::{Outcome, refused};
+use crate::excerpt;
+use crate::file::{Errors, Pattern, RequestSpec};
+use crate::lines::unfit;
+
+/// An answer as it came.
+#[derive(Debug, Default)]
+pub(crate) struct Answer {
+    /// The status of HTTP, or an integer reply of Redis.
+    pub number: Option<i64>,
+    pub text: String,
+    pub is_error: bool,
+    /// The header `Location`.
+    pub location: Option<String>,
+    /// It is empty and has no length. So its sender may have been killed before the body.
+    pub may_be_cut: bool,
+}
+
+/// Whether a text has a part, if white space is ignored. So `"ok":false` is in `{"ok": false}`.
+pub(crate) fn contains(text: &str, part: &str) -> bool {
+    let squeezed = |text: &str| text.split_whitespace().collect::<String>();
+    if part.is_empty() { text.trim().is_empty() } else { squeezed(text).contains(&squeezed(part)) }
+}
+
+/// A string without its quotes, or else JSON.
+pub(crate) fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
+}
+
+/// A value that a store has kept as text is JSON again.
+fn parsed(value: Value) -> Value {
+    match value {
+        Value::String(text) => serde_json::from_str(&text).map_or(Value::String(text), parsed),
+        Value::Array(elements) => elements.into_iter().map(parsed).collect(),
+        other => other,
+    }
+}
+
+impl fmt::Display for Answer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.number.filter(|number| number.to_string() != self.text) {
+            Some(status) => f.write_str(&excerpt(&format!("HTTP {status} {}", self.text))),
+            None => f.write_str(&excerpt(&self.text)),
+        }
+    }
+}
+
+impl Answer {
+    pub fn text(text: String) -> Self {
+        Self { text, ..Self::default() }
+    }
+
+    pub fn error(text: String) -> Self {
+        Self { text, is_error: true, ..Self::default() }
+    }
+
+    fn is(&self, pattern: &Pattern) -> bool {
+        match pattern {
+            Pattern::Number(number) => self.number == Some(*number),
+            Pattern::Text(part) => contains(&self.text, part),
+        }
+    }
+
+    /// What it means for a request of this kind, if one of these errors fits.
+    fn listed(&self, kind: &str, errors: &Errors) -> Option<Outcome> {
+        let is = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.is(pattern));
+        let code = match kind {
+            _ if is(&errors.unknown) => ErrorCode::Crash,
+            _ if is(&errors.redirect) => {
+                let named = errors
+                    .leader
+                    .as_ref()
+                    .and_then(|pointer| pointer.find(&self.text))
+                    .map(|leader| plain(&leader));
+                return Some(Outcome::Redirect(
+                    named.or(self.location.clone()).unwrap_or_else(|| excerpt(&self.text)),
+                ));
+            }
+            "read" | "cas" | "delete" if is(&errors.absent) => ErrorCode::KeyDoesNotExist,
+            "cas" if is(&errors.mismatch) => ErrorCode::PreconditionFailed,
+            _ if is(&errors.definite) => ErrorCode::TemporarilyUnavailable,
+            _ => return None,
+        };
+        Some(Outcome::Done(refused(code, self.to_string())))
+    }
+
+    /// What it means. The errors of the request come before those of all requests.
+    pub(super) fn outcome(&self, kind: &str, spec: &RequestSpec, errors: &Errors) -> io::Result<Outcome> {
+        if let Some(outcome) = self.listed(kind, &spec.errors).or_else(|| self.listed(kind, errors)) {
+            return Ok(outcome);
+        }
+        if self.is_error {
+            return Ok(Outcome::Done(refused(ErrorCode::Crash, self.to_string())));
+        }
+        let mut answer = json!({"type": format!("{kind}_ok")});
+        if let Some(field) = RequestSpec::TYPES.iter().find(|known| known.0 == kind).and_then(|known| known.2)
+        {
+            answer[field] = self.value(kind, spec)?;
+            if kind == "read" && answer[field].is_null() {
+                return Ok(Outcome::Done(refused(ErrorCode::KeyDoesNotExist, self.to_string())));
+            }
+        }
+        Ok(Outcome::Done(Reply::Answer(Body::of(&answer))))
+    }
+
+    fn value(&self, kind: &str, spec: &RequestSpec) -> io::Result<Value> {
+        let wrong = |why: String| unfit(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"));
+        let mut value = match &spec.value {
+            Some(pointer) => pointer.find(&self.text).ok_or_else(|| {
+                wrong(format!(
+                    "it has nothing at {:?}. Change `value`, or list this answer in [errors]",
+                    pointer.0
+                ))
+            })?,
+            None => self.text.trim().into(),
+        };
+        if spec.base64 && !value.is_null() {
+            let bytes = BASE64_STANDARD
+                .decode(plain(&value))
+                .map_err(|_| wrong("the value is not base64".to_owned()))?;
+            value = String::from_utf8_lossy(&bytes).into();
+        }
+        // No workload writes objects or empty texts. To take them for values would give a false alarm.
+        match parsed(value) {
+            Value::Object(fields) if kind == "read" => Err(wrong(format!(
+                "the value is an object with {:?}. Point to one, as in value = \"/value\"",
+                Vec::from_iter(fields.keys())
+            ))),
+            value if value == "" => Err(wrong(
+                "the value is empty. If there is no such key, list the answer under `absent`".to_owned(),
+            )),
+            value => Ok(value),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn meaning(kind: &str, status: i64, text: &str) -> String {
+        let errors = "absent = [404]\nmismatch = ['\"ok\":false']\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
+        let answer =
+            Answer { number: Some(status), is_error: status != 200, ..Answer::text(text.to_owned()) };
+        match answer.outcome(kind, &toml::from_str("value = '/v'").unwrap(), &toml::from_str(errors).unwrap())
+        {
+            Ok(Outcome::Done(Reply::Answer(body))) => body.to_string(),
+            Ok(Outcome::Done(reply)) => reply.refusal().unwrap().name().to_owned(),
+            Ok(Outcome::Redirect(leader)) => leader,
+            Err(_) => "unfit".to_owned(),
+        }
+    }
+
+    #[test]
+    fn only_listed_errors_are_definite() {
+        for (kind, status, text, expected) in [
+            ("write", 500, "", "crash"),
+            ("write", 404, "", "crash"),
+            ("write", 503, "", "temporarily-unavailable"),
+            ("write", 503, "replication timed out", "crash"),
+            ("write", 421, r#"{"leader": "n2"}"#, "n2"),
+            ("cas", 200, r#"{"ok": false}"#, "precondition-failed"),
+            ("read", 404, "", "key-does-not-exist"),
+            ("read", 200, r#"{"v": null}"#, "key-does-not-exist"),
+            ("read", 200, r#"{"v": "7"}"#, r#"{"type":"read_ok","value":7}"#),
+            ("read", 200, r#"{"w": 7}"#, "unfit"),
+            ("read", 200, r#"{"v": {"w": 7}}"#, "unfit"),
+        ] {
+            assert_eq!(meaning(kind, status, text), expected, "{kind} {status} {text}");
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! HTTP/1.1, one request at a time.
+
+use std::io;
+use std::net::SocketAddr;
+
+use http_body_util::{BodyExt, Full, Limited};
+use hyper::Request;
+use hyper::body::Bytes;
+use hyper::client::conn::http1::{Builder, SendRequest};
+use hyper::header::LOCATION;
+use hyper_util::rt::TokioIo;
+use ordalia_target::Async;
+use tokio::task::JoinSet;
+
+use super::{Answer, Call, Connection, Outcome, connect};
+use crate::lines::{LONGEST, unfit};
+use crate::template::{Values, render, render_path};
+
+/// A connection. Dropping it closes it.
+pub(crate) struct Http {
+    sender: SendRequest<Full<Bytes>>,
+    host: String,
+    _task: JoinSet<()>,
+}
+
+impl Http {
+    pub async fn connect(address: SocketAddr) -> io::Result<Self> {
+        let stream = TokioIo::new(connect(address).await?.into_inner());
+        // Small servers often look for `Content-Length` in this spelling only.
+        let (sender, connection) =
+            Builder::new().title_case_headers(true).handshake(stream).await.map_err(io::Error::other)?;
+        let mut task = JoinSet::new();
+        // If the connection fails, the current request returns the error.
+        task.spawn(async move { drop(connection.await) });
+        Ok(Self { sender, host: address.to_string(), _task: task })
+    }
+
+    pub async fn send(
+        &mut self,
+        method: &str,
+        path: &str,
+        headers: &Values,
+        body: Option<String>,
+    ) -> io::Result<Answer> {
+        let mut all = Values::from([("host".to_owned(), self.host.clone())]);
+        if let Some(body) = &body {
+            let is_json = serde_json::from_str::<serde::de::IgnoredAny>(body).is_ok();
+            all.insert(
+                "content-type".to_owned(),
+                format!("application/{}", if is_json { "json" } else { "x-www-form-urlencoded" }),
+            );
+        }
+        all.extend(headers.iter().map(|(name, value)| (name.to_lowercase(), value.clone())));
+        let request =
+            all.iter().fold(Request::builder().method(method).uri(path), |request, (name, value)| {
+                request.header(name, value)
+            });
+        let request = request
+            .body(body.unwrap_or_default().into())
+            .map_err(|error| unfit(format!("{method} {path}: {error}")))?;
+        let failed = |error: hyper::Error| {
+            if error.is_parse() {
+                unfit(format!("the answer is not HTTP: {error}"))
+            } else {
+                io::Error::other(error)
+            }
+        };
+        self.sender.ready().await.map_err(failed)?;
+        let (head, body) = self.sender.send_request(request).await.map_err(failed)?.into_parts();
+        let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
+        Ok(Answer {
+            number: Some(head.status.as_u16().into()),
+            text: String::from_utf8_lossy(&body).into_owned(),
+            is_error: !head.status.is_success(),
+            location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
+            may_be_cut: body.is_empty()
+                && !["content-length", "transfer-encoding"]
+                    .iter()
+                    .any(|name| head.headers.contains_key(*name)),
+        })
+    }
+}
+
+impl Connection for Http {
+    fn is_open(&mut self) -> Async<'_, bool> {
+        Box::pin(async { self.sender.ready().await.is_ok() })
+    }
+
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+        Box::pin(async move {
+            let (spec, values) = call.described()?;
+            let body = spec.body.as_ref().map(|body| render(body, &values));
+            let method =
+                spec.method.as_deref().unwrap_or(if body.is_some() { "POST" } else { "GET" }).to_uppercase();
+            let path = render_path(spec.path.as_deref().unwrap_or_default(), &values);
+            let answer =
+                self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
+            let cut = |error| {
+                if answer.may_be_cut { io::Error::other("the answer ended before its body") } else { error }
+            };
+            answer.outcome(call.request.kind(), spec, &call.file.errors).map_err(cut)
+        })
+    }
+}

@@ -1,0 +1,132 @@
+//! Maelstrom's requests as lines of JSON: to a node over TCP, or to a client program (`exec`).
+
+use std::io::{self, ErrorKind};
+use std::time::Duration;
+
+use ordalia_cluster::LaunchSpec;
+use ordalia_node::{Body, Value};
+use ordalia_target::Async;
+use ordalia_workload::Reply;
+use serde::Deserialize;
+use serde_json::json;
+use tokio::io::{AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+use tokio::net::unix::pipe::{Receiver, Sender};
+use tokio::time::timeout;
+
+use super::{Call, Connection, Outcome, is_quiet};
+use crate::excerpt;
+use crate::lines::{line, unfit};
+use crate::process::Process;
+
+/// The time limit for a client program to say that it is ready.
+const START_LIMIT: Duration = Duration::from_secs(20);
+
+/// The reply in the body of an answer to a request of this kind. The error says what was expected.
+pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
+    match Body::deserialize(body) {
+        Ok(body) if body.kind() == "error" => body
+            .read()
+            .map(Reply::Refused)
+            .map_err(|_| "expected an error with a number as \"code\", and a \"text\"".to_owned()),
+        Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => Ok(Reply::Answer(body)),
+        _ => Err(format!("expected an answer of type \"{kind}_ok\" or \"error\"")),
+    }
+}
+
+/// A connection to a node.
+pub(super) struct Wire {
+    stream: BufReader<TcpStream>,
+    name: String,
+    sent: u64,
+}
+
+impl Wire {
+    pub fn new(stream: BufReader<TcpStream>, name: &str) -> Self {
+        Self { stream, name: name.to_owned(), sent: 0 }
+    }
+}
+
+impl Connection for Wire {
+    fn is_open(&mut self) -> Async<'_, bool> {
+        Box::pin(async { is_quiet(&self.stream) })
+    }
+
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+        Box::pin(async move {
+            self.sent += 1;
+            let mut message = json!({"src": self.name, "dest": call.member.place.node, "body": call.request});
+            message["body"]["msg_id"] = self.sent.into();
+            self.stream.write_all(format!("{message}\n").as_bytes()).await?;
+            let text = line(&mut self.stream).await?;
+            let body = &serde_json::from_str::<Value>(&text).unwrap_or_default()["body"];
+            let reply = match body["in_reply_to"] == self.sent {
+                true => reply_of(call.request.kind(), body),
+                false => Err(format!("expected a message whose body has \"in_reply_to\": {}", self.sent)),
+            };
+            reply.map(Outcome::Done).map_err(|why| unfit(format!("{why}, found {}", excerpt(&text))))
+        })
+    }
+}
+
+/// A client program. After a time-out it is killed, so that no late answer can be taken for the next one.
+pub(super) struct Exec {
+    process: Process,
+    input: Sender,
+    output: BufReader<Receiver>,
+    lines: u64,
+}
+
+impl Exec {
+    pub async fn start(spec: LaunchSpec) -> io::Result<Self> {
+        let spec = LaunchSpec { log_file: spec.log_file.with_file_name("clients.log"), ..spec };
+        let (process, input, output) =
+            Process::start(spec).await.map_err(|error| unfit(format!("the client: {error}")))?;
+        let mut exec = Self { process, input, output: BufReader::new(output), lines: 1 };
+        let found = match timeout(START_LIMIT, line(&mut exec.output)).await {
+            Ok(Ok(first))
+                if serde_json::from_str::<Value>(&first).is_ok_and(|first| first["type"] == "ready") =>
+            {
+                return Ok(exec);
+            }
+            Ok(Ok(first)) => format!("it printed {}", excerpt(&first)),
+            Ok(Err(_)) => "it ended".to_owned(),
+            Err(_) => format!("nothing came within {START_LIMIT:?}; does it flush its output?"),
+        };
+        Err(unfit(format!(
+            "the client must print {{\"type\": \"ready\"}} first, before it connects, but {found}{}",
+            exec.process.last_words()
+        )))
+    }
+
+    fn has_more(&self) -> bool {
+        !self.output.buffer().is_empty() || matches!(self.output.get_ref().try_read(&mut [0]), Ok(1..))
+    }
+}
+
+impl Connection for Exec {
+    fn is_open(&mut self) -> Async<'_, bool> {
+        Box::pin(async { self.process.is_alive() })
+    }
+
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+        Box::pin(async move {
+            self.lines += 1;
+            if self.has_more() {
+                return Err(unfit(format!(
+                    "the client printed line {} without a request; expected one line for each",
+                    self.lines
+                )));
+            }
+            self.input.write_all(format!("{}\n", call.request).as_bytes()).await?;
+            let text = line(&mut self.output).await.map_err(|error| match error.kind() {
+                ErrorKind::UnexpectedEof => io::Error::other("the client ended; see clients.log"),
+                _ => error,
+            })?;
+            let reply = reply_of(call.request.kind(), &serde_json::from_str(&text).unwrap_or_default());
+            reply.map(Outcome::Done).map_err(|why| {
+                unfit(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
+            })
+        })
+    }
+}

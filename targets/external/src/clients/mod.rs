@@ -1,0 +1,195 @@
+//! The clients of all protocols, with one rule for what is definite.
+//!
+//! A request *certainly* had no effect only if no connection was opened, or if the answer says so. From the first byte on,
+//! every other failure leaves its outcome unknown. So nothing is ever sent twice, except after a redirect, and a connection
+//! that has failed is not used again. That is also why no client library is used: they retry.
+
+mod answer;
+pub(crate) mod etcd;
+mod http;
+mod json_lines;
+pub(crate) mod nats;
+mod redis;
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ordalia_history::OpError;
+use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
+use ordalia_target::{Async, Client};
+use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_workload::Reply;
+use tokio::io::BufReader;
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use crate::deployment::{Deployment, Member};
+use crate::file::{Description, Protocol, RequestSpec};
+use crate::lines::unfit;
+use crate::template::Values;
+pub(crate) use answer::{Answer, contains, plain};
+pub(crate) use http::Http;
+pub(crate) use json_lines::reply_of;
+pub(crate) use redis::{Redis, encode};
+
+/// The most nodes that one request is sent to.
+const HOPS: usize = 3;
+
+/// What a node has answered.
+#[derive(Debug, PartialEq)]
+enum Outcome {
+    Done(Reply),
+    /// Nothing happened; the node with this name or address should be asked.
+    Redirect(String),
+}
+
+/// The answer of a key-value store, or its refusal.
+type Served = Result<KvAnswer, Refusal>;
+
+/// A request to a node.
+#[derive(Clone, Copy)]
+struct Call<'a> {
+    request: &'a Body,
+    file: &'a Description,
+    member: &'a Member,
+}
+
+/// A connection to one node, with one request at a time.
+trait Connection: Send {
+    /// False if the other side is known to have closed it.
+    fn is_open(&mut self) -> Async<'_, bool>;
+
+    /// An error leaves the outcome unknown. One of [`unfit`] also ends the run.
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
+}
+
+/// The client of one node.
+pub(crate) struct Caller {
+    deployment: Arc<Deployment>,
+    node: NodeId,
+    name: String,
+    connections: BTreeMap<NodeId, Box<dyn Connection>>,
+}
+
+impl Client for Caller {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+        Box::pin(async move {
+            let (mut node, mut hops) = (self.node, 1);
+            loop {
+                let leader = match self.ask(node, request, within).await {
+                    Outcome::Done(reply) => return reply,
+                    Outcome::Redirect(leader) => leader,
+                };
+                match self.deployment.find(&leader).filter(|next| *next != node && hops < HOPS) {
+                    Some(next) => (node, hops) = (next, hops + 1),
+                    None => {
+                        return refused(
+                            ErrorCode::TemporarilyUnavailable,
+                            format!("{node} redirects to {leader:?}"),
+                        );
+                    }
+                }
+            }
+        })
+    }
+}
+
+impl Caller {
+    pub fn new(deployment: &Arc<Deployment>, node: NodeId, name: &str) -> Self {
+        Self { deployment: Arc::clone(deployment), node, name: name.to_owned(), connections: BTreeMap::new() }
+    }
+
+    async fn ask(&mut self, node: NodeId, request: &Body, within: Duration) -> Outcome {
+        let deployment = Arc::clone(&self.deployment);
+        let call = Call { request, file: &deployment.file, member: &deployment.members[&node] };
+        let failed = |kind: &str, error: io::Error| {
+            if error.kind() == ErrorKind::InvalidData {
+                deployment
+                    .complaint
+                    .get_or_init(|| format!("{} to {node}: {error}", crate::excerpt(&request.to_string())));
+            }
+            OpError::with_text(kind, error.to_string())
+        };
+        let mut connection = match self.connection(call.member, within).await {
+            Ok(connection) => connection,
+            Err(error) => return Outcome::Done(Reply::NotSent(failed("connect-failed", error))),
+        };
+        let error = match timeout(within, connection.call(call)).await {
+            Ok(Ok(outcome)) => {
+                self.connections.insert(node, connection);
+                return outcome;
+            }
+            Ok(Err(error)) => failed("connection-lost", error),
+            Err(_) => OpError::with_text("timeout", format!("no reply within {within:?}")),
+        };
+        Outcome::Done(Reply::Lost(error))
+    }
+
+    async fn connection(&mut self, member: &Member, within: Duration) -> io::Result<Box<dyn Connection>> {
+        if let Some(mut connection) = self.connections.remove(&member.place.node)
+            && timeout(within, connection.is_open()).await == Ok(true)
+        {
+            return Ok(connection);
+        }
+        let (client, address, name) = (&self.deployment.file.client, member.place.listen, &self.name);
+        if let Some(command) = &client.command {
+            return Ok(Box::new(json_lines::Exec::start(self.deployment.launch(member, command)).await?));
+        }
+        let connected = async {
+            Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
+                Protocol::Redis => Box::new(Redis::connect(address).await?),
+                Protocol::Maelstrom => Box::new(json_lines::Wire::new(connect(address).await?, name)),
+                Protocol::Etcd => Box::new(etcd::Etcd(Http::connect(address).await?)),
+                Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
+                _ => Box::new(Http::connect(address).await?),
+            })
+        };
+        timeout(within, connected).await?
+    }
+}
+
+impl<'a> Call<'a> {
+    /// The description of the request, and the values of its placeholders: the key as text, and other fields as JSON.
+    fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
+        let spec = self
+            .file
+            .requests
+            .get(self.request.kind())
+            .ok_or_else(|| unfit("the file does not describe this request"))?;
+        let fields: BTreeMap<String, Value> = self.request.read().unwrap_or_default();
+        if fields.contains_key("create_if_not_exists") {
+            return Err(unfit(
+                "this workload needs a cas that creates its key, which a file cannot describe; try -w register or -w set",
+            ));
+        }
+        let text = |(name, value): (&String, &Value)| {
+            (name.clone(), if name == "key" { plain(value) } else { value.to_string() })
+        };
+        Ok((spec, self.member.values.clone().into_iter().chain(fields.iter().map(text)).collect()))
+    }
+}
+
+impl From<Served> for Outcome {
+    fn from(served: Served) -> Self {
+        Outcome::Done(served.map_or_else(Reply::Refused, |answer| Reply::Answer(Body::of(&answer))))
+    }
+}
+
+fn refused(code: ErrorCode, text: String) -> Reply {
+    Reply::Refused(Refusal::new(code, text))
+}
+
+async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
+    let stream = TcpStream::connect(address).await?;
+    stream.set_nodelay(true)?;
+    Ok(BufReader::new(stream))
+}
+
+/// Whether nothing has arrived since the last answer, not even the end of the connection.
+fn is_quiet(stream: &BufReader<TcpStream>) -> bool {
+    stream.buffer().is_empty()
+        && stream.get_ref().try_read(&mut [0]).is_err_and(|error| error.kind() == ErrorKind::WouldBlock)
+}

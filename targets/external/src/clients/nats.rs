@@ -1,0 +1,166 @@
+//! The key-value store of NATS JetStream: a stream with one subject for each key.
+//!
+//! Sources: the NATS client protocol, and ADR-8 of nats-architecture-and-design.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_node::{ErrorCode, Key, Refusal, Value};
+use ordalia_target::Async;
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use serde_json::json;
+use tokio::io::{AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
+
+use super::{Call, Connection, Outcome, Served, connect, is_quiet, plain};
+use crate::excerpt;
+use crate::lines::{block, line, unfit};
+
+const STREAM: &str = "KV_ordalia";
+const KEYS: &str = "$KV.ordalia";
+/// Error codes of JetStream.
+const NO_MESSAGE: u64 = 10_037;
+const WRONG_SEQUENCE: u64 = 10_071;
+
+/// The value of a key, and its sequence number.
+type Entry = Result<(Value, u64), Refusal>;
+
+pub(super) struct Nats {
+    stream: BufReader<TcpStream>,
+    inbox: String,
+    sent: u64,
+}
+
+/// Creates the bucket, with up to five replicas. That is possible only after the first election.
+pub(crate) async fn create_bucket(address: SocketAddr, nodes: usize, limit: Duration) -> Result<(), String> {
+    let config = json!({
+        "name": STREAM, "subjects": [format!("{KEYS}.>")], "max_msgs_per_subject": 1, "discard": "new",
+        "storage": "file", "num_replicas": nodes.min(5), "allow_direct": true,
+    });
+    let begun = Instant::now();
+    loop {
+        let attempt = async {
+            Nats::connect(address)
+                .await?
+                .request(&format!("$JS.API.STREAM.CREATE.{STREAM}"), "", &config.to_string())
+                .await
+        };
+        match timeout(Duration::from_secs(2), attempt).await {
+            Ok(Ok((_, answer))) if answer.get("config").is_some() => return Ok(()),
+            other if begun.elapsed() > limit => {
+                return Err(format!("the bucket cannot be created: {other:?}"));
+            }
+            _ => sleep(Duration::from_millis(100)).await,
+        }
+    }
+}
+
+impl Nats {
+    pub async fn connect(address: SocketAddr) -> io::Result<Self> {
+        let (mut stream, inbox) = (connect(address).await?, format!("_INBOX.{:x}", rand::random::<u64>()));
+        let options = json!({"verbose": false, "headers": true, "no_responders": true});
+        stream.write_all(format!("CONNECT {options}\r\nSUB {inbox}.* 1\r\nPING\r\n").as_bytes()).await?;
+        while line(&mut stream).await? != "PONG" {}
+        Ok(Self { stream, inbox, sent: 0 })
+    }
+
+    /// Returns the headers of the answer, and its JSON.
+    async fn request(&mut self, subject: &str, headers: &str, body: &str) -> io::Result<(String, Value)> {
+        self.sent += 1;
+        let (inbox, headers) =
+            (format!("{}.{}", self.inbox, self.sent), format!("NATS/1.0\r\n{headers}\r\n"));
+        let lengths = format!("{} {}", headers.len(), headers.len() + body.len());
+        self.stream
+            .write_all(format!("HPUB {subject} {inbox} {lengths}\r\n{headers}{body}\r\n").as_bytes())
+            .await?;
+        loop {
+            match line(&mut self.stream).await?.split_whitespace().collect::<Vec<_>>()[..] {
+                ["PING"] => self.stream.write_all(b"PONG\r\n").await?,
+                ["MSG" | "HMSG", to, .., length] => {
+                    let message = block(&mut self.stream, length).await?;
+                    let (headers, body) = message.split_once("\r\n\r\n").unwrap_or(("", &message));
+                    if to == inbox {
+                        return Ok((headers.to_owned(), serde_json::from_str(body).unwrap_or_default()));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// A *direct* get is answered by any replica, the other one by the leader of the stream.
+    async fn get(&mut self, key: &Key, is_direct: bool) -> io::Result<Entry> {
+        let subject = format!("$JS.API.{}.GET.{STREAM}", if is_direct { "DIRECT" } else { "STREAM.MSG" });
+        let (headers, answer) =
+            self.request(&subject, "", &json!({"last_by_subj": format!("{KEYS}.{key}")}).to_string()).await?;
+        let direct = headers
+            .lines()
+            .find_map(|line| Some((answer.clone(), line.strip_prefix("Nats-Sequence: ")?.parse().ok()?)));
+        let stored = BASE64_STANDARD
+            .decode(plain(&answer["message"]["data"]))
+            .ok()
+            .and_then(|bytes| serde_json::from_slice(&bytes).ok());
+        let is_absent = headers.starts_with("NATS/1.0 404") || answer["error"]["err_code"] == NO_MESSAGE;
+        let code = if is_absent { ErrorCode::KeyDoesNotExist } else { ErrorCode::TemporarilyUnavailable };
+        Ok(direct
+            .or(stored.zip(answer["message"]["seq"].as_u64()))
+            .ok_or_else(|| refusal(code, &headers, &answer)))
+    }
+
+    async fn put(&mut self, key: &Key, value: &Value, after: Option<u64>) -> io::Result<Served> {
+        let condition = after
+            .map_or(String::new(), |sequence| format!("Nats-Expected-Last-Subject-Sequence: {sequence}\r\n"));
+        let (headers, answer) =
+            self.request(&format!("{KEYS}.{key}"), &condition, &value.to_string()).await?;
+        let code = match answer.get("error") {
+            None if answer["seq"].is_u64() => {
+                return Ok(Ok(after.map_or(KvAnswer::WriteOk, |_| KvAnswer::CasOk)));
+            }
+            // Nobody listens to the subject.
+            None if headers.starts_with("NATS/1.0 503") => ErrorCode::TemporarilyUnavailable,
+            Some(error) if error["err_code"] == WRONG_SEQUENCE => ErrorCode::TxnConflict,
+            _ => ErrorCode::Crash,
+        };
+        Ok(Err(refusal(code, &headers, &answer)))
+    }
+
+    async fn serve(&mut self, request: KvRequest, is_direct: bool) -> io::Result<Served> {
+        match request {
+            KvRequest::Read { key } => {
+                Ok(self.get(&key, is_direct).await?.map(|(value, _)| KvAnswer::ReadOk { value }))
+            }
+            KvRequest::Write { key, value } => self.put(&key, &value, None).await,
+            KvRequest::Cas { key, from, to, create_if_not_exists } => match self.get(&key, false).await? {
+                Ok((value, sequence)) if value == from => self.put(&key, &to, Some(sequence)).await,
+                Ok((value, _)) => {
+                    Ok(Err(Refusal::new(ErrorCode::PreconditionFailed, format!("found {value}"))))
+                }
+                Err(absent) if create_if_not_exists && absent.code == ErrorCode::KeyDoesNotExist => {
+                    self.put(&key, &to, Some(0)).await
+                }
+                Err(refusal) => Ok(Err(refusal)),
+            },
+            _ => Err(unfit("expected a read, a write or a cas")),
+        }
+    }
+}
+
+fn refusal(code: ErrorCode, headers: &str, answer: &Value) -> Refusal {
+    Refusal::new(code, excerpt(answer["error"]["description"].as_str().unwrap_or(headers)))
+}
+
+impl Connection for Nats {
+    fn is_open(&mut self) -> Async<'_, bool> {
+        Box::pin(async { is_quiet(&self.stream) })
+    }
+
+    fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
+        Box::pin(async move {
+            let request = call.request.read().map_err(|error| unfit(error.to_string()))?;
+            self.serve(request, call.file.client.local_reads).await.map(Outcome::from)
+        })
+    }
+}

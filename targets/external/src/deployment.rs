@@ -1,0 +1,230 @@
+//! A description in one run: the addresses, placeholders and commands of each node.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io::{self, Seek, SeekFrom};
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
+
+use ordalia_cluster::LaunchSpec;
+use ordalia_node::NodeId;
+use ordalia_target::NodePlace;
+
+use crate::file::{Description, List, Role, Words};
+use crate::template::{Values, render};
+
+/// The placeholders of a node, beside lists and options.
+pub(crate) const OF_NODE: &[&str] = &[
+    "id",
+    "number",
+    "index",
+    "host",
+    "listen",
+    "port",
+    "peer_addr",
+    "client",
+    "client_port",
+    "extra_port",
+    "data",
+    "log",
+    "folder",
+    "nodes",
+    "node_count",
+    "token",
+];
+/// The placeholders for each node of a list.
+pub(crate) const OF_PEER: &[&str] = &[
+    "peer_id",
+    "peer_number",
+    "peer_index",
+    "peer_addr",
+    "peer_host",
+    "peer_port",
+    "peer_client",
+    "peer_extra_port",
+];
+
+pub(crate) struct Deployment {
+    pub file: Arc<Description>,
+    pub members: BTreeMap<NodeId, Member>,
+    /// The first sign that the programs do not fit their description. It ends the run.
+    pub complaint: Arc<OnceLock<String>>,
+}
+
+/// One node.
+pub(crate) struct Member {
+    pub place: NodePlace,
+    pub role: Role,
+    pub values: Values,
+    /// The length of its log before the run. Only a log in a place of its own has one.
+    log_start: u64,
+}
+
+fn shifted(address: SocketAddr, ports: u16) -> SocketAddr {
+    SocketAddr::new(address.ip(), address.port().saturating_add(ports))
+}
+
+fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
+    pairs.into_iter().map(|(name, value)| (name.to_owned(), value.to_string())).collect()
+}
+
+impl Deployment {
+    /// `common` has the options and `{folder}`.
+    pub fn new(file: &Arc<Description>, common: &Values, places: &[NodePlace]) -> Self {
+        let cast = file.cast(places.len() as u16);
+        let roles: BTreeMap<NodeId, &Role> =
+            cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
+        let member = |place: &NodePlace| {
+            let mut member = Member::new(
+                place,
+                roles.get(&place.node).unwrap_or(&&file.roles[0]),
+                common,
+                file.has_peer_port(),
+            );
+            let lists = file
+                .lists
+                .iter()
+                .map(|(name, list)| (name.clone(), member.list(list, &roles, file.has_peer_port())));
+            member.values.extend(lists.collect::<Values>());
+            (place.node, member)
+        };
+        Self {
+            file: Arc::clone(file),
+            members: places.iter().map(member).collect(),
+            complaint: Arc::default(),
+        }
+    }
+
+    /// The node that a name, a number, an address or a URL stands for. The address may be that of a proxy.
+    pub fn find(&self, text: &str) -> Option<NodeId> {
+        let text = text
+            .split_once("://")
+            .map_or(text, |(_, rest)| rest)
+            .split('/')
+            .next()?
+            .trim()
+            .replace("localhost", "127.0.0.1");
+        let own = self.members.iter().find(|(_, member)| {
+            ["id", "number", "client", "listen"].iter().any(|name| member.values[*name] == text)
+        });
+        let mut proxies = self.members.values().flat_map(|member| &member.place.peers);
+        own.map(|(node, _)| *node)
+            .or_else(|| Some(*proxies.find(|(_, address)| address.to_string() == text)?.0))
+    }
+
+    /// A command of a node. A word that is a list joined by spaces gives several arguments.
+    pub fn launch(&self, member: &Member, command: &Words) -> LaunchSpec {
+        let is_spread = |word: &String| {
+            self.file.lists.iter().any(|(name, list)| list.join == " " && *word == format!("{{{name}}}"))
+        };
+        let words = command.0.iter().flat_map(|word| match member.render(word) {
+            text if is_spread(word) => text.split_whitespace().map(str::to_owned).collect(),
+            text => vec![text],
+        });
+        LaunchSpec {
+            env: member.render_all(&member.role.env),
+            data_folder: member.place.data.clone(),
+            log_file: member.place.log.with_file_name("commands.log"),
+            ..crate::process::in_folder(
+                words,
+                &member.path(member.role.working_folder.as_deref().unwrap_or_default()),
+            )
+        }
+    }
+}
+
+impl Member {
+    fn new(place: &NodePlace, role: &Role, common: &Values, has_peer_port: bool) -> Self {
+        let (node, client, listen) = (place.node, place.listen, shifted(place.listen, has_peer_port.into()));
+        let nodes: Vec<String> = place.nodes.iter().map(NodeId::to_string).collect();
+        let mut values = common.clone();
+        values.extend(named([
+            ("id", &node),
+            ("number", &node.number()),
+            ("index", &node.index()),
+            ("token", &place.token),
+        ]));
+        values.extend(named([
+            ("host", &client.ip()),
+            ("listen", &listen),
+            ("port", &listen.port()),
+            ("peer_addr", &listen),
+        ]));
+        values.extend(named([
+            ("client", &client),
+            ("client_port", &client.port()),
+            ("extra_port", &shifted(client, 2).port()),
+        ]));
+        values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
+        values.extend(named([("data", &place.data.display()), ("log", &place.log.display())]));
+        let mut member = Self { place: place.clone(), role: role.clone(), values, log_start: 0 };
+        for (name, own) in [("data", &role.data), ("log", &role.log)] {
+            let own = own.as_ref().map(|own| (name.to_owned(), member.path(own).display().to_string()));
+            member.values.extend(own);
+        }
+        member.log_start = member.log_bytes();
+        member
+    }
+
+    fn list(&self, list: &List, roles: &BTreeMap<NodeId, &Role>, has_peer_port: bool) -> String {
+        let has_role =
+            |peer| list.role.is_none() || list.role.as_ref() == roles.get(peer).map(|role| &role.name);
+        let listed = self
+            .place
+            .addresses
+            .iter()
+            .filter(|(peer, _)| has_role(*peer) && (list.with_self || **peer != self.place.node));
+        let part = |(peer, client): (&NodeId, &SocketAddr)| {
+            let address =
+                self.place.peers.get(peer).copied().unwrap_or(shifted(*client, has_peer_port.into()));
+            let mut values = self.values.clone();
+            values.extend(named([
+                ("peer_id", peer),
+                ("peer_number", &peer.number()),
+                ("peer_index", &peer.index()),
+            ]));
+            values.extend(named([
+                ("peer_addr", &address),
+                ("peer_host", &address.ip()),
+                ("peer_port", &address.port()),
+            ]));
+            values.extend(named([("peer_client", client), ("peer_extra_port", &shifted(*client, 2).port())]));
+            render(&list.each, &values)
+        };
+        listed.map(part).collect::<Vec<_>>().join(&list.join)
+    }
+
+    pub fn render(&self, text: &str) -> String {
+        render(text, &self.values)
+    }
+
+    pub fn render_all(&self, texts: &Values) -> Values {
+        texts.iter().map(|(name, text)| (name.clone(), self.render(text))).collect()
+    }
+
+    /// A path in the file is relative to its folder.
+    pub fn path(&self, text: &str) -> PathBuf {
+        Path::new(&self.values["folder"]).join(self.render(text))
+    }
+
+    pub fn log_bytes(&self) -> u64 {
+        fs::metadata(&self.values["log"]).map_or(0, |log| log.len())
+    }
+
+    /// Its log, from the beginning of this run.
+    pub fn open_log(&self) -> io::Result<File> {
+        let mut log = File::open(&self.values["log"])?;
+        log.seek(SeekFrom::Start(if self.log_bytes() < self.log_start { 0 } else { self.log_start }))?;
+        Ok(log)
+    }
+
+    /// Copies a log that has a place of its own into the folder of the run.
+    pub fn keep_log(&self) -> io::Result<()> {
+        if self.path("{log}") != self.place.log {
+            fs::create_dir_all(&self.place.data)?;
+            io::copy(&mut self.open_log()?, &mut File::create(&self.place.log)?)?;
+        }
+        Ok(())
+    }
+}

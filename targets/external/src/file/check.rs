@@ -1,0 +1,243 @@
+//! What the types of a description cannot check: its placeholders, and keys that need each other.
+
+use ordalia_plan::unknown;
+use toml::de::{DeTable, DeValue};
+
+use super::{Description, Probe, Protocol, RequestSpec};
+use crate::deployment::{OF_NODE, OF_PEER};
+use crate::template::{ENCODINGS, placeholders};
+
+/// The offset in the file, and what is wrong there.
+pub(super) type Mistake = (usize, String);
+
+/// A value in the file. The elements of an array have its keys.
+struct Entry<'a> {
+    keys: Vec<&'a str>,
+    at: usize,
+    text: &'a str,
+}
+
+struct Check<'a> {
+    file: &'a Description,
+    entries: Vec<Entry<'a>>,
+}
+
+/// Checks a description, and notes which placeholders its nodes are given.
+pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mistake> {
+    let mut entries = Vec::new();
+    root.iter().for_each(|(key, value)| gather(&[key.get_ref()], value, &mut entries));
+    let given = entries
+        .iter()
+        .filter(|entry| matches!(entry.keys[..], ["node" | "roles", "command" | "env" | "files", ..]));
+    file.given_to_nodes =
+        given.flat_map(|entry| placeholders(entry.text)).map(|(name, _)| name.to_owned()).collect();
+    let check = Check { file, entries };
+    check.names()?;
+    check.client()?;
+    check.requests()?;
+    check.entries.iter().try_for_each(|entry| check.placeholders(entry))?;
+    check.roles()
+}
+
+fn gather<'a>(keys: &[&'a str], value: &'a toml::Spanned<DeValue<'_>>, entries: &mut Vec<Entry<'a>>) {
+    entries.push(Entry {
+        keys: keys.to_vec(),
+        at: value.span().start,
+        text: value.get_ref().as_str().unwrap_or_default(),
+    });
+    match value.get_ref() {
+        DeValue::Table(table) => {
+            table.iter().for_each(|(key, value)| gather(&[keys, &[key.get_ref()]].concat(), value, entries))
+        }
+        DeValue::Array(array) => array.iter().for_each(|value| gather(keys, value, entries)),
+        _ => {}
+    }
+}
+
+fn is_name(name: &str) -> bool {
+    name.starts_with(char::is_alphanumeric)
+        && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter))
+}
+
+impl Check<'_> {
+    /// Fails at the value with these keys, or with as many of them as possible.
+    fn demand(&self, holds: bool, keys: &[&str], why: impl Into<String>) -> Result<(), Mistake> {
+        let nearest = self
+            .entries
+            .iter()
+            .filter(|entry| keys.starts_with(&entry.keys))
+            .max_by_key(|entry| entry.keys.len());
+        if holds { Ok(()) } else { Err((nearest.map_or(0, |entry| entry.at), why.into())) }
+    }
+
+    fn names(&self) -> Result<(), Mistake> {
+        const NAME: &str = "expected a name of letters, digits, - and _";
+        self.demand(self.file.name.as_deref().is_none_or(is_name), &["name"], NAME)?;
+        for (name, option) in &self.file.options {
+            let is_field = RequestSpec::TYPES.iter().any(|(_, fields, _)| fields.contains(&name.as_str()));
+            let is_taken = is_field
+                || OF_NODE.contains(&name.as_str())
+                || self.file.lists.contains_key(name)
+                || name == "network";
+            self.demand(is_name(name), &["options", name], NAME)?;
+            self.demand(
+                !is_taken,
+                &["options", name],
+                format!("{name:?} has a meaning already; choose another name"),
+            )?;
+            let is_listed =
+                option.values.is_empty() || option.usual().is_some_and(|usual| option.values.contains(usual));
+            self.demand(is_listed, &["options", name, "default"], "expected one of its values")?;
+        }
+        for (name, role) in
+            self.file.lists.iter().filter_map(|(name, list)| Some((name, list.role.as_ref()?)))
+        {
+            let known = || self.file.roles.iter().map(|role| role.name.as_str());
+            self.demand(
+                known().any(|known| known == role),
+                &["lists", name, "role"],
+                unknown("role", role, known()),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn placeholders(&self, entry: &Entry<'_>) -> Result<(), Mistake> {
+        let of_node = || OF_NODE.iter().copied().chain(self.file.lists.keys().map(String::as_str));
+        let mut known: Vec<&str> = match entry.keys[..] {
+            ["about" | "install" | "options" | "errors", ..] | ["requests", _, "errors", ..] => return Ok(()),
+            ["build"] => vec!["folder"],
+            ["lists", ..] => [OF_PEER, OF_NODE].concat(),
+            ["requests", kind, ..] => RequestSpec::TYPES
+                .iter()
+                .filter(|known| known.0 == kind)
+                .flat_map(|known| known.1)
+                .copied()
+                .chain(of_node())
+                .collect(),
+            _ => of_node().collect(),
+        };
+        known.extend(self.file.options.keys().map(String::as_str));
+        for (name, encoding) in placeholders(entry.text) {
+            let why = match encoding {
+                _ if !known.contains(&name) => unknown("placeholder", name, known),
+                Some(encoding) if !ENCODINGS.contains(&encoding) => unknown("encoding", encoding, ENCODINGS),
+                _ => continue,
+            };
+            // In a text of several lines, this comes near the placeholder.
+            let within = entry.text.find(&format!("{{{name}")).map_or(0, |at| at + name.len() + 2);
+            return Err((entry.at + within, why));
+        }
+        Ok(())
+    }
+
+    fn roles(&self) -> Result<(), Mistake> {
+        let Description { roles, leader, port, client, given_to_nodes, .. } = self.file;
+        let table = if self.entries.iter().any(|entry| entry.keys == ["roles"]) { "roles" } else { "node" };
+        self.demand(
+            roles.iter().all(|role| role.command.is_some()),
+            &[table],
+            "expected a command in [node], or in each role",
+        )?;
+        self.demand(
+            roles.iter().filter(|role| role.count.is_none()).count() <= 1,
+            &[table],
+            "only one role may have no count",
+        )?;
+        self.demand(
+            roles.iter().any(|role| role.takes_clients()),
+            &[table],
+            "expected a role that takes clients",
+        )?;
+        let is_told = ["listen", "port", "client", "client_port", "peer_addr"]
+            .iter()
+            .any(|name| given_to_nodes.contains(*name));
+        let is_listed =
+            self.file.lists.iter().any(|(name, list)| list.with_self && given_to_nodes.contains(name));
+        let needs_none = client.stdio || client.protocol == Protocol::Exec || port.is_some();
+        let why = "the nodes are not told where to listen; use {listen} or {port}, or name their fixed port: port = 8080";
+        self.demand(is_told || is_listed || needs_none, &[table, "command"], why)?;
+        for role in roles {
+            role.files.keys().try_for_each(|name| {
+                self.demand(
+                    is_name(name),
+                    &[table, "files", name],
+                    "expected the name of a file, without a folder",
+                )
+            })?;
+            self.probe(role.ready.as_ref(), &[table, "ready"])?;
+            self.probe(role.healthy.as_ref(), &[table, "healthy"])?;
+        }
+        self.probe(leader.as_ref(), &["leader"])
+    }
+
+    fn probe(&self, probe: Option<&Probe>, keys: &[&str]) -> Result<(), Mistake> {
+        let Some(Probe { send, http, redis, command, log, .. }) = probe else { return Ok(()) };
+        let questions =
+            [send, http, log].into_iter().flatten().count() + [redis, command].into_iter().flatten().count();
+        self.demand(questions <= 1, keys, "expected only one of http, redis, send, command and log")?;
+        self.demand(
+            http.as_ref().is_none_or(|path| path.starts_with('/')),
+            keys,
+            "http: expected a path such as /health; tcp names another address",
+        )
+    }
+
+    fn client(&self) -> Result<(), Mistake> {
+        let protocol = self.file.client.protocol;
+        self.demand(
+            protocol != Protocol::Exec || self.file.client.command.is_some(),
+            &["client"],
+            "expected the command of the client",
+        )?;
+        self.demand(
+            !self.file.operations().is_empty(),
+            &["client"],
+            "expected at least one request, such as [requests.read]",
+        )?;
+        for Entry { keys, .. } in &self.entries {
+            let fits = match keys[..] {
+                ["client", "command"] => protocol == Protocol::Exec,
+                ["client", "stdio"] => protocol == Protocol::Maelstrom,
+                ["client", "operations"] => matches!(protocol, Protocol::Maelstrom | Protocol::Exec),
+                ["client", "local_reads"] => {
+                    matches!(protocol, Protocol::Etcd | Protocol::Zookeeper | Protocol::Nats)
+                }
+                ["client", "headers"] | ["requests", _, "method" | "path" | "body"] => {
+                    protocol == Protocol::Http
+                }
+                ["requests", _, "command" | "confirm"] => protocol == Protocol::Redis,
+                ["requests" | "errors"] => matches!(protocol, Protocol::Http | Protocol::Redis),
+                _ => continue,
+            };
+            self.demand(
+                fits,
+                keys,
+                format!("{} has no meaning with the protocol {protocol:?}", keys.join(".")).to_lowercase(),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn requests(&self) -> Result<(), Mistake> {
+        let types = RequestSpec::TYPES.map(|(kind, ..)| kind);
+        for (kind, request) in &self.file.requests {
+            self.demand(
+                types.contains(&kind.as_str()),
+                &["requests", kind],
+                unknown("request", kind, types),
+            )?;
+            if self.file.client.protocol == Protocol::Redis {
+                self.demand(
+                    request.command.is_some(),
+                    &["requests", kind],
+                    "expected a command such as \"GET {key}\"",
+                )?;
+            } else {
+                let is_path = request.path.as_ref().is_some_and(|path| path.starts_with('/'));
+                self.demand(is_path, &["requests", kind, "path"], "expected a path such as \"/kv/{key}\"")?;
+            }
+        }
+        Ok(())
+    }
+}

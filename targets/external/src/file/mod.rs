@@ -1,0 +1,210 @@
+//! The format of a target file. `harness/docs/target-file.md` explains each key.
+
+mod check;
+mod client;
+mod source;
+mod values;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroU16;
+
+use ordalia_node::NodeId;
+use ordalia_schedule::FaultKind;
+use serde::Deserialize;
+
+pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec};
+pub(crate) use source::Source;
+pub(crate) use values::{Pointer, Span, Words};
+
+/// A whole file, with the `[when]` tables of the chosen options merged into it.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Description {
+    pub name: Option<String>,
+    pub about: Option<String>,
+    #[serde(default)]
+    pub requires: Vec<String>,
+    pub install: Option<String>,
+    #[serde(default)]
+    pub network: Network,
+    pub port: Option<NonZeroU16>,
+    pub faults: Option<Vec<FaultKind>>,
+    pub settle: Option<Span>,
+    pub start_timeout: Option<Span>,
+    pub build: Option<Words>,
+    pub setup: Option<Words>,
+    #[serde(default)]
+    pub defaults: Defaults,
+    #[serde(default)]
+    pub options: BTreeMap<String, OptionSpec>,
+    #[serde(default)]
+    pub lists: BTreeMap<String, List>,
+    #[serde(default)]
+    pub node: Role,
+    /// In the order of their start. After reading, each has the keys of `node` that it lacked, and there is at least one.
+    #[serde(default)]
+    pub roles: Vec<Role>,
+    pub leader: Option<Probe>,
+    #[serde(default)]
+    pub several_leaders: bool,
+    pub client: ClientSpec,
+    #[serde(default)]
+    pub errors: Errors,
+    #[serde(default)]
+    pub requests: BTreeMap<String, RequestSpec>,
+    /// The placeholders in the commands, files and environments of the nodes.
+    #[serde(skip)]
+    pub given_to_nodes: BTreeSet<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Network {
+    #[default]
+    Auto,
+    Proxy,
+    Userns,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Defaults {
+    pub nodes: Option<NonZeroU16>,
+    pub workload: Option<String>,
+    pub rate: Option<f64>,
+    pub keys: Option<NonZeroU16>,
+    pub faults: Option<String>,
+    pub fault_interval: Option<Span>,
+    pub client_timeout: Option<Span>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct OptionSpec {
+    pub values: Vec<String>,
+    pub default: Option<String>,
+    pub about: String,
+}
+
+/// A placeholder whose value has a part for each of some nodes.
+#[derive(Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct List {
+    pub each: String,
+    pub join: String,
+    pub role: Option<String>,
+    pub with_self: bool,
+}
+
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Role {
+    pub name: String,
+    pub count: Option<NonZeroU16>,
+    pub clients: Option<bool>,
+    pub command: Option<Words>,
+    pub reset: Option<Words>,
+    pub env: BTreeMap<String, String>,
+    pub files: BTreeMap<String, String>,
+    pub working_folder: Option<String>,
+    pub data: Option<String>,
+    pub log: Option<String>,
+    pub ready: Option<Probe>,
+    pub healthy: Option<Probe>,
+}
+
+/// A question to a node, and what the answer must contain. Without a question, it is enough that a connection opens.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Probe {
+    pub tcp: Option<String>,
+    pub send: Option<String>,
+    pub http: Option<String>,
+    pub redis: Option<Words>,
+    pub command: Option<Words>,
+    pub log: Option<String>,
+    pub pointer: Option<Pointer>,
+    pub contains: Option<String>,
+}
+
+impl Default for List {
+    fn default() -> Self {
+        Self { each: "{peer_id}={peer_addr}".to_owned(), join: ",".to_owned(), role: None, with_self: false }
+    }
+}
+
+impl OptionSpec {
+    pub fn usual(&self) -> Option<&String> {
+        self.default.as_ref().or(self.values.first())
+    }
+}
+
+impl Role {
+    fn inherit(self, all: &Role) -> Self {
+        let all = all.clone();
+        Self {
+            command: self.command.or(all.command),
+            reset: self.reset.or(all.reset),
+            env: all.env.into_iter().chain(self.env).collect(),
+            files: all.files.into_iter().chain(self.files).collect(),
+            working_folder: self.working_folder.or(all.working_folder),
+            data: self.data.or(all.data),
+            log: self.log.or(all.log),
+            ready: self.ready.or(all.ready),
+            healthy: self.healthy.or(all.healthy),
+            ..self
+        }
+    }
+
+    pub fn takes_clients(&self) -> bool {
+        self.clients.unwrap_or(true)
+    }
+}
+
+impl Description {
+    fn complete(&mut self) {
+        let roles =
+            if self.roles.is_empty() { vec![self.node.clone()] } else { std::mem::take(&mut self.roles) };
+        self.roles = roles.into_iter().map(|role| role.inherit(&self.node)).collect();
+        self.lists.entry("peers".to_owned()).or_default();
+    }
+
+    /// The nodes of all roles that have a `count`, and whether another role takes the rest.
+    pub fn counted(&self) -> (u16, bool) {
+        let counts = self.roles.iter().filter_map(|role| role.count).map(NonZeroU16::get);
+        (counts.fold(0, u16::saturating_add), self.roles.iter().any(|role| role.count.is_none()))
+    }
+
+    /// Each role with its nodes.
+    pub fn cast(&self, nodes: u16) -> Vec<(&Role, Vec<NodeId>)> {
+        let (rest, mut all) = (nodes.saturating_sub(self.counted().0), NodeId::all(nodes).into_iter());
+        let count = |role: &Role| usize::from(role.count.map_or(rest, NonZeroU16::get));
+        self.roles.iter().map(|role| (role, all.by_ref().take(count(role)).collect())).collect()
+    }
+
+    /// Whether the nodes are given an address for peers, and another one for clients.
+    pub fn has_peer_port(&self) -> bool {
+        let uses = |names: [&str; 2]| names.iter().any(|name| self.given_to_nodes.contains(*name));
+        uses(["listen", "port"]) && uses(["client", "client_port"])
+    }
+
+    /// Whether the nodes are given a list with one of these placeholders.
+    pub fn lists_any(&self, names: &[&str]) -> bool {
+        let used = self.lists.iter().filter(|(name, _)| self.given_to_nodes.contains(*name));
+        used.flat_map(|(_, list)| crate::template::placeholders(&list.each))
+            .any(|(name, _)| names.contains(&name))
+    }
+
+    /// The types of request that the nodes understand.
+    pub fn operations(&self) -> Vec<String> {
+        let usual: &[&str] = match self.client.protocol {
+            Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
+            Protocol::Etcd | Protocol::Zookeeper => &["read", "write", "cas", "delete"],
+            Protocol::Exec | Protocol::Maelstrom | Protocol::Nats => &["read", "write", "cas"],
+        };
+        self.client
+            .operations
+            .clone()
+            .unwrap_or_else(|| usual.iter().map(|name| (*name).to_owned()).collect())
+    }
+}

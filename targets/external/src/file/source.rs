@@ -1,0 +1,92 @@
+//! Reads a target file. Every error has the file and the line.
+
+use ordalia_plan::unknown;
+use serde::Deserialize;
+use toml::de::{DeTable, DeValue, Deserializer};
+
+use super::Description;
+use super::check::{self, Mistake};
+use crate::template::Values;
+
+/// The text of a file.
+#[derive(Clone, Debug)]
+pub(crate) struct Source {
+    /// Its path, for errors.
+    pub name: String,
+    pub text: String,
+}
+
+impl Source {
+    /// The description with these options, and the usual values of the others.
+    pub fn read(&self, given: &Values) -> Result<Description, String> {
+        self.try_read(given).map_err(|(at, why)| {
+            let line = self.text.bytes().take(at).filter(|byte| *byte == b'\n').count();
+            format!("{}:{}: {why}", self.name, line + 1)
+        })
+    }
+
+    fn try_read(&self, given: &Values) -> Result<Description, Mistake> {
+        let mut root = DeTable::parse(&self.text).map_err(|error| mistake(&error))?;
+        let when = root.get_mut().remove("when");
+        let typed =
+            |root| Description::deserialize(Deserializer::from(root)).map_err(|error| mistake(&error));
+        let options = typed(root.clone())?.options;
+        for (name, values) in when.iter().map(table).next().transpose()?.into_iter().flatten() {
+            let (at, name) = (name.span().start, name.get_ref().as_ref());
+            let option = options
+                .get(name)
+                .ok_or_else(|| (at, unknown("option", name, options.keys().map(String::as_str))))?;
+            for (value, changes) in table(values)? {
+                let (at, value) = (value.span().start, value.get_ref().to_string());
+                if !option.values.contains(&value) {
+                    return Err((
+                        at,
+                        unknown(
+                            &format!("value of {name}"),
+                            &value,
+                            option.values.iter().map(String::as_str),
+                        ),
+                    ));
+                }
+                if given.get(name).or(option.usual()) == Some(&value) {
+                    merge(root.get_mut(), table(changes)?);
+                }
+            }
+        }
+        let mut description = typed(root.clone())?;
+        description.complete();
+        check::all(&mut description, root.get_ref())?;
+        Ok(description)
+    }
+}
+
+fn table<'a, 'i>(value: &'a toml::Spanned<DeValue<'i>>) -> Result<&'a DeTable<'i>, Mistake> {
+    value
+        .get_ref()
+        .as_table()
+        .ok_or_else(|| (value.span().start, "expected a table such as [when.OPTION.VALUE]".to_owned()))
+}
+
+fn merge<'i>(into: &mut DeTable<'i>, changes: &DeTable<'i>) {
+    for (key, value) in changes {
+        match (into.get_mut(key).map(toml::Spanned::get_mut), value.get_ref()) {
+            (Some(DeValue::Table(into)), DeValue::Table(changes)) => merge(into, changes),
+            _ => drop(into.insert(key.clone(), value.clone())),
+        }
+    }
+}
+
+/// Serde writes ``unknown field `a`, expected one of `b`, `c` ``. This adds the most similar name.
+fn mistake(error: &toml::de::Error) -> Mistake {
+    let message = error.message();
+    let mut names = message.split('`').skip(1).step_by(2);
+    let why = match (message.split(" `").next(), names.next()) {
+        (Some("unknown field"), Some(name)) => unknown("key", name, names),
+        (Some("unknown variant"), Some(name)) => unknown("value", name, names),
+        (Some("missing field"), Some(name)) => {
+            format!("{name:?} is missing; `ordalia new target NAME` writes an example")
+        }
+        _ => message.to_owned(),
+    };
+    (error.span().map_or(0, |span| span.start), why)
+}

@@ -1,0 +1,45 @@
+//! Any program as a target. A TOML file says how to start its nodes, and how clients talk to them.
+//!
+//! | | |
+//! |---|---|
+//! | `file/` | the format of the file, and its errors |
+//! | `system.rs` | a file as an entry of the catalog; `samples.rs` has the requests of `target check` |
+//! | `target.rs`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
+//! | `clients/` | one module for each protocol |
+//! | `stdio/` | the network and the services of Maelstrom programs |
+//! | `sink.rs` | Redis behind an HTTP service |
+//!
+//! The reference of the format is `harness/docs/target-file.md`. The files in `systems/` are built in.
+
+mod clients;
+mod deployment;
+mod file;
+mod lines;
+mod probe;
+mod process;
+mod samples;
+mod sink;
+mod stdio;
+mod system;
+mod target;
+mod template;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+pub use sink::behind_redis;
+pub use system::{load, shipped};
+
+/// The file that `ordalia new target` writes.
+pub const TEMPLATE: &str = include_str!("../template.toml");
+
+/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The beginning of a text from a program, in one line.
+fn excerpt(text: &str) -> String {
+    let mut letters = text.trim().chars().map(|letter| if letter.is_whitespace() { ' ' } else { letter });
+    let shown: String = letters.by_ref().take(200).collect();
+    shown + letters.next().map_or("", |_| "…")
+}

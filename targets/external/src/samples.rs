@@ -1,0 +1,82 @@
+//! The requests that `ordalia target check` sends.
+
+use ordalia_node::{Body, ErrorCode, Value};
+use ordalia_target::{Sample, Samples};
+use serde_json::json;
+
+use crate::file::{Description, Protocol};
+
+const ABSENT: &str = "if this answer means that there is no such key, list it under `absent` in [errors]";
+const MISMATCH: &str =
+    "if this answer means that the key has another value, list it under `mismatch` in [errors]";
+const REQUEST: &str = "compare the description of this request with what the server expects";
+const VALUE: &str = "check that the write sends {value}, and that `value` in [requests.read] points to it";
+const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
+
+fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
+    Sample { request: Body::of(request), expected: expected.map(|answer| Body::of(&answer)), remedy }
+}
+
+fn succeeds(request: &Value) -> Sample {
+    sample(request, Ok(json!({"type": format!("{}_ok", Body::of(request).kind())})), REQUEST)
+}
+
+pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
+    let mut samples = if supports.contains(&"write") { of_store(supports) } else { of_others() };
+    samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
+    samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
+    if file.leader.is_none()
+        && file.client.protocol != Protocol::Etcd
+        && file.lists_any(&["peer_addr", "peer_host", "peer_port"])
+    {
+        samples.advice.push("there is no [leader] probe, so no fault can aim at the leader".to_owned());
+    }
+    samples
+}
+
+fn of_store(supports: &[&str]) -> Samples {
+    let write = |key: &str, value: u64| json!({"type": "write", "key": key, "value": value});
+    let cas = |key: &str, from: u64| json!({"type": "cas", "key": key, "from": from, "to": 2});
+    let read = |key: &str| json!({"type": "read", "key": key});
+    let reads =
+        |value: u64, remedy| sample(&read("k1"), Ok(json!({"type": "read_ok", "value": value})), remedy);
+    let is_absent = |key| sample(&read(key), Err(ErrorCode::KeyDoesNotExist), ABSENT);
+    // Zero, because many programs take it for nothing.
+    let mut samples = Samples {
+        in_order: vec![is_absent("k1"), succeeds(&write("k1", 0)), reads(0, VALUE)],
+        update: Some(Body::of(&write("k0", 1))),
+        after_restart: Some(reads(0, KEPT)),
+        advice: Vec::new(),
+    };
+    if supports.contains(&"cas") {
+        let refused = sample(&cas("k1", 7), Err(ErrorCode::PreconditionFailed), MISMATCH);
+        samples.in_order.extend([refused, succeeds(&cas("k1", 0)), reads(2, REQUEST)]);
+        samples.after_restart = Some(reads(2, KEPT));
+    } else {
+        samples.advice.push("there is no cas request; with it, tests also find lost updates".to_owned());
+    }
+    if supports.contains(&"delete") {
+        samples.in_order.extend([
+            succeeds(&write("k2", 1)),
+            succeeds(&json!({"type": "delete", "key": "k2"})),
+            is_absent("k2"),
+        ]);
+    }
+    samples
+}
+
+fn of_others() -> Samples {
+    let requests = [
+        json!({"type": "topology", "topology": {}}),
+        json!({"type": "broadcast", "message": 1}),
+        json!({"type": "add", "element": 1, "delta": 1}),
+        json!({"type": "send", "key": "1", "msg": 1}),
+        json!({"type": "generate"}),
+        json!({"type": "echo", "echo": "hello"}),
+        json!({"type": "read"}),
+        json!({"type": "poll", "offsets": {"1": 0}}),
+        json!({"type": "commit_offsets", "offsets": {"1": 0}}),
+        json!({"type": "list_committed_offsets", "keys": ["1"]}),
+    ];
+    Samples { in_order: requests.iter().map(succeeds).collect(), ..Samples::default() }
+}

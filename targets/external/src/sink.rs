@@ -1,0 +1,98 @@
+//! Redis as the memory of an HTTP service that records each post once.
+
+use std::io::{self, BufRead, BufReader, Write};
+use std::net::{Ipv4Addr, TcpStream};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use ordalia_cluster::{LaunchSpec, PortBlock, installed_program};
+use ordalia_node::{ExternalService, ServiceReply, Value};
+use ordalia_target::Async;
+
+use crate::clients::{encode, plain};
+use crate::process::Process;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug)]
+struct Sink {
+    front: Box<dyn ExternalService>,
+    /// `None` after a failure, because a late answer would be taken for the next one.
+    redis: Option<BufReader<TcpStream>>,
+    _server: (Process, PortBlock),
+}
+
+/// Starts Redis with its files in a folder. Each record that the service accepts is stored in the hash `posts` under its `id`,
+/// and Redis decides whether it is the `first` with that id.
+///
+/// # Errors
+/// Redis is not installed, or does not start.
+pub fn behind_redis(
+    front: Box<dyn ExternalService>,
+    folder: &Path,
+) -> Async<'_, io::Result<Box<dyn ExternalService>>> {
+    Box::pin(async move {
+        let missing = || {
+            io::Error::other(
+                "redis-server is not installed; install it with: sudo apt-get install redis-server",
+            )
+        };
+        let (program, ports) =
+            (installed_program("redis-server").ok_or_else(missing)?, PortBlock::reserve()?);
+        let args = format!("--bind 127.0.0.1 --port {} --appendonly yes --logfile log", ports.first)
+            .split(' ')
+            .map(str::to_owned)
+            .collect();
+        let (data_folder, working_folder, log_file) =
+            (folder.to_owned(), Some(folder.to_owned()), folder.join("log"));
+        let (server, ..) = Process::start(LaunchSpec {
+            program,
+            args,
+            data_folder,
+            working_folder,
+            log_file,
+            ..LaunchSpec::default()
+        })
+        .await?;
+        let begun = Instant::now();
+        let redis = loop {
+            match TcpStream::connect((Ipv4Addr::LOCALHOST, ports.first)) {
+                Ok(redis) => break redis,
+                Err(error) if begun.elapsed() > TIMEOUT => {
+                    return Err(io::Error::other(format!("Redis: {error}{}", server.last_words())));
+                }
+                Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
+            }
+        };
+        redis.set_read_timeout(Some(TIMEOUT))?;
+        Ok(Box::new(Sink { front, redis: Some(BufReader::new(redis)), _server: (server, ports) })
+            as Box<dyn ExternalService>)
+    })
+}
+
+impl Sink {
+    /// Whether the record is new; `None` if Redis has failed.
+    fn store(&mut self, record: &Value) -> Option<bool> {
+        let (mut redis, mut answer) = (self.redis.take()?, String::new());
+        redis
+            .get_mut()
+            .write_all(encode(&["HSETNX", "posts", &plain(&record["id"]), &record.to_string()]).as_bytes())
+            .ok()?;
+        redis.read_line(&mut answer).ok()?;
+        self.redis = Some(redis);
+        answer.trim().strip_prefix(':').map(|added| added == "1")
+    }
+}
+
+impl ExternalService for Sink {
+    fn post(&mut self, time_ns: u64, path: &str, body: &Value, rng: &mut dyn FnMut() -> u64) -> ServiceReply {
+        let mut reply = self.front.post(time_ns, path, body, rng);
+        for event in reply.events.iter_mut().filter(|event| event.value.is_object()) {
+            let Some(is_new) = self.store(&event.value) else {
+                return ServiceReply { status: Some(500), events: Vec::new(), ..reply };
+            };
+            event.value["first"] = is_new.into();
+        }
+        reply
+    }
+}

@@ -1,0 +1,98 @@
+//! The requests that nodes have got, and the answers that are allowed.
+
+use ordalia_history::OpError;
+use ordalia_node::{NodeId, Value};
+use ordalia_workload::Reply;
+use tokio::sync::oneshot;
+
+use crate::clients::reply_of;
+
+/// A node and the number of its start.
+pub(super) type Incarnation = (NodeId, u32);
+
+struct Call {
+    client: String,
+    node: NodeId,
+    kind: String,
+    waiting: Option<oneshot::Sender<Reply>>,
+    answered_by: Option<Incarnation>,
+}
+
+/// All requests. The `msg_id` of each is its place, from 1.
+#[derive(Default)]
+pub(super) struct Calls {
+    all: Vec<Call>,
+    /// Whether a fault has repeated a message. A forwarded request may then be answered twice.
+    pub has_duplicates: bool,
+    served: u64,
+    ended: u64,
+}
+
+impl Calls {
+    pub fn count(&self) -> u64 {
+        self.all.len() as u64
+    }
+
+    pub fn open(&mut self, client: &str, node: NodeId, kind: &str) -> (u64, oneshot::Receiver<Reply>) {
+        let (waiting, answer) = oneshot::channel();
+        self.all.push(Call {
+            client: client.to_owned(),
+            node,
+            kind: kind.to_owned(),
+            waiting: Some(waiting),
+            answered_by: None,
+        });
+        (self.count(), answer)
+    }
+
+    fn get(&mut self, id: u64) -> Option<&mut Call> {
+        self.all.get_mut(usize::try_from(id).ok()?.checked_sub(1)?)
+    }
+
+    /// Gives a client its reply, unless it has one, or has given up.
+    pub fn complete(&mut self, id: u64, reply: Reply) {
+        let _ = self.get(id).and_then(|call| call.waiting.take()).map(|waiting| waiting.send(reply));
+    }
+
+    /// Takes a message to a client, and returns the id of its request. The error says why it is no answer.
+    ///
+    /// Any node may answer, and a new leader may answer again. Only one process that answers twice is wrong.
+    pub fn answer(&mut self, from: Incarnation, client: &str, body: &Value) -> Result<u64, String> {
+        let id = body["in_reply_to"]
+            .as_u64()
+            .ok_or("expected \"in_reply_to\" with the msg_id of a request in a message to a client")?;
+        let has_duplicates = self.has_duplicates;
+        let call = self
+            .get(id)
+            .filter(|call| call.client == client)
+            .ok_or_else(|| format!("it answers msg_id {id}, which {client} has never sent"))?;
+        if call.answered_by.replace(from) == Some(from) && !has_duplicates {
+            return Err(format!("it answers the {} request with msg_id {id} twice", call.kind));
+        }
+        let reply = reply_of(&call.kind, body)?;
+        self.complete(id, reply);
+        Ok(id)
+    }
+
+    /// Ends the requests that wait for a node.
+    pub fn abandon(&mut self, node: NodeId) {
+        for waiting in
+            self.all.iter_mut().filter(|call| call.node == node).filter_map(|call| call.waiting.take())
+        {
+            let _ = waiting.send(Reply::Lost(OpError::with_text(
+                "connection-closed",
+                "the node ended before it answered",
+            )));
+        }
+    }
+
+    pub fn note_end(&mut self, reply: &Reply) {
+        self.ended += 1;
+        self.served += u64::from(reply.is_answered());
+    }
+
+    /// How many requests of clients were served, of how many.
+    pub fn served(&self) -> (u64, u64) {
+        (self.served, self.ended)
+    }
+}

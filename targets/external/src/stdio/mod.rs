@@ -1,0 +1,222 @@
+//! Maelstrom programs: nodes that read messages on their standard input, and print those that they send.
+//!
+//! Source: `doc/protocol.md` and `doc/services.md` of Maelstrom 0.2.
+//!
+//! The *hub* holds the pipes of all nodes. It carries each message between nodes through the proxy of its link, so all link
+//! faults apply. This file has its tasks; `switch.rs` decides where each line goes.
+//!
+//! Maelstrom counts nodes from n0, and programs rely on that. So a program knows our last node as n0.
+
+mod calls;
+mod services;
+mod settings;
+mod switch;
+mod trace;
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, OnceLock};
+use std::time::Duration;
+
+use ordalia_cluster::Pipes;
+use ordalia_history::OpError;
+use ordalia_node::{Body, NodeId};
+use ordalia_record::Finding;
+use ordalia_target::{Async, Client, NodePlace};
+use ordalia_workload::Reply;
+use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
+use tokio::net::unix::pipe::{Receiver, Sender};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::mpsc;
+use tokio::time::{sleep, timeout};
+
+use crate::lines::line;
+use crate::{excerpt, lock};
+pub(crate) use settings::Settings;
+use switch::{Onward, Switch};
+
+/// The most lines that wait for a node or a link. Further ones are lost, as in a network.
+const QUEUE: usize = 100_000;
+
+type Queue = mpsc::Sender<String>;
+
+/// Its tasks end with the runtime.
+pub(crate) struct Hub {
+    settings: Settings,
+    switch: Mutex<Switch>,
+    links: BTreeMap<(NodeId, NodeId), Queue>,
+    complaint: Arc<OnceLock<String>>,
+}
+
+impl Hub {
+    pub fn start(
+        settings: Settings,
+        places: &[NodePlace],
+        complaint: Arc<OnceLock<String>>,
+    ) -> io::Result<Arc<Self>> {
+        let first = places.first().ok_or(ErrorKind::InvalidInput)?;
+        let links = places.iter().flat_map(|place| {
+            place.peers.iter().map(|(peer, address)| ((place.node, *peer), link(*address)))
+        });
+        let hub = Arc::new(Self {
+            settings,
+            switch: Mutex::new(Switch::new(first, settings)?),
+            links: links.collect(),
+            complaint,
+        });
+        for place in places {
+            let listener = std::net::TcpListener::bind(place.listen)?;
+            listener.set_nonblocking(true)?;
+            tokio::spawn(Arc::clone(&hub).listen(place.node, TcpListener::from_std(listener)?));
+        }
+        Ok(hub)
+    }
+
+    /// Where the cluster hands over the pipes of each incarnation of a node.
+    pub fn pipes_of(self: &Arc<Self>, node: NodeId) -> Pipes {
+        let (hub, (pipes, mut opened)) = (Arc::clone(self), mpsc::unbounded_channel());
+        tokio::spawn(async move {
+            while let Some((input, output)) = opened.recv().await {
+                hub.attend(node, input, output).await;
+            }
+        });
+        pipes
+    }
+
+    pub fn is_ready(&self, node: NodeId) -> Result<(), String> {
+        let why = "it has not answered init with init_ok; does it end each message with a newline, and flush its output?";
+        if lock(&self.switch).is_ready(node) { Ok(()) } else { Err(why.to_owned()) }
+    }
+
+    /// The violation of `--availability`.
+    pub fn unavailability(&self) -> Option<Finding> {
+        let ((served, all), required) = (lock(&self.switch).calls.served(), self.settings.availability);
+        let reason =
+            format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
+        let finding = Finding {
+            property: "required-availability".to_owned(),
+            kind: "unavailable".to_owned(),
+            time: 0,
+            reason,
+        };
+        ((served as f64) < required * all as f64).then_some(finding)
+    }
+
+    pub fn close(&self) {
+        lock(&self.switch).trace.close();
+    }
+
+    /// Serves one incarnation, until it ends or breaks the protocol.
+    async fn attend(&self, node: NodeId, input: Sender, output: Receiver) {
+        let ((queue, mut waiting), mut output) = (mpsc::channel(QUEUE), BufReader::new(output));
+        tokio::spawn(async move { write_all(waiting.recv().await, &mut waiting, input).await });
+        lock(&self.switch).up(node, queue);
+        for number in 1_u64.. {
+            let handled = match line(&mut output).await {
+                Ok(text) => self.handle(node, &text).map_err(|why| format!("{why}\n    {}", excerpt(&text))),
+                Err(error) if error.kind() == ErrorKind::InvalidData => Err(error.to_string()),
+                Err(_) => break,
+            };
+            if let Err(why) = handled {
+                self.complaint.get_or_init(|| format!("{node}, line {number} of its standard output: {why}"));
+                // Its pipes stay open until the run ends. Otherwise it would die, and that would hide the cause.
+                return std::future::pending().await;
+            }
+            // Lines come from a buffer, so a busy node would never let other tasks run.
+            tokio::task::consume_budget().await;
+        }
+        lock(&self.switch).down(node);
+    }
+
+    fn handle(&self, node: NodeId, text: &str) -> Result<(), String> {
+        let mut switch = lock(&self.switch);
+        let (queue, text, delay) = match switch.route(node, text)? {
+            Onward::Nothing => return Ok(()),
+            Onward::Peer(peer, text) => (self.links.get(&(node, peer)).cloned(), text, switch.latency()),
+            Onward::Back(text, trips) => {
+                (switch.input(node), text, (0..trips).map(|_| switch.latency()).sum())
+            }
+        };
+        let send = move || queue.map(|queue| queue.try_send(text));
+        if delay.is_zero() {
+            send();
+        } else {
+            tokio::spawn(async move {
+                sleep(delay).await;
+                send();
+            });
+        }
+        Ok(())
+    }
+
+    /// Gives a node what comes out of its links.
+    async fn listen(self: Arc<Self>, node: NodeId, listener: TcpListener) {
+        while let Ok((stream, _)) = listener.accept().await {
+            let (hub, mut stream) = (Arc::clone(&self), BufReader::new(stream));
+            tokio::spawn(async move {
+                while let Ok(text) = line(&mut stream).await {
+                    lock(&hub.switch).arrive(node, &text);
+                }
+            });
+        }
+    }
+}
+
+/// The queue of a link. It connects when it is first used.
+fn link(address: SocketAddr) -> Queue {
+    let (queue, mut waiting) = mpsc::channel(QUEUE);
+    tokio::spawn(async move {
+        while let Some(first) = waiting.recv().await {
+            if let Ok(stream) = TcpStream::connect(address).await {
+                // After an error, the next line connects again.
+                let _ = stream.set_nodelay(true);
+                let _ = write_all(Some(first), &mut waiting, stream).await;
+            }
+        }
+    });
+    queue
+}
+
+async fn write_all(
+    mut next: Option<String>,
+    waiting: &mut mpsc::Receiver<String>,
+    to: impl AsyncWrite + Unpin,
+) -> io::Result<()> {
+    let mut to = BufWriter::new(to);
+    while let Some(text) = next {
+        to.write_all((text + "\n").as_bytes()).await?;
+        if waiting.is_empty() {
+            to.flush().await?;
+        }
+        next = waiting.recv().await;
+    }
+    Ok(())
+}
+
+/// The client of one node.
+pub(crate) struct Caller {
+    hub: Arc<Hub>,
+    node: NodeId,
+    thread: usize,
+}
+
+impl Caller {
+    /// `name` is `c` and the number of the thread.
+    pub fn new(hub: &Arc<Hub>, node: NodeId, name: &str) -> Self {
+        Self { hub: Arc::clone(hub), node, thread: name.trim_start_matches('c').parse().unwrap_or_default() }
+    }
+}
+
+impl Client for Caller {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+        Box::pin(async move {
+            let (call, answer) = lock(&self.hub.switch).ask(self.thread, self.node, request);
+            let reply = timeout(within, answer).await.ok().and_then(Result::ok);
+            let reply = reply.unwrap_or_else(|| {
+                Reply::Lost(OpError::with_text("timeout", format!("no reply within {within:?}")))
+            });
+            lock(&self.hub.switch).end(self.thread, call, reply)
+        })
+    }
+}

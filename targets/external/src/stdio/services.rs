@@ -1,0 +1,166 @@
+//! The services that every node can send requests to. Faults do not reach them.
+//!
+//! | name | guarantee |
+//! |---|---|
+//! | `lin-kv` | linearizable |
+//! | `seq-kv` | sequentially consistent: a node may see an old state, but never an older one than before |
+//! | `lww-kv` | two replicas that are merged now and then; the write with the higher Lamport time wins |
+//! | `lin-tso` | each `ts` is higher than all before |
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+
+use ordalia_node::{ErrorCode, NodeId, Value};
+use rand::{Rng, RngExt};
+use serde_json::json;
+
+/// The number of old states of `seq-kv` that can still be seen.
+const OLD_STATES: usize = 32;
+
+#[derive(Default)]
+pub(super) struct Services {
+    linearizable: HashMap<Value, Value>,
+    sequential: Sequential,
+    last_write_wins: [Replica; 2],
+    timestamp: u64,
+}
+
+#[derive(Default)]
+struct Sequential {
+    newest: HashMap<Value, Value>,
+    /// The number of changes so far, and the key and former value of the last ones, the newest first.
+    changes: usize,
+    undo: VecDeque<(Value, Option<Value>)>,
+    /// The changes that each node has seen.
+    seen: BTreeMap<NodeId, usize>,
+}
+
+#[derive(Default)]
+struct Replica {
+    clock: u64,
+    /// Each value with its time and its replica.
+    values: HashMap<Value, ((u64, usize), Value)>,
+    /// The keys that were written since the last merge.
+    news: Vec<Value>,
+}
+
+fn error(code: ErrorCode, text: &str) -> Value {
+    json!({"type": "error", "code": code, "text": text})
+}
+
+/// The answer to a request for a key with this value, and the value that it writes.
+fn apply(request: &Value, value: Option<&Value>) -> (Value, Option<Value>) {
+    let swapped = || (json!({"type": "cas_ok"}), Some(request["to"].clone()));
+    match (request["type"].as_str().unwrap_or_default(), value) {
+        ("read", Some(value)) => (json!({"type": "read_ok", "value": value}), None),
+        ("write", _) => (json!({"type": "write_ok"}), Some(request["value"].clone())),
+        ("cas", Some(value)) if *value == request["from"] => swapped(),
+        ("cas", Some(value)) => (
+            error(ErrorCode::PreconditionFailed, &format!("the value is {value}, not {}", request["from"])),
+            None,
+        ),
+        ("cas", None) if request["create_if_not_exists"] == true => swapped(),
+        ("read" | "cas", None) => (error(ErrorCode::KeyDoesNotExist, "key does not exist"), None),
+        _ => (error(ErrorCode::NotSupported, "expected read, write or cas"), None),
+    }
+}
+
+impl Services {
+    /// The body of the answer.
+    pub fn answer(&mut self, service: &str, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
+        let key = &request["key"];
+        match service {
+            "lin-kv" => {
+                let (answer, written) = apply(request, self.linearizable.get(key));
+                self.linearizable.extend(written.map(|value| (key.clone(), value)));
+                answer
+            }
+            "seq-kv" => self.sequential.answer(node, request, rng),
+            "lww-kv" => self.at_any_replica(request, rng),
+            "lin-tso" if request["type"] == "ts" => {
+                self.timestamp += 1;
+                json!({"type": "ts_ok", "ts": self.timestamp - 1})
+            }
+            "lin-tso" => error(ErrorCode::NotSupported, "expected ts"),
+            _ => error(ErrorCode::NodeNotFound, &format!("there is no node or service {service:?}")),
+        }
+    }
+
+    fn at_any_replica(&mut self, request: &Value, rng: &mut impl Rng) -> Value {
+        let ([first, second], key, at) = (&mut self.last_write_wins, &request["key"], rng.random_range(0..2));
+        let (replica, other) = if at == 0 { (first, second) } else { (second, first) };
+        if rng.random_bool(0.25) {
+            replica.merge(other);
+        }
+        let (answer, written) = apply(request, replica.values.get(key).map(|(_, value)| value));
+        if let Some(value) = written {
+            replica.clock += 1;
+            replica.values.insert(key.clone(), ((replica.clock, at), value));
+            replica.news.push(key.clone());
+        }
+        answer
+    }
+}
+
+impl Replica {
+    fn merge(&mut self, other: &mut Self) {
+        self.clock = self.clock.max(other.clock);
+        for key in other.news.drain(..) {
+            let theirs = &other.values[&key];
+            if self.values.get(&key).is_none_or(|(own, _)| *own < theirs.0) {
+                self.values.insert(key, theirs.clone());
+            }
+        }
+    }
+}
+
+impl Sequential {
+    /// A request that would change nothing in some old state takes effect there. Others take effect in the newest one.
+    fn answer(&mut self, node: NodeId, request: &Value, rng: &mut impl Rng) -> Value {
+        let (key, seen) = (&request["key"], self.seen.entry(node).or_default());
+        let behind = rng.random_range(0..=self.undo.len().min(self.changes - *seen));
+        let undone = self.undo.iter().take(behind).rfind(|(changed, _)| changed == key);
+        let old = undone.map_or(self.newest.get(key), |(_, value)| value.as_ref());
+        let (answer, written) = apply(request, old);
+        if written.is_none() || written.as_ref() == old {
+            *seen = self.changes - behind;
+            return answer;
+        }
+        let (answer, written) = apply(request, self.newest.get(key));
+        if let Some(value) = written {
+            self.undo.push_front((key.clone(), self.newest.insert(key.clone(), value)));
+            self.undo.truncate(OLD_STATES);
+            self.changes += 1;
+        }
+        *seen = self.changes;
+        answer
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::SeedableRng;
+
+    use super::*;
+
+    /// What n2 reads after each of n1's writes 0, 1, … 199, and then a hundred times more.
+    fn reads(service: &str) -> Vec<Option<u64>> {
+        let (mut services, mut rng) = (Services::default(), rand_chacha::ChaCha8Rng::seed_from_u64(1));
+        let mut ask =
+            |node, request| services.answer(service, NodeId::new(node), &request, &mut rng)["value"].as_u64();
+        let step = |value| {
+            if value < 200 {
+                ask(1, json!({"type": "write", "key": 1, "value": value}));
+            }
+            ask(2, json!({"type": "read", "key": 1}))
+        };
+        (0..300).map(step).collect()
+    }
+
+    #[test]
+    fn each_store_is_as_weak_as_its_name_and_not_weaker() {
+        let [lin, seq, lww] = ["lin-kv", "seq-kv", "lww-kv"].map(reads);
+        assert!(lin.iter().copied().eq((0..300).map(|value| Some(value.min(199)))));
+        assert!(seq != lin && seq.is_sorted() && seq.last() == lin.last());
+        assert!(!lww.is_sorted() && lww[280..].iter().all(|value| *value == lww[299]));
+    }
+}

@@ -1,0 +1,92 @@
+//! The options of `maelstrom test` that concern the network.
+
+use std::time::Duration;
+
+use ordalia_node::Value;
+use rand::{Rng, RngExt};
+
+use crate::template::Values;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Settings {
+    mean_latency: Duration,
+    /// Turns a uniform number from 0 to 1 into a multiple of the mean.
+    distribution: fn(f64) -> f64,
+    /// Whether two of so many nodes are neighbours. The first is the lower one.
+    are_near: fn(usize, usize, usize) -> bool,
+    /// The share of the requests that must be served.
+    pub availability: f64,
+}
+
+impl Settings {
+    /// From the options of a file. Those that it does not have are as in Maelstrom.
+    pub fn of(options: &Values) -> Result<Self, String> {
+        let text = |name: &str| options.get(name).map_or("none", String::as_str);
+        let number = |name: &str, most: f64| match text(name) {
+            "none" => Ok(0.0),
+            "total" => Ok(most),
+            text => text
+                .parse()
+                .ok()
+                .filter(|number| (0.0..=most).contains(number))
+                .ok_or_else(|| format!("--{name}: expected 0 to {most}, found {text:?}")),
+        };
+        Ok(Self {
+            mean_latency: Duration::from_secs_f64(number("latency", 60_000.0)? / 1e3),
+            distribution: match text("latency-dist") {
+                "uniform" => |chance| 2.0 * chance,
+                "exponential" => |chance| (1.0 - chance).ln().abs(),
+                _ => |_| 1.0,
+            },
+            are_near: match text("topology") {
+                "line" => |low, high, _| low + 1 == high,
+                "total" => |_, _, _| true,
+                "tree" | "tree2" => |low, high, _| (high - 1) / 2 == low,
+                "tree3" => |low, high, _| (high - 1) / 3 == low,
+                "tree4" => |low, high, _| (high - 1) / 4 == low,
+                _ => in_grid,
+            },
+            availability: number("availability", 1.0)?,
+        })
+    }
+
+    pub(super) fn latency(&self, rng: &mut impl Rng) -> Duration {
+        self.mean_latency.mul_f64((self.distribution)(rng.random()))
+    }
+
+    /// The neighbours of each node, by the names that programs know.
+    pub(super) fn topology(&self, nodes: usize) -> Value {
+        let near = |one: usize| {
+            (0..nodes).filter(move |other| {
+                one != *other && (self.are_near)(one.min(*other), one.max(*other), nodes)
+            })
+        };
+        (0..nodes)
+            .map(|one| (format!("n{one}"), near(one).map(|other| format!("n{other}")).collect::<Value>()))
+            .collect()
+    }
+}
+
+fn in_grid(low: usize, high: usize, nodes: usize) -> bool {
+    let width = (nodes - 1).isqrt() + 1;
+    low + width == high || low + 1 == high && !high.is_multiple_of(width)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_topology_has_its_shape() {
+        for (name, of_n2) in [
+            ("grid", "n1 n5"),
+            ("line", "n1 n3"),
+            ("tree2", "n0 n5 n6"),
+            ("tree3", "n0"),
+            ("total", "n0 n1 n3 n4 n5 n6"),
+        ] {
+            let settings = Settings::of(&[("topology".to_owned(), name.to_owned())].into()).unwrap();
+            assert_eq!(settings.topology(7)["n2"], of_n2.split(' ').collect::<Value>(), "{name}");
+        }
+    }
+}

@@ -1,0 +1,302 @@
+//! Decides where each message goes, and checks that nodes keep to the protocol. It never waits.
+
+use std::io;
+use std::time::{Duration, Instant};
+
+use ordalia_history::OpError;
+use ordalia_node::{Body, NodeId, Value};
+use ordalia_record::Happened;
+use ordalia_target::NodePlace;
+use ordalia_workload::Reply;
+use rand::SeedableRng;
+use rand_chacha::ChaCha8Rng;
+use serde::Deserialize;
+use serde_json::json;
+use tokio::sync::oneshot;
+
+use super::calls::Calls;
+use super::services::Services;
+use super::trace::{Trace, summary};
+use super::{Queue, Settings};
+
+/// A node floods if it prints so many lines or bytes within this time, and more than a hundred lines for each request.
+const FLOOD_LINES: u64 = 100_000;
+const FLOOD_BYTES: usize = 1 << 30;
+const FLOOD_TIME: Duration = Duration::from_secs(15);
+/// The sender of the hub's own requests.
+const OWN_CLIENT: &str = "c9999";
+const TOPOLOGY: &str = "topology";
+
+/// What is left to do with a line.
+pub(super) enum Onward {
+    Nothing,
+    /// Send this over the link to a peer.
+    Peer(NodeId, String),
+    /// Give this to the same node, after so many trips through the network.
+    Back(String, u32),
+}
+
+struct Slot {
+    /// The name that programs know.
+    name: String,
+    input: Option<Queue>,
+    starts: u32,
+    is_ready: bool,
+    has_topology: bool,
+    /// Lines of peers that wait until it has answered init. Many programs handle messages in parallel.
+    early: Vec<String>,
+    output: Meter,
+}
+
+/// What a node has printed since some time, and the number of requests at that time.
+struct Meter {
+    since: Instant,
+    calls: u64,
+    lines: u64,
+    bytes: usize,
+}
+
+pub(super) struct Switch {
+    slots: Vec<Slot>,
+    settings: Settings,
+    pub calls: Calls,
+    pub trace: Trace,
+    services: Services,
+    /// The sender of each message between nodes, and whether it has arrived.
+    sent: Vec<(NodeId, bool)>,
+    /// The request that each incarnation gets once, from when a client first makes it.
+    topology: Option<Body>,
+    token: String,
+    rng: ChaCha8Rng,
+}
+
+impl Meter {
+    fn new(calls: u64) -> Self {
+        Self { since: Instant::now(), calls, lines: 0, bytes: 0 }
+    }
+
+    fn count(&mut self, text: &str, calls: u64) -> Result<(), String> {
+        if self.since.elapsed() > FLOOD_TIME {
+            *self = Self::new(calls);
+        }
+        (self.lines, self.bytes) = (self.lines + 1, self.bytes + text.len());
+        let (lines, requests) = (self.lines, calls - self.calls);
+        match lines >= FLOOD_LINES && lines > 100 * requests || self.bytes > FLOOD_BYTES {
+            true => Err(format!(
+                "it floods: {lines} lines with {} MB in {:.1?}, for {requests} requests",
+                self.bytes >> 20,
+                self.since.elapsed()
+            )),
+            false => Ok(()),
+        }
+    }
+}
+
+impl Switch {
+    pub fn new(place: &NodePlace, settings: Settings) -> io::Result<Self> {
+        let slot = |node: &NodeId| Slot {
+            name: format!("n{}", usize::from(node.number()) % place.nodes.len()),
+            input: None,
+            starts: 0,
+            is_ready: false,
+            has_topology: false, early: Vec::new(),
+            output: Meter::new(0),
+        };
+        Ok(Self {
+            slots: place.nodes.iter().map(slot).collect(),
+            settings,
+            calls: Calls::default(),
+            trace: Trace::create(&place.trace)?,
+            services: Services::default(),
+            sent: Vec::new(),
+            topology: None,
+            token: place.token.clone(),
+            rng: ChaCha8Rng::seed_from_u64(place.seed),
+        })
+    }
+
+    pub fn is_ready(&self, node: NodeId) -> bool {
+        self.slots[node.index()].is_ready
+    }
+
+    pub fn input(&self, node: NodeId) -> Option<Queue> {
+        self.slots[node.index()].input.clone()
+    }
+
+    pub fn latency(&mut self) -> Duration {
+        self.settings.latency(&mut self.rng)
+    }
+
+    pub fn up(&mut self, node: NodeId, input: Queue) {
+        let names: Vec<String> = (0..self.slots.len()).map(|number| format!("n{number}")).collect();
+        let slot = &mut self.slots[node.index()];
+        (slot.input, slot.starts, slot.has_topology) = (Some(input), slot.starts + 1, false);
+        let init = Body::of(&json!({"type": "init", "node_id": slot.name, "node_ids": names}));
+        self.trace.add(|| Happened::Up { node });
+        self.request(OWN_CLIENT, node, &init);
+    }
+
+    pub fn down(&mut self, node: NodeId) {
+        let slot = &mut self.slots[node.index()];
+        (slot.input, slot.is_ready) = (None, false);
+        self.calls.abandon(node);
+        self.trace.add(|| Happened::Down { node, why: "its output ended".to_owned() });
+    }
+
+    fn give(&self, node: NodeId, text: String) -> bool {
+        self.slots[node.index()].input.as_ref().is_some_and(|input| input.try_send(text).is_ok())
+    }
+
+    fn request(&mut self, client: &str, node: NodeId, request: &Body) -> (u64, oneshot::Receiver<Reply>) {
+        let (id, answer) = self.calls.open(client, node, request.kind());
+        let slot = &mut self.slots[node.index()];
+        let mut message = json!({"id": id, "src": client, "dest": slot.name, "body": request});
+        message["body"]["msg_id"] = id.into();
+        if !slot.is_ready && request.kind() != "init" {
+            self.calls
+                .complete(id, Reply::NotSent(OpError::with_text("connection-refused", "the node is down")));
+        } else if request.kind() == TOPOLOGY && std::mem::replace(&mut slot.has_topology, true) {
+            self.calls.complete(id, Reply::Answer(Body::of(&json!({"type": "topology_ok"}))));
+        } else {
+            self.give(node, message.to_string());
+        }
+        (id, answer)
+    }
+
+    /// Tells the topology to the nodes that have no client, or that were restarted.
+    fn spread_topology(&mut self) {
+        for node in NodeId::all(self.slots.len() as u16) {
+            let slot = &self.slots[node.index()];
+            if let Some(topology) =
+                self.topology.as_ref().filter(|_| slot.is_ready && !slot.has_topology).cloned()
+            {
+                self.request(OWN_CLIENT, node, &topology);
+            }
+        }
+    }
+
+    /// Sends the request of a client.
+    pub fn ask(&mut self, thread: usize, node: NodeId, request: &Body) -> (u64, oneshot::Receiver<Reply>) {
+        let topology =
+            || Body::of(&json!({"type": TOPOLOGY, TOPOLOGY: self.settings.topology(self.slots.len())}));
+        let request =
+            if request.kind() == TOPOLOGY { self.topology.get_or_insert_with(topology) } else { request }
+                .clone();
+        let (call, answer) = self.request(&format!("c{thread}"), node, &request);
+        self.spread_topology();
+        self.trace.add(|| Happened::Asked { node, thread, call, text: summary(&json!(request)) });
+        if self.is_ready(node) {
+            self.trace.add(|| Happened::Heard { node, call });
+        }
+        (call, answer)
+    }
+
+    /// Notes the end of a request. The answer to a topology says which one the node has really got.
+    pub fn end(&mut self, thread: usize, call: u64, reply: Reply) -> Reply {
+        let (text, replied) = match &reply {
+            Reply::Answer(_) => ("Ok".to_owned(), true),
+            Reply::Refused(refusal) => {
+                (format!("{}: {refusal}", if refusal.code.is_definite() { "Fail" } else { "Info" }), true)
+            }
+            Reply::NotSent(error) => (format!("Fail: {}", error.kind), false),
+            Reply::Lost(error) => (format!("Info: {}", error.kind), false),
+        };
+        self.trace.add(|| Happened::Ended { thread, call, text, replied });
+        self.calls.note_end(&reply);
+        match (&reply, &self.topology) {
+            (Reply::Answer(answer), Some(told)) if answer.kind() == "topology_ok" => {
+                Reply::Answer(Body::of(&json!({"type": answer.kind(), TOPOLOGY: told.get(TOPOLOGY)})))
+            }
+            _ => reply,
+        }
+    }
+
+    /// Takes a line that a node has printed. The error says how it breaks the protocol.
+    pub fn route(&mut self, node: NodeId, text: &str) -> Result<Onward, String> {
+        self.slots[node.index()].output.count(text, self.calls.count())?;
+        if text.is_empty() {
+            return Ok(Onward::Nothing);
+        }
+        let message = parse(text)?;
+        let (dest, body) = (message["dest"].as_str().unwrap_or_default(), &message["body"]);
+        match self.slots.iter().position(|slot| slot.name == dest).map(|at| NodeId::new(at as u16 + 1)) {
+            Some(to) if to == node => Ok(Onward::Back(text.to_owned(), 1)),
+            Some(to) => {
+                let number = self.sent.len();
+                self.sent.push((node, false));
+                self.trace.add(|| Happened::Sent { node, to, message: number as u64, text: summary(body) });
+                // The proxies tell messages apart by the beginning of their body, so the type must come first.
+                let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
+                Ok(Onward::Peer(
+                    to,
+                    format!(
+                        r#"{} {number} {{"id":{number},"src":{},"dest":"{dest}","body":{body}}}"#,
+                        self.token, message["src"]
+                    ),
+                ))
+            }
+            None if dest.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok()) => {
+                self.answer(node, dest, body).map(|()| Onward::Nothing)
+            }
+            None => {
+                let mut answer = self.services.answer(dest, node, body, &mut self.rng);
+                self.trace.add(|| Happened::Traced {
+                    node,
+                    event: dest.to_owned(),
+                    detail: format!("{} → {}", summary(body), summary(&answer)),
+                });
+                answer["in_reply_to"] = body["msg_id"].clone();
+                Ok(Onward::Back(
+                    json!({"id": 0, "src": dest, "dest": message["src"], "body": answer}).to_string(),
+                    2,
+                ))
+            }
+        }
+    }
+
+    fn answer(&mut self, node: NodeId, client: &str, body: &Value) -> Result<(), String> {
+        let call = self.calls.answer((node, self.slots[node.index()].starts), client, body)?;
+        match client {
+            OWN_CLIENT if body["type"] == "error" => return Err("it refuses init or topology".to_owned()),
+            OWN_CLIENT => self.slots[node.index()].is_ready = true,
+            _ => self.trace.add(|| Happened::Replied { node, call, text: summary(body) }),
+        }
+        self.spread_topology();
+        for line in std::mem::take(&mut self.slots[node.index()].early) {
+            self.arrive(node, &line);
+        }
+        Ok(())
+    }
+
+    /// Takes a line that has come over a link. It is lost if the node is down, or if a stranger has sent it.
+    pub fn arrive(&mut self, node: NodeId, line: &str) -> Option<()> {
+        let (number, text) = line.strip_prefix(&self.token)?.trim_start().split_once(' ')?;
+        let slot = &mut self.slots[node.index()];
+        if !slot.is_ready && (slot.input.is_some() || slot.starts == 0) {
+            slot.early.push(line.to_owned());
+            return None;
+        }
+        let message: u64 = number.parse().ok()?;
+        let (from, has_arrived) = self.sent.get_mut(message as usize)?;
+        self.calls.has_duplicates |= std::mem::replace(has_arrived, true);
+        let from = *from;
+        self.give(node, text.to_owned())
+            .then(|| self.trace.add(|| Happened::Received { node, from, message }))
+    }
+}
+
+fn parse(text: &str) -> Result<Value, String> {
+    if !text.trim_start().starts_with('{') {
+        return Err("this is not a message; if it is a log line, print it to standard error".to_owned());
+    }
+    let message: Value = serde_json::from_str(text).map_err(|error| {
+        format!("expected one message a line, but its JSON is broken at column {}", error.column())
+    })?;
+    match message["src"].is_string() && message["dest"].is_string() && message["body"].is_object() {
+        true => Ok(message),
+        false => Err(
+            "expected \"src\", \"dest\" and a \"body\"; print log lines to standard error"
+                .to_owned(),
+        ),
+    }
+}

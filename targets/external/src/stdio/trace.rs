@@ -1,0 +1,57 @@
+//! Writes `trace.jsonl`, from which the report draws the space–time diagram.
+
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+use std::time::Instant;
+
+use ordalia_node::{NodeId, Value};
+use ordalia_record::{Happened, TraceEvent};
+
+use crate::clients::plain;
+use crate::excerpt;
+
+/// About 30 MB.
+const MOST_EVENTS: u64 = 200_000;
+
+pub(super) struct Trace {
+    /// `None` when it is full, closed or broken. The verdict does not depend on it.
+    file: Option<BufWriter<File>>,
+    begun: Instant,
+    events: u64,
+}
+
+/// The type of a body, and the beginning of its fields.
+pub(super) fn summary(body: &Value) -> String {
+    let fields = body.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
+    let fields: Vec<String> = fields.map(|(name, value)| format!("{name}: {value}")).collect();
+    excerpt(&format!("{} {{ {} }}", plain(&body["type"]), fields.join(", ")))
+}
+
+impl Trace {
+    pub fn create(path: &Path) -> io::Result<Self> {
+        Ok(Self { file: Some(BufWriter::new(File::create(path)?)), begun: Instant::now(), events: 0 })
+    }
+
+    pub fn add(&mut self, what: impl FnOnce() -> Happened) {
+        let Some(file) = &mut self.file else { return };
+        self.events += 1;
+        let is_full = self.events == MOST_EVENTS;
+        let last = || Happened::Traced {
+            node: NodeId::new(1),
+            event: "trace-full".to_owned(),
+            detail: "later events are left out".to_owned(),
+        };
+        let event = TraceEvent {
+            at: self.begun.elapsed().as_nanos() as u64,
+            what: if is_full { last() } else { what() },
+        };
+        if serde_json::to_writer(&mut *file, &event).is_err() || writeln!(file).is_err() || is_full {
+            self.close();
+        }
+    }
+
+    pub fn close(&mut self) {
+        self.file = None;
+    }
+}

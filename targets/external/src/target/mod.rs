@@ -1,0 +1,310 @@
+//! A description with its options, as the runner sees it.
+
+mod network;
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use ordalia_cluster::LaunchSpec;
+use ordalia_node::{Group, NodeId, NodeInfo, Status};
+use ordalia_record::{Finding, TargetSettings};
+use ordalia_schedule::FaultKind;
+use ordalia_target::{Async, Client, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring};
+
+use crate::clients::{Caller, etcd, nats};
+use crate::deployment::{Deployment, Member};
+use crate::file::{Description, Probe, Protocol};
+use crate::process::{in_folder, run};
+use crate::stdio::{self, Hub};
+use crate::system::{Described, NETWORK};
+use crate::template::Values;
+
+/// The time limit of `build`, `reset` and `setup`.
+const COMMAND_LIMIT: Duration = Duration::from_secs(600);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A longer log ends the run, before the disk is full.
+const LONGEST_LOG: u64 = 1 << 30;
+
+pub(crate) struct External {
+    info: NodeInfo,
+    file: Arc<Description>,
+    given: Values,
+    /// All options, and `{folder}`.
+    common: Values,
+    links: network::Links,
+    faults: Vec<FaultKind>,
+    stdio: Option<stdio::Settings>,
+    deployment: OnceLock<Arc<Deployment>>,
+    hub: OnceLock<Arc<Hub>>,
+}
+
+/// Completes the files of a run when its nodes have stopped.
+struct Keeper(Arc<Deployment>, Option<Arc<Hub>>);
+
+impl Drop for Keeper {
+    fn drop(&mut self) {
+        // A node that never started has no log.
+        self.0.members.values().for_each(|member| drop(member.keep_log()));
+        self.1.iter().for_each(|hub| hub.close());
+    }
+}
+
+impl External {
+    pub fn new(system: &Described, given: &Values) -> Result<Self, String> {
+        let file = system.source.read(given)?;
+        let mut common = Values::from([("folder".to_owned(), system.folder.display().to_string())]);
+        for (name, option) in &file.options {
+            let value = given
+                .get(name)
+                .or(option.usual())
+                .ok_or_else(|| format!("{} needs --{name}: {}", system.info.name, option.about))?;
+            common.insert(name.clone(), value.clone());
+        }
+        let links = network::choose(&file, NETWORK.text(given))?;
+        Ok(Self {
+            info: system.info,
+            faults: network::faults(&file, &links),
+            stdio: file.client.stdio.then(|| stdio::Settings::of(&common)).transpose()?,
+            file: Arc::new(file),
+            given: given.clone(),
+            common,
+            links,
+            deployment: OnceLock::new(),
+            hub: OnceLock::new(),
+        })
+    }
+
+    fn deployment(&self) -> &Arc<Deployment> {
+        self.deployment.get().expect("the runner starts the companion before the nodes")
+    }
+
+    fn member_at(&self, address: SocketAddr) -> Result<&Member, String> {
+        self.deployment()
+            .members
+            .values()
+            .find(|member| member.place.listen == address)
+            .ok_or_else(|| format!("no node is at {address}"))
+    }
+
+    async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
+        let Member { role, place, .. } = member;
+        if let Some(probe) = self.file.leader.as_ref().filter(|_| role.takes_clients()) {
+            let probed = self.deployment().probe(member, probe, within).await?;
+            let status = Status::of(if probed.passes { "leader" } else { "follower" });
+            return Ok(if probe.pointer.is_some() { status.with("answer", probed.text) } else { status });
+        }
+        match self.hub.get() {
+            _ if self.file.client.protocol == Protocol::Etcd => {
+                return etcd::status(place.listen, within).await;
+            }
+            Some(hub) => hub.is_ready(place.node)?,
+            None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
+        }
+        Ok(Status::of(if role.name.is_empty() { "up" } else { &role.name }))
+    }
+
+    async fn has_one_leader(&self) -> Result<(), String> {
+        let mut leaders: Vec<&NodeId> = Vec::new();
+        for (node, member) in &self.deployment().members {
+            leaders.extend(
+                self.status_of(member, PROBE_TIMEOUT)
+                    .await
+                    .is_ok_and(|status| status.is_leader())
+                    .then_some(node),
+            );
+        }
+        if leaders.len() == 1 {
+            Ok(())
+        } else {
+            Err(format!("expected one node that passes the probe [leader], found {leaders:?}"))
+        }
+    }
+}
+
+impl Target for External {
+    fn settings(&self) -> TargetSettings {
+        TargetSettings { name: self.info.name.to_owned(), options: self.given.clone(), bugs: Vec::new() }
+    }
+
+    fn note(&self) -> Option<&str> {
+        self.links.as_ref().err().map(String::as_str)
+    }
+
+    fn supports(&self) -> &[&'static str] {
+        self.info.supports
+    }
+
+    fn supported_faults(&self) -> &[FaultKind] {
+        &self.faults
+    }
+
+    fn groups(&self, nodes: u16) -> Vec<Group> {
+        let has_leader = self.file.leader.is_some() || self.file.client.protocol == Protocol::Etcd;
+        let group = |(name, takes_clients)| {
+            let roles =
+                self.file.cast(nodes).into_iter().filter(|(role, _)| role.takes_clients() == takes_clients);
+            Group {
+                name,
+                nodes: roles.flat_map(|(_, nodes)| nodes).collect(),
+                takes_clients,
+                elects: takes_clients && has_leader,
+            }
+        };
+        [("nodes", true), ("helpers", false)]
+            .into_iter()
+            .map(group)
+            .filter(|group| !group.nodes.is_empty())
+            .collect()
+    }
+
+    fn wiring(&self) -> Wiring {
+        Wiring {
+            transport: self.links.clone().unwrap_or_default(),
+            ports: self.file.port.map_or(Ports::Block, |port| Ports::Fixed(port.get())),
+            has_peer_port: self.file.has_peer_port() && !self.file.client.stdio,
+        }
+    }
+
+    fn timing(&self) -> Timing {
+        let usual = Timing::default();
+        Timing {
+            start: self.file.start_timeout.map_or(usual.start, |span| span.0),
+            settle: self.file.settle.map_or(usual.settle, |span| span.0),
+        }
+    }
+
+    fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
+        self.file.cast(nodes).into_iter().map(|(_, nodes)| nodes).collect()
+    }
+
+    fn build<'a>(&'a self, run_folder: &'a Path) -> Async<'a, Result<(), String>> {
+        Box::pin(async move {
+            let Some(command) = &self.file.build else { return Ok(()) };
+            let spec = in_folder(command.render(&self.common), Path::new(&self.common["folder"]));
+            let spec = LaunchSpec {
+                data_folder: run_folder.to_owned(),
+                log_file: run_folder.join("build.log"),
+                ..spec
+            };
+            run(spec, COMMAND_LIMIT).await.map(drop).map_err(|why| format!("build: {why}"))
+        })
+    }
+
+    fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
+        let deployment = Arc::new(Deployment::new(&self.file, &self.common, places));
+        self.deployment
+            .set(Arc::clone(&deployment))
+            .map_err(|_| io::Error::other("this target has run already"))?;
+        let hub = self
+            .stdio
+            .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.complaint)))
+            .transpose()?;
+        Ok(Some(Box::new(Keeper(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
+    }
+
+    fn reset(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async move {
+            for (node, member) in &self.deployment().members {
+                let Some(command) = &member.role.reset else { continue };
+                run(self.deployment().launch(member, command), COMMAND_LIMIT)
+                    .await
+                    .map_err(|why| format!("reset of {node}: {why}"))?;
+            }
+            Ok(())
+        })
+    }
+
+    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+        let member = &self.deployment().members[&place.node];
+        LaunchSpec {
+            data_folder: member.path("{data}"),
+            log_file: member.path("{log}"),
+            files: member.render_all(&member.role.files),
+            pipes: self.hub.get().map(|hub| hub.pipes_of(place.node)),
+            ..member
+                .role
+                .command
+                .as_ref()
+                .map(|command| self.deployment().launch(member, command))
+                .unwrap_or_default()
+        }
+    }
+
+    fn ready(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<Option<u32>, String>> {
+        Box::pin(async move {
+            let member = self.member_at(address)?;
+            self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
+            let probe = member.role.ready.clone().unwrap_or_default();
+            self.deployment().demand(member, ("ready", &probe), PROBE_TIMEOUT).await.map(|()| None)
+        })
+    }
+
+    fn set_up(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async move {
+            let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
+            if let Some(command) = &self.file.setup {
+                run(self.deployment().launch(first, command), COMMAND_LIMIT)
+                    .await
+                    .map_err(|why| format!("setup: {why}"))?;
+            }
+            if self.file.client.protocol == Protocol::Nats {
+                nats::create_bucket(first.place.listen, first.place.nodes.len(), self.timing().start).await?;
+            }
+            Ok(())
+        })
+    }
+
+    fn health(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async move {
+            for (node, member) in &self.deployment().members {
+                let Some(probe) = &member.role.healthy else { continue };
+                self.deployment()
+                    .demand(member, ("healthy", probe), PROBE_TIMEOUT)
+                    .await
+                    .map_err(|why| format!("{node}: {why}"))?;
+            }
+            if self.file.leader.is_none() || self.file.several_leaders {
+                Ok(())
+            } else {
+                self.has_one_leader().await
+            }
+        })
+    }
+
+    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
+        Box::pin(async move {
+            Ok(NodeReport {
+                pid: None,
+                fsyncs: None,
+                status: self.status_of(self.member_at(address)?, within).await?,
+            })
+        })
+    }
+
+    fn complaint(&self) -> Option<String> {
+        let deployment = self.deployment.get()?;
+        let flooding = deployment.members.iter().find(|(_, member)| member.log_bytes() > LONGEST_LOG);
+        deployment
+            .complaint
+            .get()
+            .cloned()
+            .or(flooding.map(|(node, _)| format!("{node} floods its log, which has more than 1 GB")))
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        self.hub.get().and_then(|hub| hub.unavailability()).into_iter().collect()
+    }
+
+    fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
+        match (self.hub.get(), address) {
+            (Some(hub), _) => Box::new(stdio::Caller::new(hub, node, name)),
+            (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
+                ordalia_zookeeper::client(server, !self.file.client.local_reads)
+            }
+            _ => Box::new(Caller::new(self.deployment(), node, name)),
+        }
+    }
+}

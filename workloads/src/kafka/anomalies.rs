@@ -1,0 +1,169 @@
+//! The anomalies of logs, by the names of Jepsen's Kafka checker.
+//!
+//! Offsets may have gaps, so a *skip* needs an offset that is known to exist. A message that no poll returned is *lost* if
+//! a poll has returned a later one. Otherwise it is *unseen*, which Maelstrom's description of the workload allows.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use ordalia_checker::wording::{describe, show};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_history::{Operation, Outcome, Value};
+use serde::Deserialize;
+
+use super::{Messages, NAME};
+
+const KINDS: &[&str] = &[
+    "inconsistent-offsets",
+    "duplicate",
+    "lost-write",
+    "G1a",
+    "nonmonotonic-send",
+    "nonmonotonic-poll",
+    "int-nonmonotonic-poll",
+    "poll-skip",
+    "int-poll-skip",
+];
+
+/// The operations on one key.
+#[derive(Default)]
+struct Log<'a> {
+    sends: Vec<&'a Operation>,
+    polls: Vec<(&'a Operation, Vec<(i64, Value)>)>,
+}
+
+/// The message at each known offset, and the operation that showed it.
+type Known<'a> = BTreeMap<i64, (&'a Value, &'a Operation)>;
+/// Reports an anomaly: its kind, the operation, and the rest of the sentence.
+type Report<'a> = &'a mut dyn FnMut(&'static str, &Operation, String);
+
+pub(super) struct Anomalies;
+
+impl Checker for Anomalies {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let (logs, mut findings, mut unseen) = (logs(&seen.operations), Findings::of(KINDS), 0);
+        for (key, log) in &logs {
+            let report: Report<'_> = &mut |kind, one, text| {
+                findings.broken(kind, || format!("{kind}: key {key}: {} {text}", describe(one)))
+            };
+            let known = log.offsets(report);
+            unseen += log.check_sends(report);
+            log.check_polls(key, &known, report);
+        }
+        if logs.values().all(|log| log.polled().next().is_none()) {
+            findings.unknown("nothing", || "no poll returned a message".to_owned());
+        }
+        findings.detail("unseen", unseen);
+        findings.conclude()
+    }
+}
+
+fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
+    let mut logs: BTreeMap<String, Log<'_>> = BTreeMap::new();
+    for one in operations {
+        if let Some(key) = one.key.as_ref().filter(|_| one.f == "send") {
+            logs.entry(key.as_str().map_or_else(|| key.to_string(), str::to_owned))
+                .or_default()
+                .sends
+                .push(one);
+        } else if one.f == "poll" && one.outcome == Outcome::Ok {
+            for (key, pairs) in Messages::deserialize(&one.output).unwrap_or_default() {
+                logs.entry(key).or_default().polls.push((one, pairs));
+            }
+        }
+    }
+    logs
+}
+
+impl Log<'_> {
+    fn acknowledged(&self) -> impl Iterator<Item = (i64, &Value, &Operation)> {
+        let acknowledged = self.sends.iter().filter(|send| send.outcome == Outcome::Ok);
+        acknowledged.filter_map(|send| Some((send.output.as_i64()?, &send.input, *send)))
+    }
+
+    fn polled(&self) -> impl Iterator<Item = (i64, &Value, &Operation)> {
+        self.polls
+            .iter()
+            .flat_map(|(poll, pairs)| pairs.iter().map(|(offset, message)| (*offset, message, *poll)))
+    }
+
+    /// Each offset must have one message, and each message one offset and a send.
+    fn offsets(&self, report: Report<'_>) -> Known<'_> {
+        let possible = self.sends.iter().filter(|send| send.outcome != Outcome::Fail);
+        let mut places: HashMap<&Value, Option<i64>> = possible.map(|send| (&send.input, None)).collect();
+        let mut known = Known::new();
+        for (offset, message, one) in self.acknowledged().chain(self.polled()) {
+            let shows = || format!("has message {} at offset {offset}", show(message));
+            let (other, witness) = *known.entry(offset).or_insert((message, one));
+            if other != message {
+                report(
+                    "inconsistent-offsets",
+                    one,
+                    format!("{}, but {} has {} there", shows(), describe(witness), show(other)),
+                );
+            }
+            match places.get_mut(message).map(|place| *place.get_or_insert(offset)) {
+                None => report("G1a", one, format!("{}, whose send failed or never happened", shows())),
+                Some(place) if place != offset => {
+                    report("duplicate", one, format!("{}, but it is also at {place}", shows()))
+                }
+                Some(_) => {}
+            }
+        }
+        known
+    }
+
+    /// Returns the number of unseen messages.
+    fn check_sends(&self, report: Report<'_>) -> usize {
+        let polled: BTreeSet<i64> = self.polled().map(|(offset, ..)| offset).collect();
+        let (mut last, mut unseen) = (HashMap::new(), 0);
+        for (offset, _, send) in self.acknowledged() {
+            if let Some(before) = last.insert(send.process, offset).filter(|before| *before >= offset) {
+                report(
+                    "nonmonotonic-send",
+                    send,
+                    format!("got offset {offset}, after the same process had got {before}"),
+                );
+            }
+            match polled.range(offset..).next() {
+                Some(later) if *later > offset => report(
+                    "lost-write",
+                    send,
+                    format!("got offset {offset}; polls returned {later}, but never that one"),
+                ),
+                Some(_) => {}
+                None => unseen += 1,
+            }
+        }
+        unseen
+    }
+
+    fn check_polls(&self, key: &str, known: &Known<'_>, report: Report<'_>) {
+        for (poll, pairs) in &self.polls {
+            let (mut due, mut kinds) =
+                (poll.input[key].as_i64().unwrap_or(0), ("nonmonotonic-poll", "poll-skip"));
+            for &(offset, _) in pairs {
+                if offset < due {
+                    report(kinds.0, poll, format!("returned offset {offset}; expected {due} or a later one"));
+                } else if let Some((skipped, (_, witness))) = known.range(due..offset).next() {
+                    report(
+                        kinds.1,
+                        poll,
+                        format!(
+                            "returned offset {offset} and skipped {skipped}, which {} shows",
+                            describe(witness)
+                        ),
+                    );
+                }
+                (due, kinds) = (offset.saturating_add(1), ("int-nonmonotonic-poll", "int-poll-skip"));
+            }
+        }
+    }
+}

@@ -1,0 +1,187 @@
+//! `kafka`, as defined by Maelstrom: clients append messages to logs, poll them, and commit how far they have read.
+//!
+//! | operation | argument | result |
+//! |---|---|---|
+//! | `send` | the message | its offset |
+//! | `poll` | the first offset of each key | `[offset, message]` pairs of each key |
+//! | `commit_offsets` | the last polled offset of each key | the same |
+//! | `list_committed_offsets` | keys | offsets; the client goes on from there, like a new consumer |
+
+mod anomalies;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
+use ordalia_history::{Event, EventType, Value};
+use ordalia_node::Body;
+use ordalia_workload::generators::{self, ClientGenerator};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde::Deserialize;
+use serde_json::json;
+
+use crate::keys::rng;
+use crate::settings::{lenient_stats, paced};
+use anomalies::Anomalies;
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "kafka";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["send", "poll", COMMIT, LIST];
+const COMMIT: &str = "commit_offsets";
+const LIST: &str = "list_committed_offsets";
+/// The usual number of logs in use, and the operations after which the oldest one is replaced.
+const KEYS: u64 = 4;
+const OPERATIONS_PER_KEY: u64 = 100;
+
+/// The checker of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: NAME,
+    about: "each offset of a log has one message, and polls neither skip a message nor go back",
+    make: |_| Box::new(Anomalies),
+}];
+
+type Offsets = BTreeMap<String, i64>;
+type Messages = BTreeMap<String, Vec<(i64, Value)>>;
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum Answer {
+    SendOk { offset: i64 },
+    // Go writes an empty list as null.
+    PollOk { msgs: BTreeMap<String, Option<Vec<(i64, Value)>>> },
+    CommitOffsetsOk,
+    ListCommittedOffsetsOk { offsets: Offsets },
+}
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Kafka(pub WorkloadSettings);
+
+/// The highest offset of each key in the result of a poll.
+fn highest(result: &Value) -> Offsets {
+    let messages = Messages::deserialize(result).unwrap_or_default();
+    messages
+        .into_iter()
+        .filter_map(|(key, pairs)| Some((key, pairs.iter().map(|pair| pair.0).max()?)))
+        .collect()
+}
+
+fn unkeyed(f: &'static str, value: Value) -> Op {
+    Op { f, key: None, value }
+}
+
+/// The operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: u64,
+    /// The operations of all threads so far. It gives each message a number of its own.
+    operations: Arc<AtomicU64>,
+    positions: Offsets,
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        let number = self.operations.fetch_add(1, Relaxed);
+        let result =
+            |f: &str| last.filter(|last| last.kind == EventType::Ok && last.f == f).map(|last| &last.value);
+        if let Some(polled) = result("poll").map(highest).filter(|polled| !polled.is_empty()) {
+            self.positions.extend(polled.iter().map(|(key, offset)| (key.clone(), offset.saturating_add(1))));
+            return Some(unkeyed(COMMIT, json!(polled)));
+        }
+        if let Some(committed) = result(LIST) {
+            self.positions = Offsets::deserialize(committed).unwrap_or_default();
+        }
+        let oldest = number / OPERATIONS_PER_KEY;
+        let keys = (oldest..oldest + self.keys).map(|key| key.to_string());
+        Some(match self.rng.random_range(0..10) {
+            0 => unkeyed(LIST, keys.collect()),
+            1..5 => unkeyed(
+                "poll",
+                keys.map(|key| (key.clone(), self.positions.get(&key).map_or(0, |at| 0.max(*at)))).collect(),
+            ),
+            _ => Op {
+                f: "send",
+                key: Some((oldest + self.rng.random_range(0..self.keys)).to_string().into()),
+                value: number.into(),
+            },
+        })
+    }
+}
+
+impl Workload for Kafka {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn converges(&self) -> bool {
+        true
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (seed, keys, operations) = (self.0.seed, self.0.shape.keys_or(KEYS), Arc::default());
+        let client = move |thread| Client {
+            rng: rng(seed, thread),
+            keys,
+            operations: Arc::clone(&operations),
+            positions: Offsets::new(),
+        };
+        paced(&self.0, generators::per_client(client))
+    }
+
+    /// Each thread polls its share of the logs from their beginning, until nothing new comes.
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        let (keys, threads) =
+            (invoked / OPERATIONS_PER_KEY + self.0.shape.keys_or(KEYS), self.0.threads as u64);
+        Box::new(generators::per_client(move |thread| {
+            let (mut key, mut position) = (thread as u64, 0);
+            move |last: Option<&Event>| {
+                if let Some(last) = last.filter(|last| last.kind == EventType::Ok) {
+                    let reached =
+                        highest(&last.value).remove(&key.to_string()).filter(|reached| *reached >= position);
+                    (key, position) =
+                        reached.map_or((key + threads, 0), |reached| (key, reached.saturating_add(1)));
+                }
+                (key < keys).then(|| unkeyed("poll", json!({key.to_string(): position})))
+            }
+        }))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Body::of(&match op.f {
+            "send" => json!({"type": op.f, "key": op.key, "msg": op.value}),
+            LIST => json!({"type": op.f, "keys": op.value}),
+            _ => json!({"type": op.f, "offsets": op.value}),
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match (op.f, reply.answer()) {
+            ("send", Some(Answer::SendOk { offset })) => Completion::ok(offset.into()),
+            ("poll", Some(Answer::PollOk { msgs })) => Completion::ok(
+                msgs.into_iter().map(|(key, pairs)| (key, json!(pairs.unwrap_or_default()))).collect(),
+            ),
+            (COMMIT, Some(Answer::CommitOffsetsOk)) => Completion::ok(op.value.clone()),
+            (LIST, Some(Answer::ListCommittedOffsetsOk { offsets })) => Completion::ok(json!(offsets)),
+            ("poll" | LIST, _) => Completion::unread(op, reply),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let stats = lenient_stats().expecting(["send", "poll"]).sparing([COMMIT, LIST]);
+        vec![
+            Box::new(Anomalies),
+            Box::new(stats),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,71 @@
+//! `register` for targets that need something else: `plain-register` has no cas, and the keys of Maelstrom's `lin-kv` are
+//! numbers.
+
+use ordalia_checker::{Availability, Checker, Recovery, models};
+use ordalia_history::Value;
+use ordalia_node::Body;
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
+use serde_json::json;
+
+use super::{REQUIRES, Register};
+use crate::settings::{key_text, lenient_stats};
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub enum Variant {
+    /// A read takes the place of each cas.
+    Plain(Register),
+    /// Keys are numbers.
+    LinKv(Register),
+}
+
+impl Variant {
+    fn register(&self) -> &Register {
+        let (Variant::Plain(register) | Variant::LinKv(register)) = self;
+        register
+    }
+
+    fn adapted(self, operations: Box<dyn Generator>) -> Box<dyn Generator> {
+        let adapt = move |op: Op| match self {
+            Variant::Plain(_) if op.f == "cas" => Op { f: "read", value: Value::Null, ..op },
+            Variant::Plain(_) => op,
+            Variant::LinKv(_) => Op { key: key_text(&op).trim_start_matches('k').parse().ok(), ..op },
+        };
+        Box::new(generators::map(adapt, operations))
+    }
+}
+
+impl Workload for Variant {
+    fn name(&self) -> &'static str {
+        if matches!(self, Variant::Plain(_)) { "plain-register" } else { "lin-kv" }
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        if matches!(self, Variant::Plain(_)) { &["read", "write"] } else { REQUIRES }
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        self.adapted(self.register().load())
+    }
+
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        self.adapted(self.register().final_phase(invoked))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let mut request = json!(self.register().request(op));
+        request["key"] = json!(op.key);
+        Body::of(&request)
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        self.register().complete(op, request, reply)
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        // Maelstrom's usual load is five requests a second.
+        let stats = lenient_stats().expecting(self.requires().iter().copied());
+        let linearizable = models::Register::with_cas(Value::Null).checker();
+        vec![linearizable, Box::new(stats), Box::new(Availability::default()), Box::new(Recovery::default())]
+    }
+}

@@ -1,0 +1,222 @@
+//! `set`: Jepsen's test for lost writes, on any key-value store. Each key is written once, and read at the end.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::wording::{by_key, describe, of_key};
+use ordalia_checker::{
+    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
+    Verdict, View,
+};
+use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_node::Body;
+use ordalia_verdict::text::{count, many, time};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+
+use crate::Register;
+use crate::settings::paced;
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "set";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["read", "write"];
+/// The number of faults that the verdict names.
+const NAMED: usize = 5;
+/// The time that replicas have to catch up before the reads.
+const SETTLE_NS: u64 = 1_000_000_000;
+
+/// The checker of this workload.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "lost-writes",
+    about: "a key that was written once has its value at the end, unless the write failed",
+    make: |_| Box::new(LostWrites),
+}];
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct Set(pub WorkloadSettings);
+
+fn operation(f: &'static str, number: u64, value: Value) -> Op {
+    Op { f, key: Some(format!("k{number}").into()), value }
+}
+
+impl Workload for Set {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn converges(&self) -> bool {
+        true
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let shape = self.0.shape;
+        paced(
+            &self.0,
+            generators::ops((0..).map(move |number| operation("write", number, shape.padded(number.into())))),
+        )
+    }
+
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        let threads = self.0.threads as u64;
+        let reads = generators::per_client(move |thread| {
+            let mut number = thread as u64;
+            move |last: Option<&Event>| {
+                number += if last.is_some_and(|last| last.kind == EventType::Ok) { threads } else { 0 };
+                (number < invoked).then(|| operation("read", number, Value::Null))
+            }
+        });
+        Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Register::new(&self.0).request(op)
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        Register::new(&self.0).complete(op, request, reply)
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let stats = Stats::default().expecting(REQUIRES.iter().copied());
+        vec![
+            Box::new(LostWrites),
+            Box::new(stats),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+/// What became of the writes.
+#[derive(Default)]
+struct Fates<'a> {
+    acknowledged: usize,
+    lost: Vec<&'a Operation>,
+    /// Reads of a value that no write, or only a failed one, explains.
+    unexpected: Vec<&'a Operation>,
+    /// Keys that were not written exactly once, or not read after an acknowledged write.
+    unjudged: usize,
+}
+
+impl<'a> Fates<'a> {
+    fn of(operations: &'a [Operation]) -> Self {
+        let mut fates = Self::default();
+        for of in by_key(operations).into_iter().filter(|of| of.key.is_some()) {
+            let (reads, writes): (Vec<&Operation>, Vec<_>) =
+                of.operations.into_iter().partition(|one| one.f == "read");
+            let [write] = writes[..] else {
+                fates.unjudged += 1;
+                continue;
+            };
+            let is_later = |read: &&Operation| {
+                read.outcome == Outcome::Ok && Some(read.invoked_ns) >= write.completed_ns
+            };
+            fates.acknowledged += usize::from(write.outcome == Outcome::Ok);
+            match (write.outcome, reads.into_iter().rfind(is_later)) {
+                (Outcome::Ok, None) => fates.unjudged += 1,
+                (Outcome::Ok, Some(read)) if read.output.is_null() => fates.lost.push(write),
+                (outcome, Some(read))
+                    if !read.output.is_null() && (outcome == Outcome::Fail || read.output != write.input) =>
+                {
+                    fates.unexpected.push(read);
+                }
+                _ => {}
+            }
+        }
+        fates.lost.sort_by_key(|write| write.invoked_ns);
+        fates
+    }
+}
+
+/// The node of a write, and the fault that is nearest in time: `n1 during kill n2`.
+fn occasion(write: &Operation, faults: &[FaultWindow]) -> String {
+    let at = write.invoked_ns;
+    let distance = |fault: &&FaultWindow| {
+        fault.start_ns.saturating_sub(at).max(at.saturating_sub(fault.end_ns.unwrap_or(u64::MAX)))
+    };
+    let when = faults.iter().min_by_key(distance).map(|fault| {
+        let relation = if at < fault.start_ns {
+            "before"
+        } else if distance(&fault) == 0 {
+            "during"
+        } else {
+            "after"
+        };
+        format!("{relation} fault {}, {}", fault.fault, fault.label)
+    });
+    format!(
+        "{} {}",
+        write.node.as_ref().map_or("a node", |node| node.as_str()),
+        when.as_deref().unwrap_or("without any fault")
+    )
+}
+
+struct LostWrites;
+
+impl Checker for LostWrites {
+    fn name(&self) -> &str {
+        "lost-writes"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let Fates { acknowledged, lost, unexpected, unjudged } = Fates::of(&seen.operations);
+        let (mut judgement, faults) = (Judgement::new(Verdict::Valid), fault_windows(seen.events));
+        let mut groups: BTreeMap<String, Vec<&Operation>> = BTreeMap::new();
+        lost.iter().for_each(|write| groups.entry(occasion(write, &faults)).or_default().push(write));
+        let mut groups = Vec::from_iter(groups);
+        groups.sort_by_key(|(_, writes)| std::cmp::Reverse(writes.len()));
+        for (at, (occasion, writes)) in groups.iter().take(NAMED).enumerate() {
+            let all = format!(
+                "{} of {} lost; ",
+                count(lost.len() as u64),
+                many(acknowledged, "acknowledged write")
+            );
+            let (head, first) = (if at == 0 { all.as_str() } else { "" }, writes[0]);
+            let example =
+                format!("{}{} at {}", of_key(first.key.as_ref()), describe(first), time(first.invoked_ns));
+            judgement.broken(
+                "lost",
+                format!(
+                    "{head}{} of them went to {occasion}. The first: {example}",
+                    count(writes.len() as u64)
+                ),
+            );
+        }
+        if let Some(read) = unexpected.first() {
+            let reason = format!(
+                "{}{} found a value whose write had failed, or that nobody wrote",
+                of_key(read.key.as_ref()),
+                describe(read)
+            );
+            judgement.broken("unexpected", reason);
+        }
+        if unjudged > 0 || acknowledged == 0 {
+            let found = format!(
+                "{} and {} without that",
+                many(acknowledged, "acknowledged write"),
+                many(unjudged, "key")
+            );
+            judgement.because(
+                Verdict::Unknown,
+                format!("expected one write and a later read of each key, found {found}"),
+            );
+        }
+        judgement.detail("acknowledged", acknowledged);
+        judgement.detail("lost_count", lost.len());
+        judgement.detail("unexpected_count", unexpected.len());
+        judgement
+    }
+
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let lost = Fates::of(&run.history.operations).lost.len();
+        vec![Figure::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64)]
+    }
+}

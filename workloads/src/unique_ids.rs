@@ -1,0 +1,59 @@
+//! `unique-ids`, as defined by Maelstrom: no identifier is generated twice.
+
+use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_history::Value;
+use ordalia_node::Body;
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use serde_json::json;
+
+use crate::settings::{lenient_stats, paced};
+
+/// The name on the command line.
+pub(crate) const NAME: &str = "unique-ids";
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["generate"];
+
+const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub struct UniqueIds(pub WorkloadSettings);
+
+impl Workload for UniqueIds {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        paced(&self.0, generators::repeat(GENERATE))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::each_thread(|_| generators::once(GENERATE)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Body::of(&json!({"type": op.f}))
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        let answer = reply.answer::<Value>().filter(|answer| answer["type"] == "generate_ok");
+        answer
+            .and_then(|answer| answer.get("id").cloned())
+            .map_or_else(|| Completion::unanswered(op, reply), Completion::ok)
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let stats = lenient_stats().expecting(["generate"]);
+        vec![
+            Box::new(properties::UniqueIds),
+            Box::new(stats),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
