@@ -11,7 +11,6 @@ use std::path::Path;
 
 use support::{ROOT, expect_in, json, results};
 
-
 /// Each target with one of its planted bugs.
 const TARGETS: &[(&str, &str)] = &[
     ("bully", "claim-without-asking"),
@@ -34,7 +33,7 @@ const TARGETS: &[(&str, &str)] = &[
 
 /// Runs a command in a folder, expects a status, and returns all its output.
 fn run_in(folder: &Path, command: &str, expected: i32) -> String {
-expect_in(folder, command, expected, "")
+    expect_in(folder, command, expected, "")
 }
 
 fn run(command: &str, expected: i32) -> String {

@@ -36,7 +36,8 @@ fn a_generated_client_is_served_and_bad_input_is_refused() {
     let output = Command::new(python).args([CLIENT, &address]).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
     for line in [
-        "too deep: expected values", "not JSON: INVALID_ARGUMENT",
+        "too deep: expected values",
+        "not JSON: INVALID_ARGUMENT",
         "other fields: INVALID_ARGUMENT",
         "other service: UNIMPLEMENTED",
         "forged heartbeat: PERMISSION_DENIED",

@@ -49,7 +49,7 @@ fn options_and_bugs_of_the_built_in_ensemble_need_it() {
 #[test]
 fn errors_for_unknown_names_list_the_known_ones() {
     refused(&["run", "raft"], 254, &["unknown target \"raft\"", "raft-kv"]);
-    refused(&["run", "-w", "bank"], 254, &["unknown workload \"bank\"", "register"]);
+    refused(&["run", "-w", "shop"], 254, &["unknown workload \"shop\"", "register"]);
     refused(&["run", "--faults", "kill,fire"], 254, &["fire", "partition", "kill"]);
     refused(&["run", "--faults", "kill,clock"], 254, &["clock faults are not supported", "ordalia sim"]);
     refused(&["run", "--draw", "--faults", "clock"], 254, &["clock faults are not supported"]);
@@ -64,7 +64,7 @@ fn errors_for_unknown_names_list_the_known_ones() {
         254,
         &["unknown checker \"bag\"", "linearizable, sequential"],
     );
-    refused(&["bench", "--beside", "chubby"], 254, &["unknown system \"chubby\"", "zookeeper, etcd"]);
+    refused(&["bench", "--beside", "chubby"], 254, &["unknown system \"chubby\"", "etcd, zookeeper"]);
     refused(
         &["run", "-w", "versions"],
         254,

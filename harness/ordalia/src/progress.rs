@@ -158,7 +158,7 @@ fn line(progress: &Progress) -> String {
     let leader = match progress.leader {
         Some((node, Some(term))) => format!("leader {node} (term {term})"),
         Some((node, None)) => format!("leader {node}"),
-        None => "no leader".to_owned(),
+        None => "no known leader".to_owned(),
     };
     let faults = if progress.faults.is_empty() { "no fault".to_owned() } else { progress.faults.join(", ") };
     format!(

@@ -43,9 +43,13 @@ pub struct RequestType {
 pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Failure> {
     let mut recorded: Vec<(&WorkloadInfo, BTreeSet<String>)> = Vec::new();
     for workload in catalog.workloads() {
-        if let Some(target) = target_for(catalog, workload) {
-            recorded.push((workload, record(catalog, target, workload)?));
-        }
+        // One that only external programs can run is taken at its word.
+        let declared = || Ok(workload.requires.iter().map(|name| (*name).to_owned()).collect());
+        recorded.push((
+            workload,
+            target_for(catalog, workload)
+                .map_or_else(declared, |target| record(catalog, target, workload))?,
+        ));
     }
     let mut types = Vec::new();
     for info in catalog.infos() {

@@ -29,7 +29,10 @@ pub(crate) fn text(loaded: &Loaded, report: &Path) -> String {
     }
     let messages = loaded.links.iter().map(|link| link.messages).fold(0, u64::saturating_add);
     // Only where the messages themselves were seen. Proxies count lines, also pings and those of any protocol.
-    if report.with_file_name(crate::spacetime::PAGE).exists() && messages > 0 && loaded.info.as_ref().is_some_and(|info| !info.simulated) {
+    if report.with_file_name(crate::spacetime::PAGE).exists()
+        && messages > 0
+        && loaded.info.as_ref().is_some_and(|info| !info.simulated)
+    {
         let each = messages as f64 / counts.total().max(1) as f64;
         lines.push(format!("messages    {} between nodes, {each:.1} per operation", format::count(messages)));
     }

@@ -50,15 +50,21 @@ const CONSENSUS: OptionInfo = OptionInfo::one_of(
     &["work", "stake"],
     "proof of work, or proof of stake with finality votes",
 );
-const CONFIRMATIONS: OptionInfo =
-    OptionInfo::new("confirmations", "6", "with proof of work, the blocks on top of a confirmed one; with few, a fork breaks the claims by chance");
+const CONFIRMATIONS: OptionInfo = OptionInfo::new(
+    "confirmations",
+    "6",
+    "with proof of work, the blocks on top of a confirmed one; with few, a fork breaks the claims by chance",
+);
 const DIFFICULTY: OptionInfo = OptionInfo::one_of(
     "difficulty",
     &["equal", "mixed"],
     "with mixed, n1 makes blocks of three times the work, a third as often",
 );
-const ATTACKER: OptionInfo =
-    OptionInfo::new("attacker", "0", "the percentage of all power that mines secret chains; they are measured and never published, so no claim fails");
+const ATTACKER: OptionInfo = OptionInfo::new(
+    "attacker",
+    "0",
+    "the percentage of all power that mines secret chains; they are measured and never published, so no claim fails",
+);
 const DEFICIT: OptionInfo =
     OptionInfo::new("deficit", "2", "how many blocks behind a secret chain begins, Nakamoto's z");
 

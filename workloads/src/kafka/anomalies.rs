@@ -60,6 +60,12 @@ impl Checker for Anomalies {
         if logs.values().all(|log| log.polled().next().is_none()) {
             findings.unknown("nothing", || "no poll returned a message".to_owned());
         }
+        let sent: usize = logs.values().map(|log| log.acknowledged().count()).sum();
+        if 2 * unseen > sent {
+            findings.unknown("mostly_unseen", || {
+                format!("{unseen} of {sent} acknowledged messages were never polled, so they may be lost")
+            });
+        }
         findings.detail("unseen", unseen);
         findings.conclude()
     }

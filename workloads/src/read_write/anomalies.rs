@@ -116,7 +116,8 @@ impl Checker for Promised {
             |promise| self.0 == Guarantee::Authentic || [self.0, Guarantee::Atomic].contains(&promise);
         let is_weak = |read: &&Operation| !Guarantee::deserialize(&read.output[1]).ok().is_none_or(implies);
         let weak_keys: HashSet<_> = reads.filter(is_weak).map(|read| &read.key).collect();
-        let promised: Vec<Operation> = seen.operations.iter().filter(|one| !weak_keys.contains(&one.key)).cloned().collect();
+        let promised: Vec<Operation> =
+            seen.operations.iter().filter(|one| !weak_keys.contains(&one.key)).cloned().collect();
         // The answer that a key is absent names no guarantee.
         if !weak_keys.is_empty() && !promised.iter().any(|one| is_read(one) && !one.output[1].is_null()) {
             let mut judgement = Judgement::new(Verdict::Valid);
@@ -124,10 +125,8 @@ impl Checker for Promised {
             return judgement;
         }
         if self.0 == Guarantee::Atomic {
-            let plain: Vec<Operation> = promised
-                .iter()
-                .map(|one| Operation { output: value(one).clone(), ..one.clone() })
-                .collect();
+            let plain: Vec<Operation> =
+                promised.iter().map(|one| Operation { output: value(one).clone(), ..one.clone() }).collect();
             return models::Register::with_cas(Value::Null)
                 .checker()
                 .judge(&View { events: seen.events, operations: plain.into() }, budget);

@@ -36,11 +36,11 @@ impl Checker for FinalSum {
             return findings.conclude();
         };
         for (node, value) in &values {
-            if !value.as_i64().is_some_and(|value| sums.contains(&value)) {
+            if !whole(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong_sum", || {
                     format!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once", text(&sums))
                 });
-            } else if value != agreed {
+            } else if whole(value) != whole(agreed) {
                 findings.broken("diverged", || {
                     format!("at the end the counter of {node} is {value} and that of {first} is {agreed}; all copies must converge")
                 });
@@ -74,4 +74,9 @@ fn text(sums: &BTreeSet<i64>) -> String {
         Some((least, most)) if least < most => format!("one of {} sums from {least} to {most}", sums.len()),
         _ => sums.iter().map(i64::to_string).collect(),
     }
+}
+
+/// Some languages print 223 as 223.0.
+fn whole(value: &ordalia_history::Value) -> Option<i64> {
+    value.as_i64().or(value.as_f64().filter(|number| number.fract() == 0.0).map(|number| number as i64))
 }

@@ -21,7 +21,8 @@ absent = [404]
 #[track_caller]
 fn refused((old, new): (&str, &str), status: i32, text: &str) {
     let folder = results();
-    fs::copy(format!("{ROOT}/harness/examples/python-kv/mended.py"), folder.path().join("server.py")).unwrap();
+    fs::copy(format!("{ROOT}/harness/examples/python-kv/mended.py"), folder.path().join("server.py"))
+        .unwrap();
     fs::write(folder.path().join("kv.toml"), FILE.replacen(old, new, 1)).unwrap();
     expect_in(folder.path(), "run kv.toml -n 1 --faults none", status, text);
 }
@@ -29,7 +30,11 @@ fn refused((old, new): (&str, &str), status: i32, text: &str) {
 #[test]
 fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
     refused(("command", "comand"), 254, r#"kv.toml:3: unknown key "comand"; did you mean "command"?"#);
-    refused(("{listen}", "{lisen}"), 254, r#"kv.toml:3: unknown placeholder "lisen"; did you mean "listen"?"#);
+    refused(
+        ("{listen}", "{lisen}"),
+        254,
+        r#"kv.toml:3: unknown placeholder "lisen"; did you mean "listen"?"#,
+    );
     refused(("{listen}", "8080"), 254, "kv.toml:3: the nodes are not told where to listen");
     refused(("http", "htp"), 254, r#"kv.toml:5: unknown value "htp"; did you mean "http"?"#);
     refused(("http", "etcd"), 254, "has no meaning with the protocol etcd");
@@ -43,7 +48,11 @@ fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
 #[test]
 fn a_node_that_does_not_come_up_is_explained() {
     refused(("python3", "./absent"), 255, "absent: No such file");
-    refused(("python3", "sh -c 'echo no licence; exit 3'"), 255, "status 3; the last lines of its log:\n    no licence");
+    refused(
+        ("python3", "sh -c 'echo no licence; exit 3'"),
+        255,
+        "status 3; the last lines of its log:\n    no licence",
+    );
     refused(("python3", "true"), 255, "must stay in the foreground");
     refused(("", "build = 'false'"), 254, "build:");
     let never = "start_timeout = '200ms'\n[node]\nready.log = 'up'\ncommand = \"sh -c cat";

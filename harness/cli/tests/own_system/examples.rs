@@ -15,8 +15,11 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
         return;
     }
     let folder = results();
-    let (here, expect) = (folder.path(), |command, status, text| expect_in(folder.path(), command, status, text));
-    let take = |name: &str| fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap();
+    let (here, expect) =
+        (folder.path(), |command, status, text| expect_in(folder.path(), command, status, text));
+    let take = |name: &str| {
+        fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap()
+    };
     fs::write(here.join("cut.json"), CUT).unwrap();
     expect("new target my-kv", 0, "my-kv.toml");
     expect("new target my-kv", 254, "exists already");
@@ -27,7 +30,11 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
     take("mended.py");
     expect("run --repeat results/latest", 0, "VALID");
-    expect("run my-kv.toml -w set --faults client-cut:one,delay --fault-interval 500ms -t 3s --seed 1", 0, "VALID");
+    expect(
+        "run my-kv.toml -w set --faults client-cut:one,delay --fault-interval 500ms -t 3s --seed 1",
+        0,
+        "VALID",
+    );
 }
 
 #[test]
@@ -36,10 +43,16 @@ fn a_file_is_a_target_of_every_command() {
         return;
     }
     let (folder, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
-    let campaign = format!("mode = 'real'\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\nseeds = '0..1'\n");
+    let campaign = format!(
+        "mode = 'real'\nseeds = '0..1'\n[defaults]\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\n"
+    );
     fs::write(folder.path().join("matrix.toml"), campaign).unwrap();
     expect_in(folder.path(), "campaign matrix.toml", 0, "valid");
-    expect(&format!("compare '\"{file}\" --server mended.py' raft-kv --faults none -t 1s --seeds 0..1"), 0, "p50");
+    expect(
+        &format!("compare '\"{file}\" --server mended.py' raft-kv --faults none -t 1s --seeds 0..1"),
+        0,
+        "p50",
+    );
     expect(&format!("bench '{file}' -n 2 --clients 2 --rounds 1 -t 500ms"), 0, "of direct");
 }
 
@@ -55,7 +68,8 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
 #[test]
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
     if has(&["node"]) {
-        let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r max -c 4 -t 3s --client-timeout 10s";
+        let command =
+            "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r max -c 4 -t 3s --client-timeout 10s";
         expect(command, 1, "linearizable (invalid)");
         expect(&format!("{command} --server mended.js"), 0, "VALID");
     }
@@ -63,9 +77,17 @@ fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
 
 #[test]
 fn the_clients_in_all_languages_pass_the_check() {
-    for (language, program) in [("python", "python3"), ("javascript", "node"), ("go", "go"), ("rust", "cargo")] {
+    for (language, program) in
+        [("python", "python3"), ("javascript", "node"), ("go", "go"), ("rust", "cargo")]
+    {
         if has(&["python3", program]) {
-            expect(&format!("target check ROOT/harness/examples/clients/clients.toml -n 1 --language {language}"), 0, "ready again");
+            expect(
+                &format!(
+                    "target check ROOT/harness/examples/clients/clients.toml -n 1 --language {language}"
+                ),
+                0,
+                "ready again",
+            );
         }
     }
 }
@@ -77,7 +99,11 @@ fn a_client_that_takes_every_error_for_a_failure_does_not() {
     }
     let (folder, examples) = (results(), format!("{ROOT}/harness/examples"));
     let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
-        fs::write(folder.path().join(to), fs::read_to_string(format!("{examples}/{from}")).unwrap().replace(old, new)).unwrap();
+        fs::write(
+            folder.path().join(to),
+            fs::read_to_string(format!("{examples}/{from}")).unwrap().replace(old, new),
+        )
+        .unwrap();
     };
     copy("clients/client.py", "client.py", ("13", "11"));
     copy("clients/clients.toml", "kv.toml", ("../python-kv/", ""));

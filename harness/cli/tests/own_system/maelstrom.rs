@@ -11,7 +11,8 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_ordalia");
 #[test]
 fn the_example_passes_its_workloads() {
     for workload in ["echo", "unique-ids", "lin-kv", "kafka"].into_iter().filter(|_| has(&["python3"])) {
-        let flags = "--node-count 2 --time-limit 2 --rate 100 --latency 1 --availability total --client-timeout 20s";
+        let flags =
+            "--node-count 2 --time-limit 2 --rate 100 --latency 1 --availability total --client-timeout 20s";
         expect(&format!("run --maelstrom {NODE} -w {workload} {flags}"), 0, "VALID");
     }
 }
@@ -19,9 +20,18 @@ fn the_example_passes_its_workloads() {
 #[test]
 fn weak_services_and_lost_messages_are_found() {
     if has(&["python3"]) {
-        expect(&format!("run --maelstrom '\"{NODE}\" seq-kv' -w lin-kv -n 3 -t 2 --keys 1"), 1, "linearizable (invalid)");
-        expect(&format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -n 2 -t 2 --keys 1"), 1, "inconsistent-offsets");
-        let flags = "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
+        expect(
+            &format!("run --maelstrom '\"{NODE}\" seq-kv' -w lin-kv -n 3 -t 2 --keys 1"),
+            1,
+            "linearizable (invalid)",
+        );
+        expect(
+            &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -n 2 -t 2 --keys 1"),
+            1,
+            "inconsistent-offsets",
+        );
+        let flags =
+            "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
         expect(&format!("run --maelstrom {NODE} {flags}"), 1, "set-full (invalid)");
     }
 }
@@ -29,7 +39,8 @@ fn weak_services_and_lost_messages_are_found() {
 #[test]
 fn our_own_node_is_such_a_program() {
     let folder = results();
-    let command = format!("run --maelstrom '\"{PROGRAM}\" node raft-kv --stdio' -n 3 -t 6 --faults kill:one --seed 1");
+    let command =
+        format!("run --maelstrom '\"{PROGRAM}\" node raft-kv --stdio' -n 3 -t 6 --faults kill:one --seed 1");
     expect_in(folder.path(), &command, 0, "per operation");
     assert!(folder.path().join("results/latest/report/space-time.html").is_file());
 }
@@ -37,9 +48,14 @@ fn our_own_node_is_such_a_program() {
 #[test]
 fn the_same_requests_can_go_over_tcp() {
     let folder = results();
-    let command = format!("\"{PROGRAM}\" node raft-kv --id {{id}} --listen {{listen}} --data {{data}} {{peers}}");
+    let command =
+        format!("\"{PROGRAM}\" node raft-kv --id {{id}} --listen {{listen}} --data {{data}} {{peers}}");
     let lists = "lists.peers = { each = '--peer {peer_id}={peer_addr}', join = ' ' }";
-    fs::write(folder.path().join("kv.toml"), format!("node.command = '{command}'\n{lists}\nclient.protocol = 'maelstrom'")).unwrap();
+    fs::write(
+        folder.path().join("kv.toml"),
+        format!("node.command = '{command}'\n{lists}\nclient.protocol = 'maelstrom'"),
+    )
+    .unwrap();
     expect_in(folder.path(), "run kv.toml -t 4s -r 100 --faults delay --seed 1", 0, "VALID");
 }
 
@@ -63,7 +79,11 @@ for m in map(json.loads, sys.stdin):
             let folder = results();
             fs::write(folder.path().join("bad.py"), format!("{START}{mistake}")).unwrap();
             expect_in(folder.path(), "run --maelstrom 'python3 bad.py' -w echo -n 1 -t 60", 254, said);
-            assert!(fs::read_to_string(folder.path().join("results/latest/history.jsonl")).unwrap().contains("echo"));
+            assert!(
+                fs::read_to_string(folder.path().join("results/latest/history.jsonl"))
+                    .unwrap()
+                    .contains("echo")
+            );
         }
     }
 }

@@ -29,7 +29,9 @@ impl Home {
         let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/external/schedules")];
         assert!(Command::new("cp").arg("-r").args(files).arg(home.folder.path()).status().unwrap().success());
         let (_, said) = home.run("doctor");
-        let lack = said.lines().find(|line| line.starts_with("NO") && (line.contains("userns") || line.contains(system)));
+        let lack = said
+            .lines()
+            .find(|line| line.starts_with("NO") && (line.contains("userns") || line.contains(system)));
         lack.inspect(|line| skip(line)).is_none().then_some(home)
     }
 
@@ -38,7 +40,11 @@ impl Home {
         if fs::metadata("/proc/self").unwrap().uid() == 0 {
             command.uid(NOBODY).gid(NOBODY).env("PATH", "/usr/local/bin:/usr/bin:/bin");
         }
-        command.args(args.split(' ')).current_dir(&self.folder).env("HOME", self.folder.path()).stdin(Stdio::null());
+        command
+            .args(args.split(' '))
+            .current_dir(&self.folder)
+            .env("HOME", self.folder.path())
+            .stdin(Stdio::null());
         command
     }
 
@@ -54,7 +60,10 @@ impl Home {
     /// The processes that have this home.
     fn processes(&self) -> usize {
         let mark = format!("HOME={}\0", self.folder.path().display());
-        let environments = fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| fs::read(entry.path().join("environ")).ok());
+        let environments = fs::read_dir("/proc")
+            .unwrap()
+            .flatten()
+            .filter_map(|entry| fs::read(entry.path().join("environ")).ok());
         environments.filter(|bytes| String::from_utf8_lossy(bytes).contains(&mark)).count()
     }
 }
@@ -67,7 +76,11 @@ fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
     assert_eq!(status, 0, "{said}");
     let faults = home.faults();
-    assert!(!test.contains("cut-") || faults.contains("\"packets_passed\":0") && !faults.contains("\"packets_dropped\":0"), "{faults}");
+    assert!(
+        !test.contains("cut-")
+            || faults.contains("\"packets_passed\":0") && !faults.contains("\"packets_dropped\":0"),
+        "{faults}"
+    );
 }
 
 const CUT_LEADER: &str = "--schedule schedules/cut-leader.json -t 8s -r 200 --keys 2";
@@ -85,7 +98,12 @@ fn reads_of_zookeeper_need_a_sync() {
 
 #[test]
 fn direct_gets_of_nats_are_stale() {
-    finding("nats", ["--reads direct", "--reads leader"], "-w plain-register --faults none -t 3s -r max --keys 1", "linearizable (invalid)");
+    finding(
+        "nats",
+        ["--reads direct", "--reads leader"],
+        "-w plain-register --faults none -t 3s -r max --keys 1",
+        "linearizable (invalid)",
+    );
 }
 
 #[test]
@@ -97,13 +115,20 @@ fn a_primary_of_redis_that_is_cut_off_loses_writes() {
 #[test]
 fn clients_of_redis_cluster_follow_their_keys() {
     let Some(home) = Home::with("redis-cluster") else { return };
-    let (status, said) = home.run("run redis-cluster -w register -t 3s -r 200 --faults client-cut:one --fault-interval 1s --seed 1");
+    let (status, said) = home.run(
+        "run redis-cluster -w register -t 3s -r 200 --faults client-cut:one --fault-interval 1s --seed 1",
+    );
     assert_eq!(status, 0, "{said}");
 }
 
 #[test]
 fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
-    finding("redis", ["--appendonly no", "--appendonly yes"], "-w set -t 3s -r 200", "acknowledged writes lost");
+    finding(
+        "redis",
+        ["--appendonly no", "--appendonly yes"],
+        "-w set -t 3s -r 200",
+        "acknowledged writes lost",
+    );
     if has(&["redis-server"]) {
         expect("run sensor-barrier --sink redis --api breaks --faults none -t 5s --seed 1", 0, "VALID");
     }
@@ -114,7 +139,8 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
 fn nothing_outlives_a_killed_controller() {
     let Some(home) = Home::with("etcd") else { return };
     let file = fs::read_to_string(format!("{ROOT}/targets/external/systems/etcd.toml")).unwrap();
-    let with_grandchild = file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
+    let with_grandchild =
+        file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
     fs::write(home.folder.path().join("own.toml"), with_grandchild).unwrap();
     let mut command = home.command("run own.toml --schedule schedules/cut-leader.json -t 10m -r 10");
     let controller = Background(command.stderr(Stdio::null()).spawn().unwrap());
@@ -129,9 +155,18 @@ fn nothing_outlives_a_killed_controller() {
 fn forbidden_namespaces_are_explained() {
     let Some(home) = Home::with("etcd") else { return };
     let forbid = "echo 0 > /proc/sys/user/max_user_namespaces; exec setpriv --bounding-set -all ./ordalia $0";
-    for (args, expected) in [("doctor", 0), ("run etcd --network userns", 254), ("run etcd --faults partition", 254)] {
-        let output = Command::new("unshare").args(["-Ur", "sh", "-c", forbid, args]).current_dir(&home.folder).output().unwrap();
+    for (args, expected) in
+        [("doctor", 0), ("run etcd --network userns", 254), ("run etcd --faults partition", 254)]
+    {
+        let output = Command::new("unshare")
+            .args(["-Ur", "sh", "-c", forbid, args])
+            .current_dir(&home.folder)
+            .output()
+            .unwrap();
         let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
-        assert!(status(&output) == expected && said.contains("sysctl user.max_user_namespaces"), "{args}: {said}");
+        assert!(
+            status(&output) == expected && said.contains("sysctl user.max_user_namespaces"),
+            "{args}: {said}"
+        );
     }
 }

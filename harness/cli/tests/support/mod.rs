@@ -73,7 +73,10 @@ pub fn command_in(folder: &Path, command: &str) -> (i32, String) {
 #[track_caller]
 pub fn expect_in(folder: &Path, command: &str, expected: i32, text: &str) -> String {
     let (status, said) = command_in(folder, command);
-    assert!(status == expected && said.contains(text), "{command}: expected {expected} and {text:?}, found {status}: {said}");
+    assert!(
+        status == expected && said.contains(text),
+        "{command}: expected {expected} and {text:?}, found {status}: {said}"
+    );
     said
 }
 

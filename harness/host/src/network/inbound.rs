@@ -40,7 +40,6 @@ pub(super) fn rescue_id(line: &[u8]) -> Option<u64> {
     line["body"]["msg_id"].as_u64()
 }
 
-
 /// The deepest nesting of a request. Messages and records add levels to it, and beyond 128 nobody could read them.
 pub(super) const DEEPEST: usize = 64;
 

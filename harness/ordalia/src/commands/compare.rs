@@ -23,6 +23,8 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     let (comparison, folder) = if args.runs.is_empty() {
         let (plan, warm_up) = (args.plan(catalog), args.warm_up);
         let sides = Sides { catalog, sides: &args.sides, plan, warm_up, results };
+        // Before any thread: a side may need a user namespace, which only a single thread can enter.
+        sides.prepare();
         let interrupted = interrupt::flag("comparing the runs so far")?;
         if let Some(by) = &args.by {
             let (curves, folder) =

@@ -101,7 +101,10 @@ impl Check<'_> {
         if let Some(update) = samples.update.as_ref().filter(|_| self.problems == 0) {
             for (other, mut client) in self.live.clients().into_iter().filter(|(other, _)| *other != node) {
                 let reply = client.call(update, TIMEOUT).await;
-                line(if reply.is_answered() { "ok" } else { "note" }, format!("{other}: {update} → {}", describe(&reply)));
+                line(
+                    if reply.is_answered() { "ok" } else { "note" },
+                    format!("{other}: {update} → {}", describe(&reply)),
+                );
             }
             self.disturb(node, client.as_mut(), update).await?;
             self.restart(node, samples.after_restart.as_ref()).await?;

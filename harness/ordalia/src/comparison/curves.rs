@@ -84,7 +84,7 @@ impl Sides<'_> {
             _ => {
                 let known: std::collections::BTreeSet<&str> =
                     sides.iter().flat_map(options).chain([By::NODES]).collect();
-                return Err(Failure::usage(unknown("setting for --by", setting, known.into_iter())));
+                return Err(Failure::usage(unknown("setting for --by", setting, known)));
             }
         };
         let text = |side: &Side| match has_option(side) {

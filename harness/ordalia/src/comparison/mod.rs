@@ -60,6 +60,11 @@ struct Runs {
 }
 
 impl Sides<'_> {
+    /// Lets the targets acquire what they need. Errors are reported by the comparison itself.
+    pub fn prepare(&self) {
+        drop(side::sides(self, 1));
+    }
+
     /// Makes all runs and compares them. When `interrupted` becomes true, it compares the runs so far.
     ///
     /// # Errors

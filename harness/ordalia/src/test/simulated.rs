@@ -221,7 +221,7 @@ impl SimTests {
         plan.nodes = plan.nodes.or(plan.liars.map(|_| target.nodes));
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
-            return Err(Failure::usage(unknown("invariant", name, invariants.into_iter())));
+            return Err(Failure::usage(unknown("invariant", name, invariants)));
         }
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {

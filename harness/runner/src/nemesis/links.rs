@@ -181,28 +181,32 @@ mod tests {
     use ordalia_node::NodeId;
 
     fn seen(before: u64, after: u64) -> Vec<(Link, LinkCounters, LinkCounters)> {
-        let counters = |delivered_messages| LinkCounters { delivered_messages, ..LinkCounters::default() };
+        let counters = |delivered_messages| LinkCounters {
+            delivered_messages,
+            delivered_bytes: delivered_messages,
+            ..LinkCounters::default()
+        };
         vec![(Link { from: NodeId::new(1), to: NodeId::new(2) }, counters(before), counters(after))]
     }
 
     #[test]
     fn a_cut_that_delivers_a_message_is_not_effective() {
         let cut = LinkChange::Cut(CutMode::Drop);
-        assert_eq!(evaluate(cut, &seen(7, 7)).effective, Some(true));
-        assert_eq!(evaluate(cut, &seen(7, 8)).effective, Some(false));
+        assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 7)).effective, Some(true));
+        assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 8)).effective, Some(false));
     }
 
     #[test]
     fn a_type_that_did_not_appear_is_no_evidence() {
         let mut seen = seen(7, 800);
-        assert_eq!(evaluate(LinkChange::Hold(3), &seen).effective, None);
+        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, None);
         seen[0].2.held_messages = 1;
-        assert_eq!(evaluate(LinkChange::Hold(3), &seen).effective, Some(true));
+        assert_eq!(evaluate(LinkChange::Hold(3), Transport::Lines, &seen).effective, Some(true));
     }
 
     #[test]
     fn without_traffic_the_effect_of_a_loss_is_unknown() {
-        assert_eq!(evaluate(LinkChange::Loss(0.5), &seen(7, 7)).effective, None);
+        assert_eq!(evaluate(LinkChange::Loss(0.5), Transport::Lines, &seen(7, 7)).effective, None);
         assert_eq!(affected(0, 1000), Some(false));
         assert_eq!(affected(3, 10), Some(true));
     }

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
-use ordalia_node::{Body, Value};
+use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_target::Async;
 use ordalia_workload::Reply;
 use serde::Deserialize;
@@ -14,7 +14,7 @@ use tokio::net::TcpStream;
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
-use super::{Call, Connection, Outcome, is_quiet};
+use super::{Call, Connection, Outcome, is_quiet, refused};
 use crate::excerpt;
 use crate::lines::{line, unfit};
 use crate::process::Process;
@@ -22,14 +22,23 @@ use crate::process::Process;
 /// The time limit for a client program to say that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(20);
 
+/// Requests, with the field that their answers must have.
+const RESULTS: [(&str, &str); 3] = [("generate", "id"), ("send", "offset"), ("txn", "txn")];
+
 /// The reply in the body of an answer to a request of this kind. The error says what was expected.
 pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
+    let missing = RESULTS.iter().find(|(request, field)| *request == kind && body.get(field).is_none());
     match Body::deserialize(body) {
+        // The library for Go leaves out the code of a time-out, because it is 0.
+        Ok(body) if body.kind() == "error" && body.get("code").is_none() => {
+            Ok(refused(ErrorCode::Timeout, "an error without a code".to_owned()))
+        }
         Ok(body) if body.kind() == "error" => body
             .read()
             .map(Reply::Refused)
             .map_err(|_| "expected an error with a number as \"code\", and a \"text\"".to_owned()),
-        Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => Ok(Reply::Answer(body)),
+        Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => missing
+            .map_or(Ok(Reply::Answer(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
         _ => Err(format!("expected an answer of type \"{kind}_ok\" or \"error\"")),
     }
 }

@@ -99,7 +99,8 @@ impl Switch {
             input: None,
             starts: 0,
             is_ready: false,
-            has_topology: false, early: Vec::new(),
+            has_topology: false,
+            early: Vec::new(),
             output: Meter::new(0),
         };
         Ok(Self {
@@ -285,6 +286,14 @@ impl Switch {
     }
 }
 
+fn is_rounded(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(is_rounded),
+        Value::Object(members) => members.values().any(is_rounded),
+        other => other.is_f64() && other.as_f64().is_some_and(|number| number.abs() >= u64::MAX as f64),
+    }
+}
+
 fn parse(text: &str) -> Result<Value, String> {
     if !text.trim_start().starts_with('{') {
         return Err("this is not a message; if it is a log line, print it to standard error".to_owned());
@@ -293,10 +302,12 @@ fn parse(text: &str) -> Result<Value, String> {
         format!("expected one message a line, but its JSON is broken at column {}", error.column())
     })?;
     match message["src"].is_string() && message["dest"].is_string() && message["body"].is_object() {
+        true if is_rounded(&message) => {
+            Err("a number of more than 64 bits would lose digits here; send it as a string".to_owned())
+        }
         true => Ok(message),
-        false => Err(
-            "expected \"src\", \"dest\" and a \"body\"; print log lines to standard error"
-                .to_owned(),
-        ),
+        false => {
+            Err("expected \"src\", \"dest\" and a \"body\"; print log lines to standard error".to_owned())
+        }
     }
 }

@@ -40,7 +40,7 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
         options.entry(NodeConfig::API_URL.to_owned()).or_insert(url);
     }
     let bugs = args.target.bugs.into_iter().collect();
-    let config = NodeConfig { id: id, nodes: nodes.into_iter().collect(), options, bugs };
+    let config = NodeConfig { id, nodes: nodes.into_iter().collect(), options, bugs };
     let settings = HostSettings {
         config,
         listen,
