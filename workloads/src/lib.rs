@@ -27,6 +27,7 @@ mod set;
 mod settings;
 mod store;
 mod synced;
+mod transactions;
 mod tree;
 mod unique_ids;
 mod versions;
@@ -56,6 +57,7 @@ pub use sensors::Sensors;
 pub use sequence::Sequence;
 pub use store::Store;
 pub use synced::Synced;
+use transactions::{Bank, Pattern, Transactions};
 pub use tree::Tree;
 pub use versions::Versions;
 pub use watch::Watch;
@@ -321,6 +323,62 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(kafka::Kafka(*settings)),
         requires: kafka::REQUIRES,
         checkers: kafka::CHECKERS,
+    },
+    WorkloadInfo {
+        name: "list-append",
+        about: "transactions that append to lists and read them; they must keep their isolation level",
+        make: |settings| Box::new(Transactions("list-append", Pattern::ListAppend, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: transactions::CHECKERS,
+    },
+    WorkloadInfo {
+        name: "rw-register",
+        about: "transactions that write unique values and read them",
+        make: |settings| Box::new(Transactions("rw-register", Pattern::RwRegister, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "mini-transactions",
+        about: "short transactions that read each key before they write it, so that no search is needed",
+        make: |settings| Box::new(Transactions("mini-transactions", Pattern::Mini, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "long-fork",
+        about: "single writes, and reads of groups of keys, which must agree on their order",
+        make: |settings| Box::new(Transactions("long-fork", Pattern::LongFork, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "write-skew",
+        about: "transactions that read two keys and write one of them",
+        make: |settings| Box::new(Transactions("write-skew", Pattern::WriteSkew, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "txn-list-append",
+        about: "list-append, by Maelstrom's name",
+        make: |settings| Box::new(Transactions("txn-list-append", Pattern::ListAppend, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "txn-rw-register",
+        about: "rw-register, by Maelstrom's name",
+        make: |settings| Box::new(Transactions("txn-rw-register", Pattern::RwRegister, *settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "bank",
+        about: "transfers between accounts; every read must show the same total",
+        make: |settings| Box::new(Bank(*settings)),
+        requires: transactions::REQUIRES,
+        checkers: &[],
     },
 ];
 

@@ -198,7 +198,7 @@ fn the_certificates_of_recorded_histories_are_correct() {
 
 /// Histories from public bug reports, in the folder `wild` of the corpus: the beginning of a file's name, the flags,
 /// the exit status, and what the verdict says.
-const WILD: [(&str, &[&str], i32, &str); 6] = [
+const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("01_", &["--model", "register"], 1, "no operation ever wrote 7"),
     ("03_", &["--model", "counter"], 1, "returned 10"),
     ("04a_", &["--model", "multi-register", "--initial", r#"{"1":2}"#], 0, "valid: multi-register"),
@@ -209,6 +209,29 @@ const WILD: [(&str, &[&str], i32, &str); 6] = [
         1,
         "no operation ever wrote",
     ),
+("05_", &["--model", "register"], 0, "sorted"),
+("06_", &[], 0, "--plain-keys"),
+("07a_", &[], 2, "bank"),
+("07c_", &[], 2, "name the model"),
+("09c_", &[], 254, "expected a history"),
+("10a_", &["--model", "register"], 1, "ever wrote 2"),
+("10b_", &["--model", "register"], 1, "ever wrote 3"),
+("11_", &[], 1, "G-single-realtime"),
+("14_", &[], 0, "no invocations"),
+("16_", &["--model", "cas-register"], 0, "--plain-keys"),
+("17_", &["--model", "register"], 1, "valid with --initial 0"),
+("18_", &["--model", "register"], 1, "--coerce"),
+("20_", &["--model", "set", "--rename", "write-set=add,read-set-all=read"], 0, "valid"),
+// These have only a write, each in another form.
+("08a_", &["--model", "register"], 2, "nothing was observed"),
+("08d_", &["--model", "register"], 2, "nothing was observed"),
+("09a_", &["--model", "register"], 2, "nothing was observed"),
+("09b_", &["--model", "register"], 2, "nothing was observed"),
+("12_", &["--model", "register"], 2, "nothing was observed"),
+("13a_", &["--model", "register"], 2, "nothing was observed"),
+("13b_", &["--model", "register"], 2, "nothing was observed"),
+("13c_", &["--model", "register"], 2, "nothing was observed"),
+("13f_", &["--model", "register"], 2, "nothing was observed"),
     ("19_", &["--model", "register"], 2, "nothing was observed"),
 ];
 
@@ -220,16 +243,27 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
     };
     let folder = Path::new(&corpus).join("wild");
     let files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    for (name, flags, expected, words) in WILD {
+    for &(name, flags, expected, words) in WILD {
         let has_name =
             |path: &&std::path::PathBuf| path.file_name().unwrap().to_string_lossy().starts_with(name);
         let file =
             files.iter().find(has_name).unwrap_or_else(|| panic!("no {name}… in {}", folder.display()));
         let output = ordalia_with(&[&["check", file.to_str().unwrap()], flags].concat());
-        let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
-        let matches = status(&output) == expected && stdout.contains(words);
-        assert!(matches, "{name}: {stdout}{}", stderr_of(&output));
+        let stdout = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
+        assert!(status(&output) == expected && stdout.contains(words), "{name}: {stdout}");
     }
+}
+
+#[test]
+fn the_histories_of_elle_get_a_full_answer() {
+let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
+return writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
+};
+let expect = |command, status, text| support::expect_in(&Path::new(&corpus).join("elle"), command, status, text);
+expect("check paper-example.edn --level read-committed", 0, "valid");
+expect("check paper-example.edn --level snapshot-isolation", 1, "G-single:");
+expect("check huge-scc.edn --level serializable", 0, "valid");
+assert!(!expect("check huge-scc.edn --level strong-snapshot-isolation", 1, "-realtime").contains("undecided"));
 }
 
 /// Checks a history with this text, and returns the exit status and the standard error.

@@ -97,9 +97,21 @@ impl Running {
         }
         guarded.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
         match whom {
+            // Each backend of PostgreSQL has a group of its own.
+            Whom::Group if matches!(signal, Signal::SIGSTOP | Signal::SIGCONT) => {
+                killpg(self.pid, signal).map(|()| signal_descendants(self.pid, signal))
+            }
             Whom::Group => killpg(self.pid, signal),
             Whom::Leader => kill(self.pid, signal),
         }
+    }
+}
+
+/// Parents come first, so that they start no further children. Those that have just ended need no signal.
+fn signal_descendants(parent: Pid, signal: Signal) {
+    for child in crate::proc_stat::children(parent.as_raw()).into_iter().map(Pid::from_raw) {
+        let _ = kill(child, signal);
+        signal_descendants(child, signal);
     }
 }
 

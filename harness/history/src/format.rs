@@ -1,12 +1,10 @@
 //! The formats of recorded histories, and how to detect them.
 
-use std::io::BufRead;
 use std::path::Path;
 
 use crate::edn::Keys;
 use crate::read_error::excerpt;
-use crate::source::{CHUNK_BYTES, open, with_head};
-use crate::{ParseError, ReadError, Recorded, edn, jsonl, porcupine};
+use crate::{Import, ParseError, ReadError, Recorded, edn, import, porcupine, sessions};
 
 /// A format of recorded histories. Files may be compressed with gzip or zstd.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -18,6 +16,23 @@ pub enum Format {
     Edn,
     /// The logs of Porcupine's tests.
     Porcupine,
+    /// Jepsen's `history.txt` or `jepsen.log`.
+    Jepsen,
+    /// A table with a header.
+    Csv,
+    /// The text of Plume and AWDIT.
+    Plume,
+    /// The bincode or JSON of dbcop.
+    Dbcop,
+    /// A folder with a log of Cobra for each session.
+    Cobra,
+}
+
+impl Format {
+    /// Whether it has sessions of transactions, but no times.
+    pub fn has_only_sessions(self) -> bool {
+        matches!(self, Format::Plume | Format::Dbcop | Format::Cobra)
+    }
 }
 
 /// Reads a history in a known format.
@@ -25,17 +40,7 @@ pub enum Format {
 /// # Errors
 /// The file cannot be read, or has another format. The message names the file, and the line if there is one.
 pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
-    read_from(open(path)?, path, format, Keys::Tagged)
-}
-
-/// Reads a history from a stream; the path is for messages.
-fn read_from(input: impl BufRead, path: &Path, format: Format, keys: Keys) -> Result<Recorded, ReadError> {
-    let recorded = match format {
-        Format::Jsonl => jsonl::parse(input),
-        Format::Edn => edn::record(input, keys),
-        Format::Porcupine => porcupine::record(input),
-    };
-    recorded.map_err(|error| error.of(path))
+    read_with(path, Some(format), Keys::Tagged)
 }
 
 /// Reads a history, and detects its format.
@@ -53,13 +58,7 @@ pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
 /// # Errors
 /// The errors of [`read`] and [`read_auto`].
 pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Recorded, ReadError> {
-    if let Some(format) = format {
-        return read_from(open(path)?, path, format, keys);
-    }
-    let io_error = |source| ReadError::Io { path: path.to_owned(), source };
-    let (head, reader) = with_head(open(path)?, CHUNK_BYTES).map_err(io_error)?;
-    let format = detect(&head).map_err(|error| error.of(path))?;
-    read_from(reader, path, format, keys)
+    Import { format, keys, ..Import::default() }.read(path)
 }
 
 /// Detects the format from the beginning of the content.
@@ -67,24 +66,25 @@ pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Reco
 /// # Errors
 /// The format is unknown; the message shows the beginning.
 pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
+    if let Some(format) = sessions::detect(head) {
+        return Ok(format);
+    }
     let content = edn::after_blanks(head);
     let skipped = &head[..head.len() - content.len()];
     match content.first() {
         _ if skipped.contains(&b';') => Ok(Format::Edn),
         None => Ok(Format::Jsonl),
         Some(b'{') => Ok(brace(&content[1..])),
-        // A JSON array is not valid JSON Lines, but the error message of that reader is the best one.
         Some(b'[') => Ok(match edn::after_blanks(&content[1..]) {
             [b'{', inside @ ..] => brace(inside),
             _ => Format::Edn,
         }),
         Some(b'(' | b'#') => Ok(Format::Edn),
-        _ if porcupine::begins_log_line(content) => Ok(Format::Porcupine),
+        _ if porcupine::is_log(content) => Ok(Format::Porcupine),
+        _ if import::is_jepsen(content) => Ok(Format::Jepsen),
+        _ if import::is_header(content) => Ok(Format::Csv),
         _ => {
-            let line = 1 + skipped.iter().filter(|byte| **byte == b'\n').count() as u64;
-            let first = content.split(|byte| *byte == b'\n').next().unwrap_or_default();
-            let expected = "a history as JSON Lines, as EDN or as one of Porcupine's logs";
-            Err(ParseError::form(line, expected, excerpt(first)))
+            Err(ParseError::Foreign(excerpt(content.split(|byte| *byte == b'\n').next().unwrap_or_default())))
         }
     }
 }
@@ -147,9 +147,9 @@ mod tests {
     }
 
     #[test]
-    fn the_error_for_an_unknown_format_names_the_line() {
+    fn the_error_for_an_unknown_format_shows_its_beginning() {
         let error = detect(b"\n\n<html>\n<body>").unwrap_err().to_string();
-        assert!(error.starts_with("line 3: expected a history as JSON Lines"), "{error}");
+        assert!(error.starts_with("expected a history"), "{error}");
         assert!(error.ends_with("found \"<html>\""), "{error}");
     }
 }

@@ -6,7 +6,7 @@
 //! list, as events of the process `"nemesis"`. So are the events of nodes, with processes such as `"node:3"`.
 //!
 //! [`pair`] turns events into [`Operation`]s. [`jsonl`] reads and writes our file format, and [`edn`] and
-//! [`porcupine`] read those of other tools. [`read_auto`] detects the format. [`fault_windows`] finds the
+//! [`porcupine`] read those of other tools. [`Import`] reads all usual forms. [`fault_windows`] finds the
 //! time spans in which faults were active.
 //!
 //! This crate knows nothing of processes, networks, checkers or targets.
@@ -16,6 +16,7 @@ pub mod edn;
 mod event;
 mod faults;
 mod format;
+mod import;
 pub mod jsonl;
 mod lines;
 mod name;
@@ -25,6 +26,7 @@ pub mod porcupine;
 mod process;
 mod read_error;
 mod recorded;
+pub mod sessions;
 mod sink;
 mod source;
 mod zstd;
@@ -32,11 +34,12 @@ mod zstd;
 pub use event::{Event, EventType, OpError};
 pub use faults::{FaultPhase, FaultWindow, fault_event_value, fault_windows};
 pub use format::{Format, detect, read, read_auto, read_with};
+pub use import::{FIELDS, Import, Streamed, coerce};
 pub use lines::Lines;
 pub use name::Name;
 pub use operation::{Operation, Outcome, PairError, pair};
 pub use process::Process;
-pub use read_error::{ParseError, ReadError};
+pub use read_error::{ParseError, ReadError, too_large};
 pub use recorded::Recorded;
 pub use sink::Sink;
 pub use source::open;

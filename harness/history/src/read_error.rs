@@ -5,9 +5,38 @@ use std::path::{Path, PathBuf};
 
 use thiserror::Error;
 
+const EXPECTED: &str =
+    "expected a history as JSON, EDN or CSV, or one of Jepsen, Porcupine, Plume, dbcop or Cobra";
+
+/// The reason for which a history beyond this many bytes is refused.
+pub fn too_large(bytes: u64) -> String {
+    format!(
+        "the history needs more than {} MB by this line; raise --memory, or check a part of it",
+        bytes >> 20
+    )
+}
+
 /// Why a history could not be read.
 #[derive(Debug, Error)]
 pub enum ReadError {
+    /// The file is no history at all.
+    #[error("{}: {EXPECTED}, found {found}", path.display())]
+    Foreign {
+        /// The file.
+        path: PathBuf,
+        /// Its beginning.
+        found: String,
+    },
+    /// The content is well-formed, but cannot be used.
+    #[error("{}:{line}: {why}", path.display())]
+    Refused {
+        /// The file.
+        path: PathBuf,
+        /// The line, from 1.
+        line: u64,
+        /// The reason.
+        why: String,
+    },
     /// The file could not be opened, read or decompressed.
     #[error("{}: {source}", path.display())]
     Io {
@@ -45,6 +74,17 @@ pub enum ReadError {
 /// Why an input without a name could not be read.
 #[derive(Debug, Error)]
 pub enum ParseError {
+    /// The input, which begins with this, is no history at all.
+    #[error("{EXPECTED}, found {0}")]
+    Foreign(String),
+    /// The content is well-formed, but cannot be used.
+    #[error("line {line}: {why}")]
+    Refused {
+        /// The line, from 1.
+        line: u64,
+        /// The reason.
+        why: String,
+    },
     /// The input could not be read.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -81,6 +121,8 @@ impl ParseError {
     pub(crate) fn of(self, path: &Path) -> ReadError {
         let path = path.to_owned();
         match self {
+            ParseError::Foreign(found) => ReadError::Foreign { path, found },
+            ParseError::Refused { line, why } => ReadError::Refused { path, line, why },
             ParseError::Io(source) => ReadError::Io { path, source },
             ParseError::Index { line, expected, found } => ReadError::Index { path, line, expected, found },
             ParseError::Form { line, expected, found } => ReadError::Form { path, line, expected, found },

@@ -16,6 +16,8 @@ pub struct Recorded {
     /// Whether the last line is incomplete, because the writer was killed while writing it. All complete
     /// events are in `events`. Only for [`Format::Jsonl`].
     pub torn_tail: bool,
+    /// What was repaired while reading, for the user.
+    pub notices: Vec<String>,
 }
 
 impl Recorded {
@@ -34,7 +36,7 @@ impl Recorded {
     /// other formats. The disadvantage: if a register loses its value, such a read does not show it. So
     /// callers should report how many reads were changed.
     pub fn forget_unknown_reads(&mut self, initial: &Value) -> usize {
-        if self.format != Format::Edn || initial.is_null() {
+        if !matches!(self.format, Format::Edn | Format::Jepsen) || initial.is_null() {
             return 0;
         }
         let unknown =

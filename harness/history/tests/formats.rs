@@ -67,8 +67,8 @@ fn edn_operations_become_events() {
     assert_eq!(
         events.iter().map(brief).collect::<Vec<_>>(),
         [
-            (0, 20, client(0), EventType::Invoke),
-            (1, 20, client(1), EventType::Invoke),
+            (0, 15, client(1), EventType::Invoke),
+            (1, 20, client(0), EventType::Invoke),
             (2, 30, client(0), EventType::Ok),
             (3, 30, Process::Nemesis, EventType::Info),
             (4, 30, client(1), EventType::Info),
@@ -86,6 +86,7 @@ fn edn_operations_become_events() {
 fn edn_values_become_json() {
     for (text, value) in [
         ("nil", json!(null)),
+("[#inst \"2020\" ##NaN 1/3 0.09M 18446744073709551616]", json!(["2020", "##NaN", "1/3", "0.09M", "18446744073709551616"])),
         ("true", json!(true)),
         (":a/b", json!("a/b")),
         ("[[:r 1 nil] [:append :x 2N]]", json!([["r", 1, null], ["append", "x", 2]])),
@@ -139,25 +140,15 @@ fn errors_in_edn_name_the_line_and_the_expected_form() {
             "line 2: expected an operation such as {:process 0, :type :invoke, :f :read}, found \"nonsense\"",
         ),
         ("{:process 0 :type}", "line 1: expected a value for \"type\", found }"),
-        ("{:process 0 :f :read}", "found no :type"),
+        ("{:process 0 :f :read}", "found no type"),
         (
             "{:process 0 :f :read :type :begin}",
-            "expected an operation with :type :invoke, :ok, :fail or :info",
+            "expected the type invoke, ok, fail or info",
         ),
-        ("{:process 0 :type :ok}", "expected an operation with an :f such as :read, found no :f"),
-        (
-            "{:process -1 :type :ok :f :read}",
-            "expected a :process that is a number, :nemesis, \"node:3\" or \"service:3\", found \"-1\"",
-        ),
-        ("{:process 0 :type :ok :f :read :time 1.5}", "expected an integer of 64 bits as :time"),
+        ("{:process 0 :type :ok}", "found no f; if it has another name, use --map f=NAME"),
+("{:process 0 :type :ok :f :read :time :noon}", "expected a time"),
         ("{:f :a :f :b}", "line 1: expected each key of a map once, found \"f\" again"),
-        ("#other.Op{:process 0}", "tagged #jepsen.history.Op if at all, found #other.Op"),
-        (&operation("#inst \"2020\""), "line 2: expected no other tags"),
-        (&operation("[#jepsen.independent.Tuple [1 2]]"), "line 2: expected no other tags"),
         (&operation("#jepsen.independent.Tuple [1]"), "line 2: expected [key value]"),
-        (&operation("##NaN"), "line 2: expected no other tags"),
-        (&operation("18446744073709551616"), "line 2: expected an integer of 64 bits"),
-        (&operation("017"), "line 2: expected an integer without leading zeros"),
         (&operation("\"\\q\""), "line 2: expected one of the escapes"),
         (&operation("\"\\ud800\""), "line 2: expected a character, found \\ud800, half of a character"),
         (&operation("[1 #_]"), "line 2: expected a value, found ]"),
@@ -167,8 +158,6 @@ fn errors_in_edn_name_the_line_and_the_expected_form() {
         let error = edn_error(text);
         assert!(error.contains(words), "{text}: {error}");
     }
-    let rising = "{:process 0 :type :invoke :f :r :index 5}\n{:process 0 :type :ok :f :r :index 5}";
-    assert!(edn_error(rising).starts_with("line 2: expected an :index above 5"));
     assert!(
         edn::parse(&b"{:process 0 :type :invoke :f \"\xff\"}"[..]).unwrap_err().to_string().contains("UTF-8")
     );
@@ -231,17 +220,6 @@ fn errors_in_logs_name_the_line_and_the_expected_form() {
         let error = porcupine::parse(format!("{util}{damage}\n").as_bytes()).unwrap_err().to_string();
         assert!(error.starts_with("line 2: ") && error.contains(words), "{damage}: {error}");
     }
-    let pop = KEY_VALUE.replace(":get", ":pop");
-    assert!(
-        porcupine::parse(pop.as_bytes()).unwrap_err().to_string().starts_with("line 3: expected :f :get")
-    );
-    let keyless = KEY_VALUE.replace(":key \"k\", ", "");
-    assert!(
-        porcupine::parse(keyless.as_bytes())
-            .unwrap_err()
-            .to_string()
-            .starts_with("line 1: expected an operation with a :key")
-    );
 }
 
 fn gzip(text: &[u8]) -> Vec<u8> {
@@ -280,11 +258,11 @@ fn format_and_compression_are_detected() {
     }
     assert!(file(b"", None).unwrap().events.is_empty());
     let error = file(b"\n<html>", None).unwrap_err().to_string();
-    assert!(error.contains("history:2: expected a history as"), "{error}");
+    assert!(error.contains("history: expected a history as"), "{error}");
     let error = file(&gzip(EDN.replace(":type :info, :f :read", ":type :informed").as_bytes()), None)
         .unwrap_err()
         .to_string();
-    assert!(error.contains("history:7: expected an operation with :type"), "{error}");
+    assert!(error.contains("history:7: expected the type"), "{error}");
 }
 
 #[test]

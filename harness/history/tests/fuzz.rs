@@ -37,6 +37,8 @@ const SAMPLES: [&str; 4] = [
 "#,
 ];
 
+const FORMS: [&[u8]; 11] = [include_bytes!("forms/array.json"),include_bytes!("forms/calls.csv"),include_bytes!("forms/cobra/T1.log"),include_bytes!("forms/completions.edn"),include_bytes!("forms/dbcop.bincode"),include_bytes!("forms/dbcop.json"),include_bytes!("forms/history.txt"),include_bytes!("forms/jepsen.log"),include_bytes!("forms/loose.jsonl"),include_bytes!("forms/plume.txt"),include_bytes!("forms/tags.edn"),];
+
 const WORDS: [&str; 40] = [
     "{",
     "}",
@@ -142,7 +144,8 @@ fn again(path: &Path, format: Format, events: &[Event]) -> Vec<Event> {
 
 /// Reads a damaged history in every way. Returns whether anything could be read.
 fn trial(rng: &mut Rng, folder: &Path) -> bool {
-    let mut text = SAMPLES[rng.below(SAMPLES.len())].as_bytes().to_vec();
+    let samples = [&SAMPLES.map(str::as_bytes)[..], &FORMS].concat();
+let mut text = samples[rng.below(samples.len())].to_vec();
     for _ in 0..=rng.below(4) {
         rng.damage(&mut text);
     }
@@ -156,7 +159,7 @@ fn trial(rng: &mut Rng, folder: &Path) -> bool {
         fs::write(&path, packed).unwrap();
     }
     let _ = read_with(&path, None, Keys::Plain);
-    for format in [Format::Jsonl, Format::Edn, Format::Porcupine] {
+    for format in [Format::Jsonl, Format::Edn, Format::Porcupine, Format::Jepsen, Format::Csv, Format::Plume, Format::Dbcop, Format::Cobra] {
         let _ = read(&path, format);
     }
     let Ok(recorded) = read_auto(&path) else { return false };
@@ -190,7 +193,7 @@ fn trials(mut enough: impl FnMut(u64) -> bool) -> (u64, u64) {
 
 #[test]
 fn damaged_files_are_errors_or_read_consistently() {
-    let (done, held) = trials(|done| done == 2000);
+    let (done, held) = trials(|done| done == 4000);
     // If all files were rejected, only the first lines would be tested.
     assert!(held > done / 10 && held < done * 9 / 10, "{held} of {done} could be read");
 }

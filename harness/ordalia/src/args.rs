@@ -7,6 +7,7 @@ mod compare;
 mod examples;
 mod files;
 mod gate;
+mod import;
 mod list;
 mod maelstrom;
 mod mutants;
@@ -24,10 +25,11 @@ use clap::{Parser, Subcommand};
 
 pub use bench::BenchArgs;
 pub use campaign::CampaignArgs;
-pub use check::{CheckArgs, Format};
+pub use check::CheckArgs;
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
 pub use gate::GateArgs;
+pub use import::ImportArgs;
 pub use list::{ClaimsArgs, ListArgs, Listing};
 pub use mutants::MutantsArgs;
 pub use node::NodeArgs;
@@ -83,6 +85,12 @@ pub enum Command {
     Results(ResultsArgs),
     /// Check a stored run again and rewrite its report
     Report(ReportArgs),
+    /// Say what a name means: an anomaly, a level, a verdict, a checker or a fault
+    Explain {
+        /// The name, such as G-single
+        #[arg(allow_hyphen_values = true)]
+        name: String,
+    },
     /// Convert a recorded history to another format
     Convert(ConvertArgs),
     /// Verify the certificate of a verdict against the history

@@ -18,6 +18,7 @@ mod campaign;
 mod comparison;
 pub mod drawing;
 pub mod format;
+mod isolation;
 mod linearization;
 mod load;
 mod packing;
@@ -44,6 +45,7 @@ use thiserror::Error;
 
 pub use campaign::draw_campaign;
 pub use comparison::{draw as draw_comparison, draw_curves};
+pub use isolation::isolation_page;
 pub use linearization::LinearizationPage;
 pub use plots::Plot;
 pub use section::{Drawn, Run, Section};

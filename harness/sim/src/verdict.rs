@@ -29,6 +29,6 @@ impl SimRun {
     ) -> TestVerdict {
         let Self { info, faults, .. } = self;
         let run = Recorded { info, schedule: &settings.schedule, faults, history, is_torn: false };
-        judge(&run, &workload.checkers(), budget)
+        judge(&run, &workload.checkers_for(&info.target.options), budget)
     }
 }

@@ -204,4 +204,9 @@ pub trait Workload: Send + Sync {
 
     /// The checkers that judge the history.
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
+
+    /// Those for a target with these options, which may say what it claims, such as its isolation level.
+    fn checkers_for(&self, _options: &std::collections::BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
+        self.checkers()
+    }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom};
 use std::net::SocketAddr;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -13,6 +14,10 @@ use ordalia_target::NodePlace;
 
 use crate::file::{Description, List, Role, Words};
 use crate::template::{Values, render};
+
+/// Runs a command as the user nobody. It keeps the right to use all files, because the folder of the run belongs to root.
+const AS_NOBODY: &str = "setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
+                         --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
 /// The placeholders of a node, beside lists and options.
 pub(crate) const OF_NODE: &[&str] = &[
@@ -122,12 +127,14 @@ impl Deployment {
             text if is_spread(word) => text.split_whitespace().map(str::to_owned).collect(),
             text => vec![text],
         });
+        let is_root = || std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0);
+        let prefix = if self.file.not_as_root && is_root() { AS_NOBODY } else { "" };
         LaunchSpec {
             env: member.render_all(&member.role.env),
             data_folder: member.place.data.clone(),
             log_file: member.place.log.with_file_name("commands.log"),
             ..crate::process::in_folder(
-                words,
+                prefix.split_whitespace().map(str::to_owned).chain(words),
                 &member.path(member.role.working_folder.as_deref().unwrap_or_default()),
             )
         }

@@ -23,6 +23,7 @@ fn succeeds(request: &Value) -> Sample {
 
 pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
     let mut samples = if supports.contains(&"write") { of_store(supports) } else { of_others() };
+    samples.in_order.push(succeeds(&json!({"type": "txn", "txn": [["r", 1, null]]})));
     samples.in_order.retain(|sample| supports.contains(&sample.request.kind()));
     samples.update = samples.update.or_else(|| Some(samples.in_order.first()?.request.clone()));
     if file.leader.is_none()
@@ -52,7 +53,7 @@ fn of_store(supports: &[&str]) -> Samples {
         let refused = sample(&cas("k1", 7), Err(ErrorCode::PreconditionFailed), MISMATCH);
         samples.in_order.extend([refused, succeeds(&cas("k1", 0)), reads(2, REQUEST)]);
         samples.after_restart = Some(reads(2, KEPT));
-    } else {
+    } else if !supports.contains(&"txn") {
         samples.advice.push("there is no cas request; with it, tests also find lost updates".to_owned());
     }
     if supports.contains(&"delete") {

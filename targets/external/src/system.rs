@@ -8,18 +8,21 @@ use ordalia_cluster::installed_program;
 use ordalia_node::{NodeInfo, OptionInfo};
 use ordalia_plan::{Rate, TestPlan};
 use ordalia_target::{Samples, System, Target};
+use ordalia_vocabulary::txn;
 
 use crate::file::{Description, OptionSpec, Source};
 use crate::target::External;
 use crate::template::Values;
 
-const SHIPPED: [(&str, &str); 7] = [
+const SHIPPED: [(&str, &str); 9] = [
     ("etcd", include_str!("../systems/etcd.toml")),
     ("zookeeper", include_str!("../systems/zookeeper.toml")),
     ("redis", include_str!("../systems/redis.toml")),
     ("redis-sentinel", include_str!("../systems/redis-sentinel.toml")),
     ("redis-cluster", include_str!("../systems/redis-cluster.toml")),
     ("nats", include_str!("../systems/nats.toml")),
+    ("postgres", include_str!("../systems/postgres.toml")),
+    ("mariadb", include_str!("../systems/mariadb.toml")),
     ("maelstrom", include_str!("../systems/maelstrom.toml")),
 ];
 
@@ -30,8 +33,13 @@ pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
     "how links are cut: by TCP proxies, or between network namespaces",
 );
 
+/// The option of every file with transactions.
+pub(crate) const LEVEL: OptionInfo =
+    OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
+
 /// The usual workload of a system that has a request. The first that fits counts.
-const WORKLOADS: [(&str, &str); 7] = [
+const WORKLOADS: [(&str, &str); 8] = [
+    ("txn", "list-append"),
     ("cas", "register"),
     ("write", "plain-register"),
     ("broadcast", "broadcast"),
@@ -91,11 +99,20 @@ impl Described {
             values: names(&option.values),
             ..OptionInfo::new(name, option.usual().map_or("", String::as_str), &option.about)
         };
+        let supports = names(usual.operations().leak());
+        let level = supports.contains(&"txn").then_some(LEVEL);
         let info = NodeInfo {
             name: usual.name.as_deref().unwrap_or(name),
             about: usual.about.as_deref().unwrap_or_default(),
-            supports: names(usual.operations().leak()),
-            options: usual.options.iter().map(option).chain([NETWORK]).collect::<Vec<_>>().leak(),
+            supports,
+            options: usual
+                .options
+                .iter()
+                .map(option)
+                .chain([NETWORK])
+                .chain(level)
+                .collect::<Vec<_>>()
+                .leak(),
             bugs: &[],
         };
         Ok(Box::leak(Box::new(Self { source, folder, defaults: defaults(usual, &info), info, usual })))

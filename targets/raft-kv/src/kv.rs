@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::kv::KvAnswer;
+use ordalia_vocabulary::txn::{MicroOp, TxnOk};
 use serde::{Deserialize, Serialize};
+
+use crate::Answer;
+use crate::txn::Proposal;
 
 /// A command, which changes the state. On the wire and on disk it is one letter with its arguments.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,6 +23,9 @@ pub enum Command {
     /// Removes a key.
     #[serde(rename = "d")]
     Delete(Key),
+    /// Validates a transaction, and commits it.
+    #[serde(rename = "t")]
+    Txn(Box<Proposal>),
 }
 
 /// The response to a command or a read.
@@ -42,19 +49,29 @@ pub enum Response {
     /// The key has this value instead of the expected one.
     #[serde(rename = "m")]
     Mismatch(Value),
+    /// The steps of a transaction, with what they have read.
+    #[serde(rename = "t")]
+    Committed(Vec<MicroOp>),
+    /// A transaction had no effect.
+    #[serde(rename = "x")]
+    Aborted,
 }
 
 impl Response {
     /// The answer to the client.
     ///
     /// # Errors
-    /// `KeyDoesNotExist` or `PreconditionFailed`, which are definite.
-    pub fn into_answer(self) -> Result<KvAnswer, Refusal> {
+    /// `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed`, which are definite.
+    pub fn into_answer(self) -> Result<Answer, Refusal> {
         match self {
-            Response::Value(value) => Ok(KvAnswer::ReadOk { value }),
-            Response::Written => Ok(KvAnswer::WriteOk),
-            Response::Swapped => Ok(KvAnswer::CasOk),
-            Response::Deleted => Ok(KvAnswer::DeleteOk),
+            Response::Value(value) => Ok(Answer::Kv(KvAnswer::ReadOk { value })),
+            Response::Written => Ok(Answer::Kv(KvAnswer::WriteOk)),
+            Response::Swapped => Ok(Answer::Kv(KvAnswer::CasOk)),
+            Response::Deleted => Ok(Answer::Kv(KvAnswer::DeleteOk)),
+            Response::Committed(txn) => Ok(Answer::Txn(TxnOk { txn })),
+            Response::Aborted => {
+                Err(Refusal::new(ErrorCode::TxnConflict, "a key has changed since the snapshot"))
+            }
             Response::Absent => Err(Refusal::new(ErrorCode::KeyDoesNotExist, "no such key")),
             Response::Mismatch(found) => {
                 Err(Refusal::new(ErrorCode::PreconditionFailed, format!("the value is {found}")))
@@ -66,7 +83,7 @@ impl Response {
 /// Keys and their values.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Kv {
-    values: BTreeMap<Key, Value>,
+    pub(crate) values: BTreeMap<Key, Value>,
 }
 
 impl Kv {
@@ -99,6 +116,7 @@ impl StateMachine for Kv {
                 Response::Written
             }
             Command::Cas(key, from, to, create) => self.cas(key, from, to, *create),
+            Command::Txn(proposal) => proposal.commit(&mut self.values),
             Command::Delete(key) => match self.values.remove(key) {
                 Some(_) => Response::Deleted,
                 None => Response::Absent,
@@ -127,6 +145,7 @@ impl StateMachine for Kv {
             Command::Write(key, value) => key.0.len() + weight(value),
             Command::Cas(key, from, to, _) => key.0.len() + weight(from) + weight(to),
             Command::Delete(key) => key.0.len(),
+            Command::Txn(proposal) => proposal.values().map(|value| 8 + weight(value)).sum(),
         }
     }
 }

@@ -5,7 +5,7 @@ use std::convert::identity;
 
 use ordalia_node::{
     Claim, Effects, Env, ErrorCode, FaultModel, Input, Invariant, Node, NodeConfig, NodeInfo, Purpose,
-    Recovered, Refusal, StartError, Status, Theory, Ticket,
+    Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -13,12 +13,14 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 
 use crate::kv::{Command, Kv, Response};
+use crate::txn::{self, Proposer};
 use crate::{Answer, Request};
 
 /// One node of the store.
 #[derive(Debug)]
 pub struct RaftKv {
     raft: Raft<Kv>,
+    proposer: Proposer,
     /// The effects of the core; empty between steps.
     effects: Effects<Raft<Kv>>,
 }
@@ -41,10 +43,17 @@ impl Node for RaftKv {
         name: "raft-kv",
         about: "a key-value store replicated by Raft",
         supports: Request::TYPES,
-        options: options::INFO,
-        bugs: bugs::INFO,
+        options: joined!(options::INFO, txn::OPTIONS),
+        bugs: joined!(bugs::INFO, txn::INFO),
     };
     const WORKLOADS: &[&str] = &["register", "transfer"];
+    const SHOWN_BY: &[(&str, &[&str])] = &[
+        ("lost-update", &["mini-transactions"]),
+        ("dirty-read", &["list-append"]),
+        ("write-skew", &["write-skew"]),
+        ("stale-snapshot", &["list-append"]),
+        ("half-commit", &["list-append"]),
+    ];
     const CLAIMS: &[Claim] = &[
         Claim::new("election-safety", "a term has at most one leader"),
         Claim::new("linearizable", "reads and writes are linearizable").fails_with(
@@ -69,7 +78,7 @@ impl Node for RaftKv {
         let (peers, mut cx) = (config.peers().collect(), Cx::new(env, &mut effects));
         let raft = Raft::start(config.id, peers, options::parse(config)?, disk, &mut cx)?;
         out.embed(&mut effects, identity, identity, identity, reply);
-        Ok(Self { raft, effects })
+        Ok(Self { raft, proposer: Proposer::new(config), effects })
     }
 
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
@@ -81,6 +90,14 @@ impl Node for RaftKv {
             Input::Request { ticket, request: Request::Leader(LeaderRequest::ClusterLeader) } => {
                 let answer = LeaderAnswer::of(self.raft.leader(), self.raft.term());
                 return out.reply(ticket, answer.map(Answer::Leader));
+            }
+            Input::Request { ticket, request: Request::Txn(request) } => {
+                let begun = self.proposer.begin(request.txn, &self.raft.machine().values);
+                match begun.map(|proposal| bounded(Command::Txn(Box::new(proposal)))) {
+                    Ok(Ok(op)) => Event::Request(ticket, op),
+                    Ok(Err(refusal)) => return out.reply(ticket, Err(refusal)),
+                    Err(response) => return out.reply(ticket, response.into_answer()),
+                }
             }
             Input::Request { ticket, request: Request::Kv(request) } => match op(request) {
                 Ok(op) => Event::Request(ticket, op),
@@ -130,6 +147,10 @@ fn op(request: KvRequest) -> Result<Op<Kv>, Refusal> {
         }
         KvRequest::Delete { key } => Command::Delete(key),
     };
+    bounded(command)
+}
+
+fn bounded(command: Command) -> Result<Op<Kv>, Refusal> {
     let weight = Kv::weight(&command);
     if weight > MAX_COMMAND_BYTES {
         let text = format!("expected at most {MAX_COMMAND_BYTES} bytes, found about {weight}");
@@ -142,8 +163,8 @@ fn op(request: KvRequest) -> Result<Op<Kv>, Refusal> {
 fn reply(out: &mut Effects<RaftKv>, ticket: Ticket, result: Result<Outcome<Response>, Refusal>) {
     let result = result.and_then(|outcome| match outcome {
         Outcome::Response(response) => response.into_answer(),
-        Outcome::Transferring => Ok(KvAnswer::TransferOk),
+        Outcome::Transferring => Ok(Answer::Kv(KvAnswer::TransferOk)),
         Outcome::Refused(refusal) => Err(refusal),
     });
-    out.reply(ticket, result.map(Answer::Kv));
+    out.reply(ticket, result);
 }

@@ -3,6 +3,7 @@
 use ordalia_node::{Body, BodyError, joined};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
+use ordalia_vocabulary::txn::{Txn, TxnOk};
 use serde::{Deserialize, Serialize};
 
 /// A client's request.
@@ -11,6 +12,8 @@ use serde::{Deserialize, Serialize};
 pub enum Request {
     /// To the store.
     Kv(KvRequest),
+    /// A transaction.
+    Txn(Txn),
     /// About the cluster.
     Leader(LeaderRequest),
 }
@@ -21,13 +24,15 @@ pub enum Request {
 pub enum Answer {
     /// To a [`Request::Kv`].
     Kv(KvAnswer),
+    /// To a [`Request::Txn`].
+    Txn(TxnOk),
     /// To a [`Request::Leader`].
     Leader(LeaderAnswer),
 }
 
 impl Request {
     /// The types on the wire.
-    pub const TYPES: &'static [&'static str] = joined!(KvRequest::TYPES, LeaderRequest::TYPES);
+    pub const TYPES: &'static [&'static str] = joined!(KvRequest::TYPES, LeaderRequest::TYPES, Txn::TYPES);
 }
 
 impl TryFrom<Body> for Request {
@@ -36,6 +41,7 @@ impl TryFrom<Body> for Request {
     fn try_from(body: Body) -> Result<Self, BodyError> {
         match LeaderRequest::TYPES.contains(&body.kind()) {
             true => body.read().map(Self::Leader),
+            false if Txn::TYPES.contains(&body.kind()) => body.read().map(Self::Txn),
             false => body.read().map(Self::Kv),
         }
     }

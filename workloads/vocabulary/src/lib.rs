@@ -11,6 +11,7 @@ pub mod lock;
 pub mod lookup;
 pub mod recipes;
 pub mod replicated;
+pub mod txn;
 pub mod word_count;
 
 #[cfg(test)]

@@ -5,16 +5,14 @@
 //! values may be keywords or strings; both become strings. Lists, vectors and sets become arrays. Maps become
 //! objects; a map key that is neither keyword nor string becomes its JSON text. Unknown fields are ignored.
 //!
-//! Events are numbered by their position in the file. An `:index` that does not increase is an error. A
-//! missing `:time` becomes the position. A time before that of the previous event is raised to it, because
-//! tools read the clock before they order the events. A missing `:f` with a vector as value means `txn`, as
+//! Events are sorted by their times, and then numbered. A missing `:f` with a vector as value means `txn`, as
 //! for Elle. If no operation has a `:process`, each gets its own, which requires that the operations do not
 //! overlap.
 //!
 //! `[key value]` of an independent test cannot be distinguished from a plain vector. So it stays the value,
 //! unless it has a tag (`#jepsen.independent/tuple`, `#jepsen.independent.Tuple` or
-//! `#clojure.lang.MapEntry`), or [`Keys::Plain`] is used. Not supported: all other tags, ratios, and exact
-//! decimals, which would lose digits and make different values equal.
+//! `#clojure.lang.MapEntry`), or [`Keys::Plain`] is used. Other tags are dropped. Numbers that would lose
+//! digits, such as ratios and exact decimals, are kept as text.
 
 mod bytes;
 mod number;
@@ -23,9 +21,10 @@ mod parser;
 mod text;
 mod writer;
 
-use std::io::Read;
+use std::io::{BufReader, Read};
+use std::path::Path;
 
-use crate::{Event, Format, ParseError, Recorded};
+use crate::{Event, Format, Import, ParseError};
 
 pub(crate) use operations::Operations;
 pub(crate) use parser::Parser;
@@ -55,17 +54,9 @@ pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
 /// # Errors
 /// The input cannot be read, or contains something else than operations. The message names the line.
 pub fn parse_with(input: impl Read, keys: Keys) -> Result<Vec<Event>, ParseError> {
-    record(input, keys).map(|recorded| recorded.events)
-}
-
-/// Reads a history with the lines of its events.
-pub(crate) fn record(input: impl Read, keys: Keys) -> Result<Recorded, ParseError> {
-    let mut operations = Operations::new(input, keys);
-    let mut recorded = Recorded { format: Format::Edn, ..Recorded::default() };
-    while let Some((line, event)) = operations.next()? {
-        recorded.push(event, line);
-    }
-    Ok(recorded)
+    Ok(Import { keys, ..Import::default() }
+        .collect(Format::Edn, BufReader::new(input), Path::new(""))?
+        .events)
 }
 
 /// The text after white space and comments.

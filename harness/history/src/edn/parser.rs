@@ -15,20 +15,16 @@ const MAX_DEPTH: u32 = 128;
 /// The tags of key-value pairs in Jepsen's independent tests.
 const TUPLES: [&str; 3] = ["jepsen.independent/tuple", "jepsen.independent.Tuple", "clojure.lang.MapEntry"];
 
-/// The tag of an operation.
-const OPERATION: &str = "jepsen.history.Op";
-
 /// The parser.
 pub(crate) struct Parser<R> {
     pub(super) bytes: Bytes<R>,
     depth: u32,
-    discarding: bool,
 }
 
 impl<R: Read> Parser<R> {
     /// Starts at the given line number.
     pub(crate) fn new(input: R, line: u64) -> Self {
-        Self { bytes: Bytes::new(input, line), depth: 0, discarding: false }
+        Self { bytes: Bytes::new(input, line), depth: 0 }
     }
 
     /// Skips white space, comments and discarded forms. Returns the next byte without taking it.
@@ -43,14 +39,11 @@ impl<R: Read> Parser<R> {
         }
     }
 
-    /// Skips `#_` and the form after it, which may have any tag.
+    /// Skips `#_` and the form after it.
     fn discard(&mut self) -> Result<(), ParseError> {
         self.bytes.take()?;
         self.bytes.take()?;
-        let outer = std::mem::replace(&mut self.discarding, true);
-        self.nested(Self::value)?;
-        self.discarding = outer;
-        Ok(())
+        self.nested(Self::value).map(drop)
     }
 
     /// The next form.
@@ -75,14 +68,7 @@ impl<R: Read> Parser<R> {
     pub(super) fn operation(&mut self) -> Result<Map<String, Value>, ParseError> {
         let line = self.bytes.line();
         if self.bytes.peek(0)? == Some(b'#') {
-            let tag = self.tag()?;
-            if tag != OPERATION {
-                return Err(ParseError::form(
-                    line,
-                    format!("an operation, tagged #{OPERATION} if at all"),
-                    format!("#{tag}"),
-                ));
-            }
+            self.tag()?;
         }
         match self.next_form()? {
             Some(b'{') => self.nested(|parser| parser.map(true)),
@@ -134,14 +120,9 @@ impl<R: Read> Parser<R> {
             if self.closes(b'}', begun)? {
                 return Err(ParseError::form(line, format!("a value for {}", excerpt(name.as_bytes())), "}"));
             }
-            let tuple = if of_operation && name == "value" { self.tuple()? } else { None };
-            let value = match tuple {
-                Some((key, value)) => {
-                    insert(&mut members, "key".to_owned(), key, line)?;
-                    value
-                }
-                None => self.value()?,
-            };
+            let (key, value) =
+                if of_operation && name == "value" { self.keyed()? } else { (None, self.value()?) };
+            key.map(|key| insert(&mut members, "key".to_owned(), key, line)).transpose()?;
             insert(&mut members, name, value, line)?;
         }
         Ok(members)
@@ -160,19 +141,18 @@ impl<R: Read> Parser<R> {
         }
     }
 
-    /// A tagged key-value pair, if it is next.
-    fn tuple(&mut self) -> Result<Option<(Value, Value)>, ParseError> {
-        if self.next_form()? != Some(b'#') || self.bytes.peek(1)? == Some(b'{') {
-            return Ok(None);
+    /// The next form, with its key if it is a tagged pair.
+    fn keyed(&mut self) -> Result<(Option<Value>, Value), ParseError> {
+        if self.next_form()? != Some(b'#') || matches!(self.bytes.peek(1)?, Some(b'{' | b'#' | b'\'')) {
+            return Ok((None, self.value()?));
         }
-        let line = self.bytes.line();
-        let tag = self.tag()?;
+        let (line, tag, found) = (self.bytes.line(), self.tag()?, self.nested(Self::value)?);
         if !TUPLES.contains(&tag.as_str()) {
-            return Err(unknown_tag(line, &tag));
+            return Ok((None, found));
         }
-        let found = self.nested(Self::value)?;
-        match <[Value; 2]>::try_from(found.as_array().cloned().unwrap_or_default()) {
-            Ok([key, value]) => Ok(Some((key, value))),
+        let of_record = || ["key", "value"].iter().filter_map(|name| found.get(name).cloned()).collect();
+        match <[Value; 2]>::try_from(found.as_array().map_or_else(of_record, Vec::clone)) {
+            Ok([key, value]) => Ok((Some(key), value)),
             Err(_) => {
                 let found = excerpt(found.to_string().as_bytes());
                 Err(ParseError::form(line, format!("[key value] after #{tag}"), found))
@@ -182,19 +162,13 @@ impl<R: Read> Parser<R> {
 
     /// A form that begins with `#`: a set, or a tagged form.
     fn dispatch(&mut self) -> Result<Value, ParseError> {
-        let line = self.bytes.line();
         if self.bytes.peek(1)? == Some(b'{') {
             self.bytes.take()?;
             return self.nested(|parser| parser.sequence(b'}')).map(Value::Array);
         }
         let tag = self.tag()?;
-        // ##NaN and ##Inf have no form after them, and JSON has no such values.
-        let symbolic = tag.starts_with('#');
-        match self.discarding {
-            true if symbolic => Ok(Value::Null),
-            true => self.nested(Self::value),
-            false => Err(unknown_tag(line, &tag)),
-        }
+        // ##NaN, ##Inf and #'name have no form after them.
+        if tag.starts_with(['#', '\'']) { Ok(format!("#{tag}").into()) } else { self.nested(Self::value) }
     }
 
     /// A tag without its `#`; the tag is next.
@@ -214,7 +188,7 @@ impl<R: Read> Parser<R> {
                 Err(ParseError::form(line, "a keyword such as :read", excerpt(word.as_bytes())))
             }
             (Some(b'0'..=b'9'), _) | (Some(b'+' | b'-'), Some(b'0'..=b'9')) => {
-                number(&word).map_err(|expected| ParseError::form(line, expected, excerpt(word.as_bytes())))
+                Ok(number(&word).unwrap_or(Value::String(word)))
             }
             _ => Ok(match word.as_str() {
                 "nil" => Value::Null,
@@ -273,12 +247,4 @@ pub(super) fn closing(closer: u8, begun: u64) -> String {
         _ => '{',
     };
     format!("{} to close the {opener} of line {begun}", char::from(closer))
-}
-
-fn unknown_tag(line: u64, tag: &str) -> ParseError {
-    let expected = format!(
-        "no other tags than #{OPERATION}, or before the [key value] of an operation #{}",
-        TUPLES.join(" or #")
-    );
-    ParseError::form(line, expected, format!("#{tag}"))
 }

@@ -5,6 +5,7 @@
 mod blocks;
 mod json;
 mod line;
+pub(crate) mod objects;
 
 use std::borrow::Cow;
 use std::io::{self, BufRead, Write};

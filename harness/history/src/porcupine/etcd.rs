@@ -5,34 +5,37 @@ use std::io::BufRead;
 use serde_json::Value;
 
 use crate::edn::Parser;
+use crate::import::{Entries, Entry};
 use crate::name::Names;
 use crate::read_error::excerpt;
 use crate::source::read_line;
-use crate::{Event, EventType, Format, OpError, ParseError, Process, Recorded};
+use crate::{Event, EventType, OpError, ParseError, Process};
 
 /// The first word of a log line.
 const LEVELS: [&str; 6] = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"];
 
-/// Whether a text begins like a log line.
-pub(crate) fn begins_log_line(text: &[u8]) -> bool {
+/// Whether a text begins like this log. In newer ones a time follows the level.
+pub(crate) fn is_log(text: &[u8]) -> bool {
+    let mut words = text.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty());
+    begins_log_line(text) && words.nth(2) == Some(b"-")
+}
+
+fn begins_log_line(text: &[u8]) -> bool {
     let word = text.split(u8::is_ascii_whitespace).next().unwrap_or_default();
     LEVELS.iter().any(|level| level.as_bytes() == word)
 }
 
 /// Reads the log.
-pub(super) fn parse(mut input: impl BufRead) -> Result<Recorded, ParseError> {
-    let mut recorded = Recorded { format: Format::Porcupine, ..Recorded::default() };
-    let mut names = Names::default();
-    let mut text = Vec::new();
-    let mut line = 1;
+pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
+    let (mut names, mut text, mut line, mut position) = (Names::default(), Vec::new(), 1, 0);
     while read_line(&mut input, &mut text, line)? {
         if let Some(entry) = operation_text(&text, line)? {
-            let position = recorded.events.len() as u64;
-            recorded.push(event(entry, position, line, &mut names)?, line);
+            entries(Entry::Event(event(entry, position, line, &mut names)?), line)?;
+            position += 1;
         }
         line += 1;
     }
-    Ok(recorded)
+    Ok(())
 }
 
 /// The operation in a line; `None` for empty lines and other loggers.

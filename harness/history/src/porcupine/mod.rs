@@ -19,41 +19,29 @@
 
 mod etcd;
 
-use std::io::{BufRead, Read};
+use std::io::BufRead;
+use std::path::Path;
 
-use crate::edn::{Keys, Operations, after_blanks};
+use crate::edn::{Operations, after_blanks};
+use crate::import::Entries;
 use crate::source::{CHUNK_BYTES, with_head};
-use crate::{Event, Format, ParseError, Process, Recorded};
+use crate::{Event, Format, Import, ParseError};
 
-pub(crate) use etcd::begins_log_line;
+pub(crate) use etcd::is_log;
 
 /// Reads a history, and detects which of the two logs it is.
 ///
 /// # Errors
 /// The input cannot be read, or a line belongs to neither log. The message names the line.
 pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
-    record(input).map(|recorded| recorded.events)
+    Ok(Import::default().collect(Format::Porcupine, input, Path::new(""))?.events)
 }
 
-/// Reads a history with the lines of its events.
-pub(crate) fn record(input: impl BufRead) -> Result<Recorded, ParseError> {
+pub(crate) fn read(input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
     let (head, input) = with_head(input, CHUNK_BYTES)?;
-    if after_blanks(&head).starts_with(b"{") { key_value(input) } else { etcd::parse(input) }
-}
-
-/// Reads a key-value log.
-fn key_value(input: impl Read) -> Result<Recorded, ParseError> {
-    let mut operations = Operations::new(input, Keys::Tagged);
-    let mut recorded = Recorded { format: Format::Porcupine, ..Recorded::default() };
-    while let Some((line, event)) = operations.next()? {
-        let client = matches!(event.process, Process::Client(_));
-        if client && !matches!(event.f.as_str(), "get" | "put" | "append") {
-            return Err(ParseError::form(line, ":f :get, :put or :append", format!(":{}", event.f)));
-        }
-        if client && event.key.is_none() {
-            return Err(ParseError::form(line, "an operation with a :key", "none"));
-        }
-        recorded.push(event, line);
+    if after_blanks(&head).starts_with(b"{") {
+        Operations::new(input).read(entries)
+    } else {
+        etcd::read(input, entries)
     }
-    Ok(recorded)
 }

@@ -3,18 +3,19 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 use ordalia_plan::{bytes, span};
+use ordalia_transactions::Level;
 
-use super::DisplayArgs;
+use super::{DisplayArgs, ImportArgs};
 
 /// The arguments of `check`.
 #[derive(Debug, Args)]
 pub struct CheckArgs {
     /// History file, plain or compressed with gzip or zstd
     pub file: PathBuf,
-    /// Properties to check, comma-separated; see `list checkers`
-    #[arg(long = "checker", value_name = "NAMES", value_delimiter = ',', default_value = "linearizable")]
+    /// Properties to check, comma-separated; see `list checkers` [default: by the operations, mostly linearizable]
+    #[arg(long = "checker", value_name = "NAMES", value_delimiter = ',')]
     pub checkers: Vec<String>,
     /// Model of the objects; see `list models` [default: guessed from the names of the operations]
     #[arg(long, value_name = "NAME")]
@@ -28,9 +29,9 @@ pub struct CheckArgs {
     /// Algorithm: auto, wgl, or another one that the model has
     #[arg(long, value_name = "NAME", default_value = "auto")]
     pub algorithm: String,
-    /// Format of the file: auto, jsonl, edn or porcupine
-    #[arg(long, value_enum, default_value_t = Format::Auto, hide_possible_values = true)]
-    pub format: Format,
+    /// Isolation level of transactions, such as serializable or snapshot-isolation [default: strict-serializable]
+    #[arg(long, value_name = "NAME")]
+    pub level: Option<Level>,
     /// Time limit; beyond it the verdict is unknown
     #[arg(short, long, value_name = "TIME", default_value = "60s", value_parser = span::parse)]
     pub time_limit: Duration,
@@ -48,29 +49,6 @@ pub struct CheckArgs {
     /// Write a minimal history that still fails (.jsonl or .edn)
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub minimal: Option<PathBuf>,
-}
-
-/// The formats of recorded histories.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    /// Detected from the content.
-    Auto,
-    /// One JSON event per line.
-    Jsonl,
-    /// Operation maps as Jepsen and Knossos write them.
-    Edn,
-    /// The etcd and key-value logs of Porcupine.
-    Porcupine,
-}
-
-impl Format {
-    /// The chosen format; `None` if it is detected from the content.
-    pub fn named(self) -> Option<ordalia_history::Format> {
-        match self {
-            Format::Auto => None,
-            Format::Jsonl => Some(ordalia_history::Format::Jsonl),
-            Format::Edn => Some(ordalia_history::Format::Edn),
-            Format::Porcupine => Some(ordalia_history::Format::Porcupine),
-        }
-    }
+    #[command(flatten)]
+    pub import: ImportArgs,
 }

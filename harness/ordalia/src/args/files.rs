@@ -3,8 +3,9 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use ordalia_transactions::Level;
 
-use super::{BudgetArgs, Format};
+use super::{BudgetArgs, ImportArgs};
 
 /// The arguments of `verify`.
 #[derive(Debug, Args)]
@@ -19,9 +20,11 @@ pub struct VerifyArgs {
     /// Initial value that it must have been checked with, as for `check` [default: depends on the model]
     #[arg(long, value_name = "VALUE")]
     pub initial: Option<String>,
-    /// Format of the history: auto, jsonl, edn or porcupine
-    #[arg(long, value_enum, default_value_t = Format::Auto, hide_possible_values = true)]
-    pub format: Format,
+    /// Isolation level that transactions must have been checked with [default: strict-serializable]
+    #[arg(long, value_name = "NAME")]
+    pub level: Option<Level>,
+    #[command(flatten)]
+    pub import: ImportArgs,
 }
 
 /// The arguments of `convert`.
@@ -33,15 +36,11 @@ pub struct ConvertArgs {
     /// File to write, or - for the standard output; names that end in .gz or .zst are compressed
     #[arg(value_name = "OUT")]
     pub output: PathBuf,
-    /// Format of the history: auto, jsonl, edn or porcupine
-    #[arg(long, value_enum, value_name = "FORMAT", default_value_t = Format::Auto, hide_possible_values = true)]
-    pub from: Format,
     /// Format to write: jsonl or edn [default: from the name of OUT]
     #[arg(long, value_enum, value_name = "FORMAT", hide_possible_values = true)]
     pub to: Option<Written>,
-    /// In EDN, read and write keys as plain [key value] vectors, as Jepsen prints them
-    #[arg(long)]
-    pub plain_keys: bool,
+    #[command(flatten)]
+    pub import: ImportArgs,
 }
 
 /// The formats in which histories are written.

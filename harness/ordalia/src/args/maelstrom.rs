@@ -28,6 +28,7 @@ pub(super) fn translate(words: Vec<OsString>) -> Vec<OsString> {
         let text = word.to_str().unwrap_or_default();
         match text {
             _ if PROGRAM.contains(&text) => ours.extend(["maelstrom".into(), "--program".into()]),
+            "--consistency-models" => ours.push("--level".into()),
             _ if NEEDLESS.contains(&text) => {}
             _ if SECONDS.contains(&before) && text.parse::<f64>().is_ok() => {
                 ours.push(format!("{text}s").into())

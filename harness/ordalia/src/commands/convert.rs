@@ -5,8 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_history::edn::Keys;
-use ordalia_history::{Event, EventType, Format, Recorded, Sink, edn, jsonl};
-use ordalia_record::type_processes;
+use ordalia_history::{Event, EventType, Format, Import, Recorded, Sink, edn, jsonl};
 use ordalia_verdict::text::many;
 
 use crate::args::{ConvertArgs, Written};
@@ -16,12 +15,8 @@ use crate::streams::{note, stdout};
 /// Converts a history.
 pub fn convert(args: &ConvertArgs) -> Outcome {
     let written = args.to.map_or_else(|| by_name(&args.output), Ok)?;
-    let keys = if args.plain_keys { Keys::Plain } else { Keys::Tagged };
-    let mut recorded = ordalia_history::read_with(&args.input, args.from.named(), keys)?;
-    type_processes(&args.input, &mut recorded.events);
-    if recorded.torn_tail {
-        note!("ordalia: the last line of {} is incomplete and is ignored", args.input.display());
-    }
+    let import = Import { fold_case: false, ..args.import.import(0) };
+    let (recorded, keys) = (super::check::input::recorded(&args.input, &import)?, import.keys);
     if written == Written::Jsonl {
         warn_about_nil_reads(&recorded);
     }

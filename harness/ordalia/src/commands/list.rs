@@ -28,16 +28,38 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
             return Err(Failure::usage("only bugs and claims are listed by target"));
         }
         Listing::Targets => targets(catalog),
-        Listing::Workloads => {
-            rows(catalog.workloads().iter().map(|workload| (workload.name, workload.about)))
-        }
+        Listing::Workloads => workloads(catalog),
         Listing::Requests => requests(catalog)?,
         Listing::Faults => faults(),
-        Listing::Models => rows(MODELS.iter().map(|model| (model.name, model.about))),
+        Listing::Models => models(),
         Listing::Checkers => checkers(catalog),
     };
     write!(stdout(), "{}", table(rows.into_iter().map(|(name, about)| [name, about]), &[]))?;
     Ok(None)
+}
+
+/// All that has a name: its kind, the name, and its description.
+pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
+    let bugs = rows(catalog.infos().flat_map(|info| info.bugs).map(|bug| (bug.name, bug.about)));
+    let lists = [
+        ("The checker", checkers(catalog)),
+        ("The model", models()),
+        ("The workload", workloads(catalog)),
+        ("The fault", faults()),
+        ("The planted bug", bugs),
+    ];
+    lists
+        .into_iter()
+        .flat_map(|(kind, rows)| rows.into_iter().map(move |(name, about)| (kind, name, about)))
+        .collect()
+}
+
+fn workloads(catalog: &Catalog) -> Vec<(String, String)> {
+    rows(catalog.workloads().iter().map(|workload| (workload.name, workload.about)))
+}
+
+fn models() -> Vec<(String, String)> {
+    rows(MODELS.iter().map(|model| (model.name, model.about)).chain(super::check::transactions::MODELS))
 }
 
 fn rows<'a>(entries: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<(String, String)> {

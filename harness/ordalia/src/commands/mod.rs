@@ -7,6 +7,7 @@ mod claims;
 mod compare;
 mod convert;
 mod doctor;
+mod explain;
 mod gate;
 mod interrupt;
 mod list;
@@ -37,6 +38,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Target(TargetCommand::Check { target, nodes }) => {
             target_check::check(catalog, &target, nodes)
         }
+        Command::Explain { name } => explain::explain(catalog, &name),
         Command::Doctor => doctor::doctor(catalog),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Campaign(args) => campaign::campaign(catalog, &args),
@@ -45,7 +47,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Sim(args) => sim::sim(catalog, &args),
         Command::Check(mut args) => {
             args.file = plain_or_compressed(args.file);
-            check::check(catalog, &args)
+            check::check(catalog, &mut args)
         }
         Command::Verify(mut args) => {
             args.history = plain_or_compressed(args.history);

@@ -91,7 +91,7 @@ impl CheckedHistory<'_> {
 }
 
 /// Writes an event as EDN if the file has that ending, or else as JSON Lines.
-fn write_event(path: &Path, out: &mut impl Write, event: &Event) -> std::io::Result<()> {
+pub fn write_event(path: &Path, out: &mut impl Write, event: &Event) -> std::io::Result<()> {
     match path.extension() {
         Some(extension) if extension == "edn" => edn::write_event(out, event, Keys::Tagged),
         _ => jsonl::write_event(out, event),
@@ -99,7 +99,7 @@ fn write_event(path: &Path, out: &mut impl Write, event: &Event) -> std::io::Res
 }
 
 /// Writes a file.
-fn written(
+pub fn written(
     path: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> std::io::Result<()>,
 ) -> anyhow::Result<()> {

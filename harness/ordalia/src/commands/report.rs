@@ -27,7 +27,7 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     let check_time = args.budget.check_time.or(plan.check_time);
     let check_memory = args.budget.check_memory.or(plan.check_memory);
     let budget = TestPlan { check_time, check_memory, ..plan }.budget();
-    let verdict = judge_folder(&folder, &workload.checkers(), &budget)?;
+    let verdict = judge_folder(&folder, &workload.checkers_for(&info.target.options), &budget)?;
     show(catalog, &folder, &verdict, args.json)?;
     Ok(Some(verdict.valid))
 }

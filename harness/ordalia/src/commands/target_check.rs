@@ -101,9 +101,14 @@ impl Check<'_> {
         if let Some(update) = samples.update.as_ref().filter(|_| self.problems == 0) {
             for (other, mut client) in self.live.clients().into_iter().filter(|(other, _)| *other != node) {
                 let reply = client.call(update, TIMEOUT).await;
+                let advice = if reply.is_answered() {
+                    ""
+                } else {
+                    "; if this means \"ask the leader\", list it under `redirect` in [errors]"
+                };
                 line(
                     if reply.is_answered() { "ok" } else { "note" },
-                    format!("{other}: {update} → {}", describe(&reply)),
+                    format!("{other}: {update} → {}{advice}", describe(&reply)),
                 );
             }
             self.disturb(node, client.as_mut(), update).await?;

@@ -14,9 +14,11 @@ use ordalia_checker::certificate::{Proved, Refusal};
 use ordalia_checker::{Certificate, Verdict};
 use ordalia_history::Value;
 use ordalia_record::read_text;
+use ordalia_transactions::{Level, Transactions};
 use ordalia_verdict::text::{many, shorten};
 
-use super::check;
+use super::check::input::{self, Input};
+use super::check::{self, transactions};
 use crate::args::VerifyArgs;
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
@@ -26,8 +28,18 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
     let named = || args.certificate.display().to_string();
     let initial = args.initial.as_deref().map(check::initial).transpose()?;
     let text = read_text(&args.certificate)?;
+    let has_level =
+        args.level.is_some() || serde_json::from_str::<ordalia_transactions::Certificate>(&text).is_ok();
+    let as_transactions = args.model.as_deref().map_or(has_level, transactions::is_model);
+    let recorded = match input::read(&args.history, &args.import.import(0), Some(as_transactions))? {
+        Input::Transactions(history, format) => {
+            let level = transactions::level_in(format, args.level);
+            return Ok(Some(of_transactions(&text, &history, level).with_context(named)?));
+        }
+        Input::Events(recorded) => recorded,
+    };
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
-    let (history, _) = check::read(&args.history, args.format, initial.as_ref())?;
+    let (history, _) = input::history(&args.history, recorded, initial.as_ref())?;
     let model = check::model(args.model.as_deref(), &history.operations)?;
     let checker = check::make(&model, initial.as_ref(), "auto")?;
     let expected = Specification::new(&model, initial.as_ref());
@@ -46,6 +58,15 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
         proved => proved.with_context(named)?,
     };
     Ok(Some(print(&proved, &certificate, &expected)?))
+}
+
+fn of_transactions(text: &str, history: &Transactions, level: Level) -> anyhow::Result<Verdict> {
+    let certificate: ordalia_transactions::Certificate =
+        serde_json::from_str(text).context("expected a certificate for transactions")?;
+    let verdict = certificate.verify(history, level).map_err(anyhow::Error::msg)?;
+    let does = if verdict == Verdict::Valid { "satisfies" } else { "violates" };
+    writeln!(stdout(), "verified: the history {does} {}", certificate.level)?;
+    Ok(verdict)
 }
 
 /// The object that a history is of, as far as the caller chooses it.

@@ -44,7 +44,8 @@ pub fn keep(
     run.info.set_budget(budget);
     run.store(&test.settings.schedule, &folder)?;
     test.write(&folder.simulation())?;
-    let verdict = judge_folder(&folder, &test.workload().checkers(), budget)?;
+    let verdict =
+        judge_folder(&folder, &test.workload().checkers_for(&test.settings.target.options), budget)?;
     Ok(Kept { folder, verdict, operations: run.effort.operations })
 }
 

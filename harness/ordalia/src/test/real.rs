@@ -126,7 +126,11 @@ impl RealTest {
         let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
         let folder = block_on(target, test)?.map_err(as_usage)?;
         observer.phase("checking the history");
-        let verdict = judge_folder(&folder, &workload.checkers(), &self.settings.plan.budget())?;
+        let verdict = judge_folder(
+            &folder,
+            &workload.checkers_for(&target.settings().options),
+            &self.settings.plan.budget(),
+        )?;
         Ok((folder, verdict))
     }
 }

@@ -13,6 +13,7 @@ mod verdict;
 mod violation;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use ordalia_transactions::Isolation;
 
 use crate::format;
 use crate::load::Loaded;
@@ -36,6 +37,7 @@ const LEADERS_PLOT: &str = "leaders.svg";
 pub(crate) fn render(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
     let title = title(loaded);
+    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -51,8 +53,9 @@ pub(crate) fn render(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Mar
                     (header(loaded, &title))
                     (verdict::banner(loaded))
                     (contents(loaded, plots, sections))
-                    (verdict::section(loaded))
+                    @if let Some(judgement) = isolation { (crate::isolation::section(judgement)) }
                     (violation::section(loaded, find(VIOLATION_PLOT)))
+                    (verdict::section(loaded))
                     (figures::section(loaded))
                     (settings::section(loaded))
                     @for section in sections { (section.markup()) }

@@ -10,6 +10,7 @@ mod http;
 mod json_lines;
 pub(crate) mod nats;
 mod redis;
+mod sql;
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -34,6 +35,9 @@ pub(crate) use answer::{Answer, contains, plain};
 pub(crate) use http::Http;
 pub(crate) use json_lines::reply_of;
 pub(crate) use redis::{Redis, encode};
+use sql::Sql;
+use sql::mysql::Mysql;
+use sql::postgres::Postgres;
 
 /// The most nodes that one request is sent to.
 const HOPS: usize = 3;
@@ -144,6 +148,8 @@ impl Caller {
                 Protocol::Maelstrom => Box::new(json_lines::Wire::new(connect(address).await?, name)),
                 Protocol::Etcd => Box::new(etcd::Etcd(Http::connect(address).await?)),
                 Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
+                Protocol::Postgres => Box::new(Sql(Postgres::log_in(connect(address).await?).await?)),
+                Protocol::Mysql => Box::new(Sql(Mysql::log_in(connect(address).await?).await?)),
                 _ => Box::new(Http::connect(address).await?),
             })
         };

@@ -30,6 +30,8 @@ pub(crate) enum Protocol {
     Etcd,
     Zookeeper,
     Nats,
+    Postgres,
+    Mysql,
 }
 
 /// The answers that are not a success, by their meaning.

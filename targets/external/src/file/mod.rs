@@ -26,6 +26,9 @@ pub(crate) struct Description {
     pub requires: Vec<String>,
     pub install: Option<String>,
     #[serde(default)]
+    pub not_as_root: bool,
+    pub level: Option<String>,
+    #[serde(default)]
     pub network: Network,
     pub port: Option<NonZeroU16>,
     pub faults: Option<Vec<FaultKind>>,
@@ -199,6 +202,7 @@ impl Description {
     pub fn operations(&self) -> Vec<String> {
         let usual: &[&str] = match self.client.protocol {
             Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
+            Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write"],
             Protocol::Etcd | Protocol::Zookeeper => &["read", "write", "cas", "delete"],
             Protocol::Exec | Protocol::Maelstrom | Protocol::Nats => &["read", "write", "cas"],
         };

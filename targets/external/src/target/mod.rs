@@ -13,13 +13,14 @@ use ordalia_node::{Group, NodeId, NodeInfo, Status};
 use ordalia_record::{Finding, TargetSettings};
 use ordalia_schedule::FaultKind;
 use ordalia_target::{Async, Client, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring};
+use ordalia_transactions::Level;
 
 use crate::clients::{Caller, etcd, nats};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Probe, Protocol};
 use crate::process::{in_folder, run};
 use crate::stdio::{self, Hub};
-use crate::system::{Described, NETWORK};
+use crate::system::{Described, LEVEL, NETWORK};
 use crate::template::Values;
 
 /// The time limit of `build`, `reset` and `setup`.
@@ -63,13 +64,19 @@ impl External {
                 .ok_or_else(|| format!("{} needs --{name}: {}", system.info.name, option.about))?;
             common.insert(name.clone(), value.clone());
         }
+        // It is stored with the options, so that a run can be judged again without its file.
+        let level = given.get(LEVEL.name).filter(|level| *level != LEVEL.default).or(file.level.as_ref());
+        let level = level
+            .map(|level| level.parse::<Level>())
+            .transpose()?
+            .map(|level| (LEVEL.name.to_owned(), level.to_string()));
         let links = network::choose(&file, NETWORK.text(given))?;
         Ok(Self {
             info: system.info,
             faults: network::faults(&file, &links),
             stdio: file.client.stdio.then(|| stdio::Settings::of(&common)).transpose()?,
             file: Arc::new(file),
-            given: given.clone(),
+            given: given.clone().into_iter().chain(level).collect(),
             common,
             links,
             deployment: OnceLock::new(),

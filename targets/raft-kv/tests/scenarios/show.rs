@@ -10,6 +10,7 @@ pub fn command(command: &Command) -> String {
     match command {
         Command::Write(key, value) => format!("write {key}={value}"),
         Command::Cas(key, from, to, _) => format!("cas {key} {from}->{to}"),
+        Command::Txn(_) => "txn".to_owned(),
         Command::Delete(key) => format!("delete {key}"),
     }
 }

@@ -1,13 +1,61 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
-use ordalia_history::Operation;
+use ordalia_checker::{Judgement, TestVerdict, Verdict};
+use ordalia_history::{Event, EventType, Operation, Value};
+use ordalia_transactions::Isolation;
 
+use super::transactions::is_model;
+use crate::args::CheckArgs;
 use crate::exit::Failure;
 use crate::streams::note;
 
 /// The model for histories without operations. Their verdict is unknown with every model.
 const FOR_EMPTY: &str = "cas-register";
+
+/// Whether the flags ask for an isolation level; `None` if they leave that to the history.
+///
+/// # Errors
+/// They contradict each other.
+pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
+    let has_level = args.level.is_some() || args.checkers.iter().any(|name| name == Isolation::NAME);
+    match args.model.as_deref() {
+        Some(model) if has_level && !is_model(model) => Err(Failure::usage(format!(
+            "isolation levels need the model list-append or rw-register, found {model}"
+        ))),
+        Some(model) => Ok(Some(is_model(model))),
+        None => Ok((has_level || !args.checkers.is_empty() || args.initial.is_some()).then_some(has_level)),
+    }
+}
+
+/// The checker of a history that is not one of objects, if it is recognised. The reason is printed.
+pub fn checker(events: &[Event]) -> Option<String> {
+    let clients = || events.iter().filter(|event| event.process.is_client());
+    let has_only = |names: [&str; 2]| clients().all(|event| names.contains(&event.f.as_str()));
+    let read = &clients().find(|event| event.f == "read" && event.kind == EventType::Ok)?.value;
+    let has_balances = read.as_object().is_some_and(|accounts| accounts.values().any(Value::is_number));
+    let (name, why) = if has_balances && has_only(["read", "transfer"]) {
+        ("bank", "reads return the balances of accounts")
+    } else if read[1][0] == "r" && has_only(["read", "write"]) {
+        ("long-fork", "each read is of a group of keys")
+    } else {
+        return None;
+    };
+    note!("ordalia: using the checker {name}, because {why}; --checker or --model selects another");
+    Some(name.to_owned())
+}
+
+/// The verdict if the operations say too little for a guess.
+pub fn too_little(operations: &[Operation]) -> Option<TestVerdict> {
+    let words = Words::of(operations);
+    let only = ["read", "add"].into_iter().find(|name| words.has(&[name], &[]))?;
+    let mut judgement = Judgement::new(Verdict::Unknown);
+    judgement.because(
+        Verdict::Unknown,
+        format!("the only operation is {only}, which many models have; name the model with --model"),
+    );
+    Some(TestVerdict::compose([("model".to_owned(), judgement)].into()))
+}
 
 /// The model for a history. If none is given, it is guessed from the operations, and printed.
 ///
@@ -31,7 +79,7 @@ pub fn model(named: Option<&str>, operations: &[Operation]) -> Result<String, Fa
             Ok(one.to_owned())
         }
         [] => Err(Failure::usage(format!(
-            "no model has the operations {names}; select one with --model: {}",
+            "no model has the operations {names}; rename them with --rename OLD=NEW, or select one with --model: {}",
             MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
         ))),
         _ => Err(Failure::usage(format!(
@@ -58,7 +106,6 @@ pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> 
 mod tests {
     use super::*;
     use ordalia_checker::History;
-    use ordalia_history::Event;
 
     fn operations(lines: &[&str]) -> Vec<Operation> {
         let event = |(index, line): (usize, &&str)| -> Event {

@@ -2,23 +2,23 @@
 
 mod choice;
 mod draw;
+mod hints;
+pub mod input;
 mod keys;
 mod output;
 mod progress;
 mod properties;
+pub mod transactions;
 
-use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
-use ordalia_checker::{Budget, History, TestVerdict, Verdict, linearizability_checker};
-use ordalia_history::{Recorded, Value};
-use ordalia_record::type_processes;
-use ordalia_verdict::text::many;
+use ordalia_checker::{Budget, Checker, History, TestVerdict, Verdict, linearizability_checker};
+use ordalia_history::Value;
 
 use crate::Catalog;
-use crate::args::{CheckArgs, Format};
+use crate::args::CheckArgs;
 use crate::commands::interrupt;
 use crate::commands::proof::CheckedHistory;
 use crate::commands::verdict::print_json;
@@ -26,44 +26,80 @@ use crate::exit::{Failure, Outcome};
 use crate::streams::note;
 
 pub(super) use choice::model;
+use input::Input;
 
 /// Checks a history.
-pub fn check(catalog: &Catalog, args: &CheckArgs) -> Outcome {
+pub fn check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
+    // Errors on the command line are reported before a large file is read.
     let initial = args.initial.as_deref().map(initial).transpose()?;
-    properties::check_files(args)?;
-    if let Some(model) = &args.model {
-        // Errors on the command line are reported before a large file is read.
-        make(model, initial.as_ref(), &args.algorithm)?;
+    let (import, as_transactions) = (args.import.import(args.memory), choice::as_transactions(args)?);
+    if as_transactions != Some(true) {
+        properties::check_files(args)?;
+        args.model.iter().try_for_each(|model| make(model, initial.as_ref(), &args.algorithm).map(drop))?;
     }
-    let others = properties::named(catalog, args, initial.as_ref())?;
-    let (mut history, unknown_reads) = read(&args.file, args.format, initial.as_ref())?;
+    properties::named(catalog, args, initial.as_ref())?;
+    let mut recorded = match input::read(&args.file, &import, as_transactions)? {
+        Input::Transactions(history, format) => return transactions::check(args, &history, format),
+        Input::Events(recorded) => recorded,
+    };
+    if args.model.is_none() && args.checkers.is_empty() {
+        args.checkers.extend(choice::checker(&recorded.events));
+        properties::check_files(args)?;
+    }
+    properties::allow_completions_only(args, &mut recorded)?;
+    let (mut history, unknown_reads) = input::history(&args.file, recorded, initial.as_ref())?;
     keys::keep(&mut history.operations, &args.keys)?;
+    let others = properties::named(catalog, args, initial.as_ref())?;
     if !properties::with_linearizable(args) {
         return properties::check(&others, args, &history, unknown_reads);
     }
-    let model = model(args.model.as_deref(), &history.operations)?;
-    let checker = make(&model, initial.as_ref(), &args.algorithm)?;
-    let started = Instant::now();
-    let progress = Arc::new(Progress::default());
-    let mut examination = examine(checker.as_ref(), &history, args, &progress)?;
-    let is_undecided = examination.judgement.valid == Verdict::Unknown && examination.keys.is_empty();
-    if is_undecided && checker.fits(&history.operations).is_err() {
-        let others = choice::other_models(&model, &history.operations);
-        examination.judgement.detail("other_models", others);
-    }
-    let elapsed = started.elapsed();
-    let (model, initial, checker) = (model.as_str(), initial.as_ref(), checker.as_ref());
-    let budget = budget(args);
-    let checked = CheckedHistory { model, initial, checker, history: &history, found: &examination, budget };
-    checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
-    let mut verdict = conclude(args, checker, &history, examination, unknown_reads, elapsed)?;
-    properties::add(&others, &budget, &history, &progress, &mut verdict);
+    let verdict = match choice::too_little(&history.operations)
+        .filter(|_| args.model.is_none() && args.checkers.is_empty())
+    {
+        Some(unknown) => unknown,
+        None => linearizable(args, &history, initial.as_ref(), unknown_reads, &others)?,
+    };
     if args.display.json {
         print_json(&verdict)?;
     } else {
         output::print(&verdict, args)?;
     }
     Ok(Some(verdict.valid))
+}
+
+/// Checks linearizability, and then the other properties.
+fn linearizable(
+    args: &CheckArgs,
+    history: &History,
+    initial: Option<&Value>,
+    unknown_reads: usize,
+    others: &[Box<dyn Checker>],
+) -> Result<TestVerdict, Failure> {
+    let model = model(args.model.as_deref(), &history.operations)?;
+    let checker = make(&model, initial, &args.algorithm)?;
+    let started = Instant::now();
+    let progress = Arc::new(Progress::default());
+    let mut examination = examine(checker.as_ref(), history, args, &progress)?;
+    let is_undecided = examination.judgement.valid == Verdict::Unknown && examination.keys.is_empty();
+    if is_undecided && checker.fits(&history.operations).is_err() {
+        let others = choice::other_models(&model, &history.operations);
+        examination.judgement.detail("other_models", others);
+    }
+    let elapsed = started.elapsed();
+    let (model, checker) = (model.as_str(), checker.as_ref());
+    if examination.judgement.valid == Verdict::Invalid {
+        let hints = hints::of(history, model, initial);
+        hints.iter().for_each(|hint| note!("ordalia: {hint}"));
+        if !hints.is_empty() {
+            examination.judgement.detail("hints", hints);
+        }
+    }
+    let budget = budget(args);
+    let checked = CheckedHistory { model, initial, checker, history, found: &examination, budget };
+    checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
+    let mut verdict = conclude(args, checker, history, examination, unknown_reads, elapsed)?;
+    properties::add(others, &budget, history, &progress, &mut verdict);
+    Ok(verdict)
 }
 
 /// Composes the verdict on linearizability, and writes the page if there is `--html`.
@@ -99,33 +135,6 @@ pub(super) fn make(
     algorithm: &str,
 ) -> Result<Box<dyn LinearizabilityChecker>, Failure> {
     linearizability_checker(model, initial, algorithm).map_err(|error| Failure::usage(error.to_string()))
-}
-
-/// Reads the history, and prints what is ignored. Also returns the number of reads whose result counts as unknown.
-pub(super) fn read(
-    file: &Path,
-    format: Format,
-    initial: Option<&Value>,
-) -> Result<(History, usize), Failure> {
-    let mut recorded: Recorded = match format.named() {
-        Some(format) => ordalia_history::read(file, format)?,
-        None => ordalia_history::read_auto(file)?,
-    };
-    type_processes(file, &mut recorded.events);
-    if recorded.torn_tail {
-        note!("ordalia: the last line of {} is incomplete and is ignored", file.display());
-    }
-    let initial = initial.unwrap_or(&Value::Null);
-    let unknown_reads = recorded.forget_unknown_reads(initial);
-    if unknown_reads > 0 {
-        note!(
-            "ordalia: the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos",
-            many(unknown_reads, "read")
-        );
-    }
-    let history = History::new(recorded.events)
-        .map_err(|error| anyhow::anyhow!(recorded.lines.explain(file, &error)))?;
-    Ok((history, unknown_reads))
 }
 
 /// Checks the history and displays the progress. An interrupt ends the check.

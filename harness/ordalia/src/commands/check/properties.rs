@@ -2,7 +2,7 @@
 
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
-use ordalia_history::Value;
+use ordalia_history::{Recorded, Value};
 use ordalia_plan::unknown;
 
 use super::output;
@@ -10,13 +10,42 @@ use crate::Catalog;
 use crate::args::CheckArgs;
 use crate::commands::verdict::print_json;
 use crate::exit::{Failure, Outcome};
+use crate::streams::note;
 
 /// The only checker with models and algorithms.
 pub const LINEARIZABLE: &str = "linearizable";
 
 /// Whether linearizability is to be checked.
 pub fn with_linearizable(args: &CheckArgs) -> bool {
-    args.checkers.iter().any(|name| name == LINEARIZABLE)
+    args.checkers.is_empty() || args.checkers.iter().any(|name| name == LINEARIZABLE)
+}
+
+/// The checkers that never ask when an operation began.
+const TIMELESS: [&str; 8] = [
+    "bank",
+    "long-fork",
+    "unique-ids",
+    "sequential",
+    "read-your-writes",
+    "monotonic-reads",
+    "monotonic-writes",
+    "writes-follow-reads",
+];
+
+/// Completes a history without invocations.
+///
+/// # Errors
+/// A checker needs the real ones.
+pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Result<(), Failure> {
+    if !recorded.invent_invocations() {
+        return Ok(());
+    }
+    if with_linearizable(args) || args.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
+        let (place, others) = (recorded.lines.place(&args.file, 0), TIMELESS.join(", "));
+        return Err(anyhow::anyhow!("{place}: expected an invocation for each operation, found only completions; these are enough for --checker {others}").into());
+    }
+    note!("ordalia: there are only completions, which is enough for {}", args.checkers.join(", "));
+    Ok(())
 }
 
 /// Checks that the selected checkers can write the requested files.

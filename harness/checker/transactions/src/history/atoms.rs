@@ -1,0 +1,64 @@
+//! Keys and values as numbers.
+
+use std::collections::HashMap;
+
+use ordalia_history::Value;
+use ordalia_verdict::text::shorten;
+use ordalia_verdict::wording::show;
+
+/// An integer stands for itself. The lowest ones stand for nil and for all other values.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+pub(super) struct Atom(i64);
+
+const FIRST_INTEGER: i64 = i64::MIN + (1 << 32);
+
+impl Atom {
+    pub const NIL: Self = Self(i64::MIN);
+}
+
+#[derive(Default)]
+pub(super) struct Atoms {
+    values: Vec<Value>,
+    known: HashMap<Value, Atom>,
+    pub bytes: usize,
+}
+
+impl Atoms {
+    pub fn of(&mut self, value: &Value) -> Atom {
+        self.find(value).unwrap_or_else(|| {
+            self.values.push(value.clone());
+            self.bytes += 128 + 2 * value.to_string().len();
+            *self.known.entry(value.clone()).or_insert(Atom(i64::MIN + self.values.len() as i64))
+        })
+    }
+
+    fn find(&self, value: &Value) -> Option<Atom> {
+        match value.as_i64() {
+            Some(number) if number >= FIRST_INTEGER => Some(Atom(number)),
+            _ if value.is_null() => Some(Atom::NIL),
+            _ => self.known.get(value).copied(),
+        }
+    }
+
+    /// `"812"` for 812, and the reverse.
+    pub fn twin(&self, atom: Atom) -> Option<Atom> {
+        match self.value(atom) {
+            _ if self.values.is_empty() => None,
+            Value::String(text) => self.find(&text.parse::<i64>().ok()?.into()),
+            number => self.find(&number.as_i64()?.to_string().into()),
+        }
+    }
+
+    pub fn value(&self, atom: Atom) -> Value {
+        match atom {
+            Atom::NIL => Value::Null,
+            Atom(number @ FIRST_INTEGER..) => number.into(),
+            Atom(other) => self.values[other.abs_diff(i64::MIN) as usize - 1].clone(),
+        }
+    }
+
+    pub fn text(&self, atom: Atom) -> String {
+        let value = self.value(atom);
+        shorten(&value.as_str().map_or_else(|| show(&value), str::to_owned), 24)
+    }
+}

@@ -1,0 +1,339 @@
+//! Takes the events of a history one at a time, and keeps none of them.
+
+use foldhash::HashMap;
+use ordalia_history::sessions::SessionTxn;
+use ordalia_history::{Event, EventType, Outcome, Process, Value};
+use ordalia_verdict::wording::show;
+
+use super::{Access, Atom, Atoms, Key, Op, Transactions, Txn, Version};
+use crate::groups::Groups;
+use crate::{Id, NONE};
+
+/// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
+const MOST_OPERATIONS: usize = 1 << 27;
+const TWINS: &str = "a number is also there as a text; --coerce takes them for equal";
+
+/// Makes [`Transactions`].
+pub struct Builder {
+    history: Transactions,
+    keys: HashMap<Atom, Id>,
+    versions: HashMap<(Id, Atom), Id>,
+    /// The number of each process, and its last transaction that was ok.
+    processes: HashMap<Process, (Id, Id)>,
+    /// The invocation of each process, and the number of transactions before it.
+    open: HashMap<Process, (Event, Id)>,
+}
+
+/// What a micro-operation does.
+#[derive(Clone, Copy, PartialEq)]
+enum Verb {
+    Read,
+    Write,
+    Append,
+}
+
+fn micro_op(op: &Value) -> Result<(Verb, &Value, &Value), String> {
+    let wrong =
+        || format!("expected [r key value], [w key value] or [append key element], found {}", show(op));
+    let (name, key, value) = match op.as_array().map(Vec::as_slice) {
+        Some([Value::String(name), key, value]) => (name, key, value),
+        Some([Value::String(name), key]) => (name, key, &Value::Null),
+        _ => return Err(wrong()),
+    };
+    let verbs = [
+        ("r", Verb::Read),
+        ("append", Verb::Append),
+        ("w", Verb::Write),
+        ("read", Verb::Read),
+        ("write", Verb::Write),
+    ];
+    let verb = verbs.iter().find(|(known, _)| name.trim_start_matches(':').eq_ignore_ascii_case(known));
+    Ok((verb.ok_or_else(wrong)?.1, key, value))
+}
+
+impl Default for Builder {
+    fn default() -> Self {
+        let history = Transactions {
+            txns: Vec::new(),
+            ops: Groups::new(),
+            keys: Vec::new(),
+            versions: Vec::new(),
+            forks: Groups::new(),
+            processes: Vec::new(),
+            nodes: vec![None],
+            nemesis: Vec::new(),
+            atoms: Atoms::default(),
+            has_invocations: false,
+            ignored: 0,
+        };
+        Self {
+            history,
+            keys: HashMap::default(),
+            versions: HashMap::default(),
+            processes: HashMap::default(),
+            open: HashMap::default(),
+        }
+    }
+}
+
+impl Builder {
+    /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation.
+    pub fn takes(event: &Event) -> bool {
+        event.f == "txn" || event.value.get(0).is_some_and(|op| micro_op(op).is_ok())
+    }
+
+    /// The history of these events.
+    ///
+    /// # Errors
+    /// The index of the first event that [`push`](Self::push) refuses, and why.
+    pub fn of(events: &[Event]) -> Result<Transactions, (u64, String)> {
+        let mut builder = Self::default();
+        events.iter().try_for_each(|event| builder.push(event.clone()).map_err(|why| (event.index, why)))?;
+        Ok(builder.finish())
+    }
+
+    /// About the memory that the history and its graph will take.
+    pub fn bytes(&self) -> u64 {
+        let Transactions { txns, ops, keys, versions, forks, nemesis, atoms, .. } = &self.history;
+        let tables =
+            130 * txns.len() + 40 * ops.items() + 120 * keys.len() + 50 * versions.len() + 4 * forks.items();
+        (tables + atoms.bytes + 1000 * (nemesis.len() + self.open.len())) as u64
+    }
+
+    /// Takes the next event.
+    ///
+    /// # Errors
+    /// It is malformed, or does not follow from the events before it.
+    pub fn push(&mut self, mut event: Event) -> Result<(), String> {
+        let (process, count) = (event.process, self.history.count());
+        let invoked = self.open.remove(&process);
+        if process == Process::Nemesis {
+            self.history.nemesis.push(event);
+            return Ok(());
+        }
+        if !process.is_client() || invoked.is_none() && !Self::takes(&event) {
+            self.history.ignored += u64::from(process.is_client() && event.kind != EventType::Invoke);
+            return Ok(());
+        }
+        match (event.kind, invoked) {
+            (EventType::Invoke, Some((open, _))) => Err(format!(
+                "process {process} invokes a transaction while that of event {} is open",
+                open.index
+            )),
+            (EventType::Invoke, None) if count > 0 && !self.history.has_invocations => {
+                Err("expected invocations of all transactions or of none, but an earlier one has none"
+                    .to_owned())
+            }
+            (EventType::Invoke, None) => {
+                event.value.as_array().into_iter().flatten().try_for_each(|op| micro_op(op).map(drop))?;
+                self.history.has_invocations = true;
+                self.open.insert(process, (event, count));
+                Ok(())
+            }
+            (_, None) if self.history.has_invocations => {
+                Err(format!("process {process} completes a transaction that it has not invoked"))
+            }
+            (_, None) => self.complete(&event, &event, 0),
+            (kind, Some((mut invocation, after))) => {
+                if kind != EventType::Ok && invocation.value.is_array() {
+                    event.value = invocation.value.take();
+                }
+                self.complete(&invocation, &event, after)
+            }
+        }
+    }
+
+    /// Takes the next transaction of a format without events.
+    ///
+    /// # Errors
+    /// There are too many.
+    pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), String> {
+        let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
+        self.begin(Process::Client(txn.session), outcome)?;
+        for op in txn.ops.iter().filter(|op| op.is_write || txn.is_committed) {
+            self.add(if op.is_write { Verb::Write } else { Verb::Read }, &op.key.into(), &op.value.into());
+        }
+        self.history.ops.close();
+        Ok(())
+    }
+
+    fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, String> {
+        let (id, history) = (self.history.count(), &mut self.history);
+        if history.ops.items() + history.txns.len() > MOST_OPERATIONS {
+            return Err(format!("expected at most {MOST_OPERATIONS} transactions and micro-operations"));
+        }
+        let (process, last) = self.processes.entry(name).or_insert_with(|| {
+            history.processes.push(name);
+            (history.processes.len() as Id - 1, NONE)
+        });
+        let previous = if outcome == Outcome::Ok { std::mem::replace(last, id) } else { *last };
+        history.txns.push(Txn {
+            outcome,
+            process: *process,
+            node: 0,
+            previous,
+            after: 0,
+            events: [id; 2],
+            times: [id.into(); 2],
+        });
+        Ok(&mut history.txns[id as usize])
+    }
+
+    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), String> {
+        let outcome = match completion.kind {
+            EventType::Ok if completion.value.is_array() => Outcome::Ok,
+            EventType::Ok => {
+                return Err(format!(
+                    "expected a list of micro-operations, found {}",
+                    show(&completion.value)
+                ));
+            }
+            EventType::Fail => Outcome::Fail,
+            EventType::Info | EventType::Invoke => Outcome::Info,
+        };
+        let nodes = &mut self.history.nodes;
+        if nodes.len() < 256 && !nodes.contains(&completion.node) {
+            nodes.push(completion.node.clone());
+        }
+        let node = nodes.iter().position(|node| *node == completion.node).unwrap_or(0) as u16;
+        let txn = self.begin(completion.process, outcome)?;
+        *txn = Txn {
+            node,
+            after,
+            events: [invocation.index as u32, completion.index as u32],
+            times: [invocation.time, completion.time],
+            ..*txn
+        };
+        for op in completion.value.as_array().into_iter().flatten() {
+            match (micro_op(op)?, &invocation.key) {
+                ((Verb::Read, ..), _) if outcome != Outcome::Ok => {}
+                ((verb, key, value), None) => self.add(verb, key, value),
+                // Independent tests have the same keys in each of their objects.
+                ((verb, key, value), Some(object)) => {
+                    self.add(verb, &serde_json::json!([object, key]), value)
+                }
+            }
+        }
+        self.history.ops.close();
+        Ok(())
+    }
+
+    fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
+        let key = self.key(key);
+        let list =
+            value.as_array().filter(|_| verb == Verb::Read && self.history.key(key).is_list != Some(false));
+        let is_list = verb == Verb::Append || list.is_some();
+        if !value.is_null() && *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list {
+            self.flaw(key, "it is used as a list and as a register");
+        }
+        let op = match list {
+            Some(elements) => self.read_list(key, elements),
+            None if verb == Verb::Read => Op { version: self.version(key, value), key, kind: Access::Read },
+            None => self.write(key, value),
+        };
+        self.history.ops.push(op);
+    }
+
+    fn write(&mut self, key: Id, value: &Value) -> Op {
+        let (version, txn) = (self.version(key, value), self.history.count() - 1);
+        let history = &mut self.history;
+        match history.outcome_of(version) {
+            _ if value.is_null() => self.flaw(key, "nil is written, which is also its initial value"),
+            // A client may try again after a failure.
+            None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
+            Some(_) if history.txn(txn).outcome == Outcome::Fail => {}
+            Some(_) => {
+                let why = format!(
+                    "{} is written twice, by {} and {}",
+                    show(value),
+                    history.name(history.writer(version)),
+                    history.name(txn)
+                );
+                self.flaw(key, &why);
+            }
+        }
+        Op { version, key, kind: Access::Write }
+    }
+
+    fn read_list(&mut self, key: Id, elements: &[Value]) -> Op {
+        let Transactions { keys, versions, atoms, .. } = &mut self.history;
+        let known = &keys[key as usize].longest;
+        let agrees = known
+            .iter()
+            .zip(elements)
+            .all(|(version, element)| versions[*version as usize].value == atoms.of(element));
+        let new = elements.iter().skip(if agrees { known.len() } else { 0 });
+        let new: Vec<Id> = new.map(|element| self.version(key, element)).collect();
+        let (txn, Transactions { keys, forks, .. }) = (self.history.count() - 1, &mut self.history);
+        let Key { longest, witness, initial, .. } = &mut keys[key as usize];
+        if !agrees {
+            new.iter().for_each(|version| forks.push(*version));
+            return Op {
+                version: *forks.close().last().unwrap_or(initial),
+                key,
+                kind: Access::Fork(forks.count() - 1),
+            };
+        }
+        if !new.is_empty() {
+            longest.extend(new);
+            *witness = txn;
+        }
+        Op {
+            version: *longest[..elements.len()].last().unwrap_or(initial),
+            key,
+            kind: Access::Prefix(elements.len() as u32),
+        }
+    }
+
+    fn key(&mut self, name: &Value) -> Id {
+        let Transactions { keys, versions, atoms, .. } = &mut self.history;
+        let name = atoms.of(name);
+        *self.keys.entry(name).or_insert_with(|| {
+            let key = keys.len() as Id;
+            keys.push(Key {
+                name,
+                initial: versions.len() as Id,
+                is_list: None,
+                longest: Vec::new(),
+                witness: NONE,
+                flaw: None,
+            });
+            versions.push(Version { value: Atom::NIL, key, writer: NONE });
+            key
+        })
+    }
+
+    fn version(&mut self, key: Id, value: &Value) -> Id {
+        let Transactions { keys, versions, atoms, .. } = &mut self.history;
+        match atoms.of(value) {
+            Atom::NIL => keys[key as usize].initial,
+            value => *self.versions.entry((key, value)).or_insert_with(|| {
+                versions.push(Version { value, key, writer: NONE });
+                versions.len() as Id - 1
+            }),
+        }
+    }
+
+    fn flaw(&mut self, key: Id, why: &str) {
+        self.history.keys[key as usize].flaw.get_or_insert_with(|| why.into());
+    }
+
+    /// The history. The outcome of transactions that are still open is unknown.
+    pub fn finish(mut self) -> Transactions {
+        let mut open: Vec<_> = std::mem::take(&mut self.open).into_values().collect();
+        open.sort_by_key(|(invocation, _)| invocation.index);
+        for (invocation, after) in open {
+            // It was checked when it was invoked.
+            let _ = self.complete(&invocation, &invocation, after);
+        }
+        let Transactions { keys, versions, atoms, .. } = &mut self.history;
+        for Version { key, value, .. } in versions.iter().filter(|version| version.writer == NONE) {
+            let has_twin = atoms.twin(*value).is_some_and(|twin| self.versions.contains_key(&(*key, twin)));
+            let key = &mut keys[*key as usize];
+            if has_twin || atoms.twin(key.name).is_some_and(|twin| self.keys.contains_key(&twin)) {
+                key.flaw.get_or_insert_with(|| TWINS.into());
+            }
+        }
+        self.history
+    }
+}

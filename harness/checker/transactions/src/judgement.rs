@@ -1,0 +1,107 @@
+//! An analysis as the judgement of a checker.
+
+use std::collections::BTreeMap;
+
+use ordalia_verdict::text::many;
+use ordalia_verdict::{Budget, Checker, Judgement, Scope, Verdict, View};
+
+use crate::history::Access;
+use crate::{Analysis, Builder, Example, Level};
+
+/// The keys without a verdict that are named.
+const NAMED: usize = 5;
+
+/// The checker of an isolation level.
+#[derive(Clone, Copy, Debug)]
+pub struct Isolation(pub Level);
+
+impl Isolation {
+    /// Its name in verdicts.
+    pub const NAME: &str = "isolation";
+}
+
+impl Checker for Isolation {
+    fn name(&self) -> &str {
+        Self::NAME
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        Builder::of(seen.events).map_or_else(
+            |(event, why)| {
+                let mut judgement = Judgement::new(Verdict::Unknown);
+                judgement.because(Verdict::Unknown, format!("event {event}: {why}"));
+                judgement
+            },
+            |history| Analysis::of(&history, self.0, budget).judgement(),
+        )
+    }
+}
+
+impl Analysis<'_> {
+    /// Why no level can be said to hold, even if no anomaly was found.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let history = self.facts.history;
+        let mut doubts: Vec<String> = history.flaws().take(NAMED).collect();
+        doubts.extend(
+            history
+                .flaws()
+                .count()
+                .checked_sub(NAMED + 1)
+                .map(|more| format!("the same for {}", many(more + 1, "further key"))),
+        );
+        if history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
+            doubts.push("nothing was observed: no committed transaction has a read".to_owned());
+        }
+        doubts
+    }
+
+    /// The verdict on its level. The details have `anomalies`, a list of [`Example`]s for each name; the levels under `holds`,
+    /// `violated` and `undecided`; and the `strongest` ones that hold.
+    pub fn judgement(&self) -> Judgement {
+        let (history, mut judgement, doubts) =
+            (self.facts.history, Judgement::new(Verdict::Valid), self.doubts());
+        let mut anomalies: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
+        for finding in self.findings() {
+            let example = self.explain(finding);
+            if self.level.implies(finding.level) && !judgement.kinds.contains(&finding.name) {
+                judgement.broken(&finding.name, format!("{}: {}", finding.name, example.sentence));
+            }
+            anomalies.entry(&finding.name).or_default().push(example);
+        }
+        let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
+        doubts
+            .iter()
+            .map(String::as_str)
+            .chain(gave_up)
+            .for_each(|why| judgement.because(Verdict::Unknown, why));
+        let verdict = |level| {
+            self.verdict(level).max(if doubts.is_empty() { Verdict::Valid } else { Verdict::Unknown })
+        };
+        let with = |wanted| Level::ALL.into_iter().filter(move |(_, level)| verdict(*level) == wanted);
+        for (name, wanted) in
+            [("holds", Verdict::Valid), ("violated", Verdict::Invalid), ("undecided", Verdict::Unknown)]
+        {
+            judgement.detail(name, with(wanted).map(|(name, _)| name).collect::<Vec<_>>());
+        }
+        let is_strongest = |(name, level): &(&str, Level)| {
+            with(Verdict::Valid)
+                .find(|(_, other)| other.implies(*level))
+                .is_some_and(|first| first.0 == *name)
+        };
+        judgement.detail(
+            "strongest",
+            with(Verdict::Valid).filter(is_strongest).map(|(name, _)| name).collect::<Vec<_>>(),
+        );
+        judgement.detail("anomalies", anomalies);
+        judgement.detail("level", self.level.to_string());
+        judgement.detail("model", history.model());
+        judgement.detail("transactions", history.count());
+        judgement.detail("committed", self.facts.is_committed.iter().filter(|is| **is).count());
+        judgement.detail("searched", self.has_searched);
+        judgement
+    }
+}

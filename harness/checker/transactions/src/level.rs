@@ -1,0 +1,103 @@
+//! Isolation levels, by Elle's names.
+
+use std::fmt;
+use std::str::FromStr;
+
+/// What transactions may see of each other. Each rules out what those before it do.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Base {
+    /// Writes do not interleave.
+    ReadUncommitted,
+    /// Reads see only final, committed writes.
+    ReadCommitted,
+    /// After a transaction has read from another, it sees all its writes. Biswas and Enea call this read committed.
+    MonotonicAtomicView,
+    /// Also before that.
+    ReadAtomic,
+    /// And all that the other one could have seen.
+    Causal,
+    /// Each transaction reads one snapshot, and concurrent ones write different keys.
+    SnapshotIsolation,
+    /// As if one ran after the other. Without predicates, this is Adya's repeatable read too.
+    Serializable,
+}
+
+/// Which order of transactions must be respected in addition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Order {
+    /// None.
+    Any,
+    /// That of each process.
+    Session,
+    /// That of real time.
+    RealTime,
+}
+
+/// An isolation level.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Level(pub Base, pub Order);
+
+impl Level {
+    /// The strongest level.
+    pub const STRICT: Self = Self(Base::Serializable, Order::RealTime);
+
+    /// All levels. None implies an earlier one that differs from it.
+    pub const ALL: [(&str, Self); 18] = [
+        ("strict-serializable", Self::STRICT),
+        ("strong-session-serializable", Self(Base::Serializable, Order::Session)),
+        ("serializable", Self(Base::Serializable, Order::Any)),
+        ("repeatable-read", Self(Base::Serializable, Order::Any)),
+        ("strong-snapshot-isolation", Self(Base::SnapshotIsolation, Order::RealTime)),
+        ("strong-session-snapshot-isolation", Self(Base::SnapshotIsolation, Order::Session)),
+        ("snapshot-isolation", Self(Base::SnapshotIsolation, Order::Any)),
+        ("causal", Self(Base::Causal, Order::Session)),
+        ("strong-session-read-atomic", Self(Base::ReadAtomic, Order::Session)),
+        ("read-atomic", Self(Base::ReadAtomic, Order::Any)),
+        ("strong-session-monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Session)),
+        ("monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Any)),
+        ("strong-read-committed", Self(Base::ReadCommitted, Order::RealTime)),
+        ("strong-session-read-committed", Self(Base::ReadCommitted, Order::Session)),
+        ("read-committed", Self(Base::ReadCommitted, Order::Any)),
+        ("strong-read-uncommitted", Self(Base::ReadUncommitted, Order::RealTime)),
+        ("strong-session-read-uncommitted", Self(Base::ReadUncommitted, Order::Session)),
+        ("read-uncommitted", Self(Base::ReadUncommitted, Order::Any)),
+    ];
+
+    /// Their names.
+    pub const NAMES: [&str; 18] = {
+        let (mut names, mut at) = ([""; 18], 0);
+        while at < names.len() {
+            names[at] = Self::ALL[at].0;
+            at += 1;
+        }
+        names
+    };
+
+    /// Whether every history of this level is one of the other too.
+    pub fn implies(self, other: Self) -> bool {
+        self.0 >= other.0 && self.1 >= other.1
+    }
+
+    /// What dbcop, Cobra, Plume and AWDIT mean by its name: for them, sessions always count.
+    #[must_use]
+    pub fn with_sessions(self) -> Self {
+        let is_plain = self == Self(Base::ReadCommitted, Order::Any);
+        Self(if is_plain { Base::MonotonicAtomicView } else { self.0 }, self.1.max(Order::Session))
+    }
+}
+
+impl fmt::Display for Level {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(Self::ALL.iter().find(|(_, level)| level == self).map_or("an unnamed level", |(name, _)| name))
+    }
+}
+
+impl FromStr for Level {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let name = if text == "strong-serializable" { "strict-serializable" } else { text };
+        let found = Self::ALL.iter().find(|(known, _)| *known == name);
+        found.map(|(_, level)| *level).ok_or_else(|| format!("expected one of {}", Self::NAMES.join(", ")))
+    }
+}

@@ -1,0 +1,84 @@
+//! CSV with a header: one event, or one whole operation, in each line.
+
+use std::io::BufRead;
+
+use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
+use serde_json::Value;
+
+use super::{Entries, Entry, FIELDS};
+use crate::ParseError;
+use crate::edn::Parser;
+use crate::source::read_line;
+
+const DELIMITERS: [u8; 3] = [b'\t', b';', b','];
+
+/// Whether the first line has several columns, and names a field.
+pub(crate) fn is_header(head: &[u8]) -> bool {
+    let line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let names = cells(&mut reader(line), line);
+    let is_known = |name: &String| {
+        FIELDS
+            .iter()
+            .any(|(ours, others)| [*ours].iter().chain(*others).any(|known| name.eq_ignore_ascii_case(known)))
+    };
+    names.len() >= 3 && names.iter().any(is_known)
+}
+
+fn reader(header: &[u8]) -> Reader {
+    let delimiter = DELIMITERS
+        .into_iter()
+        .max_by_key(|delimiter| header.iter().filter(|byte| *byte == delimiter).count());
+    ReaderBuilder::new().delimiter(delimiter.unwrap_or(b',')).build()
+}
+
+fn cells(reader: &mut Reader, mut line: &[u8]) -> Vec<String> {
+    let (mut cells, mut cell, mut filled) = (Vec::new(), vec![0; line.len() + 1], 0);
+    reader.reset();
+    loop {
+        let (result, read, written) = reader.read_field(line, &mut cell[filled..]);
+        (line, filled) = (&line[read..], filled + written);
+        match result {
+            ReadFieldResult::InputEmpty => {}
+            ReadFieldResult::Field { .. } => {
+                cells.push(String::from_utf8_lossy(&cell[..std::mem::take(&mut filled)]).trim().to_owned())
+            }
+            ReadFieldResult::End | ReadFieldResult::OutputFull => return cells,
+        }
+    }
+}
+
+/// A cell is nothing, a number, JSON, a vector of EDN, or else a text.
+fn value(cell: String) -> Value {
+    if ["", "nil", "<nil>", "None", "NULL"].contains(&cell.as_str()) {
+        return Value::Null;
+    }
+    // A long number must not be rounded.
+    let json = serde_json::from_str::<Value>(&cell).ok().filter(|json| !json.is_f64() || cell.contains('.'));
+    json.or_else(|| cell.starts_with('[').then(|| Parser::new(cell.as_bytes(), 0).value().ok())?)
+        .unwrap_or(Value::String(cell))
+}
+
+pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
+    let (mut text, mut line) = (Vec::new(), 1);
+    read_line(&mut input, &mut text, line)?;
+    let mut reader = reader(&text);
+    let names = cells(&mut reader, &text);
+    while read_line(&mut input, &mut text, line + 1)? {
+        line += 1;
+        match cells(&mut reader, &text) {
+            cells if cells.is_empty() => {}
+            cells if cells.len() != names.len() => {
+                return Err(ParseError::form(
+                    line,
+                    format!("{} columns", names.len()),
+                    cells.len().to_string(),
+                ));
+            }
+            cells => entries(
+                Entry::Record(names.iter().cloned().zip(cells.into_iter().map(value)).collect()),
+                line,
+            )?,
+        }
+    }
+    Ok(())
+}

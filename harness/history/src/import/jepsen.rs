@@ -1,0 +1,77 @@
+//! Jepsen's `history.txt` and `jepsen.log`. An operation is a line with a process, a type, a name, a value and an error.
+
+use std::io::BufRead;
+
+use serde_json::Value;
+
+use super::{Entries, Entry};
+use crate::ParseError;
+use crate::edn::Parser;
+use crate::read_error::excerpt;
+use crate::source::read_line;
+
+/// The loggers that print operations.
+const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
+
+/// The first word, and the rest.
+fn word(text: &str) -> (&str, &str) {
+    text.trim_start().split_once(char::is_whitespace).unwrap_or((text.trim_start(), ""))
+}
+
+/// The process, the type and the rest of a line with an operation.
+fn operation(text: &str) -> Option<[&str; 3]> {
+    let (process, rest) = word(text);
+    let (kind, rest) = word(rest);
+    [":invoke", ":ok", ":fail", ":info"].contains(&kind).then_some([process, kind, rest.trim()])
+}
+
+fn logged(line: &str) -> Option<[&str; 3]> {
+    let (_, message) = LOGGERS.iter().find_map(|logger| line.split_once(logger))?;
+    operation(message.strip_prefix(':').or(message.strip_prefix(" -")).unwrap_or(message))
+}
+
+/// Whether a file begins like one of them. A log may have a long set-up before its first operation.
+pub(crate) fn is_jepsen(head: &[u8]) -> bool {
+    let text = String::from_utf8_lossy(head);
+    operation(&text).is_some() || text.lines().any(|line| line.contains("INFO") && line.contains("jepsen"))
+}
+
+/// The first form of EDN in a text, if there is one.
+fn form(parser: &mut Parser<&[u8]>) -> Result<Value, ParseError> {
+    parser.next_form()?.map_or(Ok(Value::Null), |_| parser.value())
+}
+
+/// Returns a notice if lines were skipped in a file that is no log.
+pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Option<String>, ParseError> {
+    let (mut bytes, mut line, mut is_log, mut skipped) = (Vec::new(), 0, None, Vec::new());
+    while read_line(&mut input, &mut bytes, line + 1)? {
+        line += 1;
+        let text = String::from_utf8_lossy(&bytes);
+        if text.trim().is_empty() {
+            continue;
+        }
+        let is_log = *is_log.get_or_insert_with(|| operation(&text).is_none());
+        let Some([process, kind, rest]) = (if is_log { logged(&text) } else { operation(&text) }) else {
+            // An error may have several lines.
+            skipped.extend(Some(line).filter(|_| !is_log && skipped.len() < 5));
+            continue;
+        };
+        let mut parser = Parser::new(rest.as_bytes(), line);
+        let (f, value) = (form(&mut parser)?, form(&mut parser));
+        let value =
+            if kind == ":info" { value.unwrap_or_else(|_| excerpt(rest.as_bytes()).into()) } else { value? };
+        let fields = [
+            ("process", process.into()),
+            ("type", kind.into()),
+            ("f", f),
+            ("value", value),
+            ("error", form(&mut parser).unwrap_or_default()),
+        ];
+        entries(
+            Entry::Record(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()),
+            line,
+        )?;
+    }
+    Ok((!skipped.is_empty())
+        .then(|| format!("lines that are no operations are skipped, at first {skipped:?}")))
+}

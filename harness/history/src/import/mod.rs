@@ -1,0 +1,162 @@
+//! Reads histories as people have them. Whatever is repaired on the way is told in a notice.
+//!
+//! Each format gives *records*, which are maps of fields. `records.rs` makes events of them, and `order.rs` sorts these.
+
+mod adjust;
+mod csv;
+mod jepsen;
+mod order;
+mod records;
+
+use std::io::BufRead;
+use std::path::Path;
+
+use serde_json::{Map, Value};
+
+use crate::edn::{Keys, Operations};
+use crate::sessions::{self, SessionTxn};
+use crate::source::{CHUNK_BYTES, open, with_head};
+use crate::{Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
+pub use adjust::coerce;
+pub(crate) use csv::is_header;
+pub(crate) use jepsen::is_jepsen;
+use order::{Collector, Time};
+pub use records::FIELDS;
+use records::Records;
+
+/// How a file is read.
+#[derive(Clone, Debug, Default)]
+pub struct Import {
+    /// `None` to detect it.
+    pub format: Option<Format>,
+    /// How keys are written.
+    pub keys: Keys,
+    /// Pairs of one of our [`FIELDS`] and its name in the file.
+    pub fields: Vec<(String, String)>,
+    /// Pairs of the name of an operation in the file and its new name.
+    pub renames: Vec<(String, String)>,
+    /// Whether names of operations are turned to lower case.
+    pub fold_case: bool,
+    /// Whether `"812"` becomes 812.
+    pub coerce: bool,
+    /// The most memory for the events, in bytes.
+    pub most_bytes: Option<u64>,
+}
+
+/// A part of a file.
+pub(crate) enum Entry {
+    Record(Map<String, Value>),
+    /// One that has our own form already.
+    Event(Event),
+}
+
+/// Takes an entry with its line.
+pub(crate) type Entries<'a> = &'a mut dyn FnMut(Entry, u64) -> Result<(), ParseError>;
+/// Takes an event with its time, if the file has one, and its line.
+type Events<'a> = &'a mut dyn FnMut(Event, Option<Time>, u64) -> Result<(), ParseError>;
+
+/// What [`Import::stream`] hands over.
+#[derive(Debug)]
+pub enum Streamed<'a> {
+    /// An event.
+    Event(Event),
+    /// A transaction of a format that has only sessions.
+    Txn(&'a SessionTxn),
+}
+
+impl Import {
+    /// Reads a file, or a folder of Cobra or dbcop.
+    ///
+    /// # Errors
+    /// It cannot be read, is no history, or is too large. The message names the file, and the line if there is one.
+    pub fn read(&self, path: &Path) -> Result<Recorded, ReadError> {
+        let (format, input) = self.open(path)?;
+        self.collect(format, input, path).map_err(|error| error.of(path))
+    }
+
+    pub(crate) fn collect(
+        &self,
+        format: Format,
+        input: impl BufRead,
+        path: &Path,
+    ) -> Result<Recorded, ParseError> {
+        let mut collector = Collector::new(self.most_bytes);
+        let recorded =
+            self.scan(format, input, path, &mut |event, time, line| collector.push(event, time, line))?;
+        Ok(collector.finish(recorded))
+    }
+
+    /// Reads a file without keeping it. The result has no events.
+    ///
+    /// # Errors
+    /// As for [`read`](Self::read); also if the receiver refuses something, or if the events would have to be sorted.
+    pub fn stream(
+        &self,
+        path: &Path,
+        receiver: &mut dyn FnMut(Streamed<'_>) -> Result<(), String>,
+    ) -> Result<Recorded, ReadError> {
+        let ((format, input), mut index, mut last) = (self.open(path)?, 0, 0);
+        let mut give = |streamed: Streamed<'_>, line| {
+            receiver(streamed).map_err(|why| ParseError::Refused { line, why })
+        };
+        let recorded = if format.has_only_sessions() {
+            sessions::read(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
+                .map(|()| Recorded { format, ..Recorded::default() })
+        } else {
+            self.scan(format, input, path, &mut |event, time, line| {
+                let time = time.map_or(Some(index.max(last)), Time::nanoseconds).filter(|time| *time >= last);
+                (index, last) = (
+                    index + 1,
+                    time.ok_or_else(|| {
+                        ParseError::form(line, "times that are integers and rise", "another")
+                    })?,
+                );
+                give(Streamed::Event(Event { index: index - 1, time: last, ..event }), line)
+            })
+        };
+        recorded.map_err(|error| error.of(path))
+    }
+
+    fn open(&self, path: &Path) -> Result<(Format, Box<dyn BufRead>), ReadError> {
+        if path.is_dir() {
+            let inside = ["history.bincode", "history.jsonl", "history.edn"].map(|name| path.join(name));
+            return inside
+                .iter()
+                .find(|file| file.is_file())
+                .map_or(Ok((Format::Cobra, Box::new(std::io::empty()))), |file| self.open(file));
+        }
+        let (head, mut input) =
+            with_head(open(path)?, CHUNK_BYTES).map_err(|error| ParseError::Io(error).of(path))?;
+        let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head);
+        input.consume(head.len() - text.len());
+        Ok((self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.of(path))?, Box::new(input)))
+    }
+
+    fn scan(
+        &self,
+        format: Format,
+        input: impl BufRead,
+        path: &Path,
+        events: Events<'_>,
+    ) -> Result<Recorded, ParseError> {
+        let (mut records, mut recorded) = (Records::new(self), Recorded { format, ..Recorded::default() });
+        let events: Events<'_> = &mut |event, time, line| events(self.adjust(event), time, line);
+        let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
+        match format {
+            Format::Jsonl => {
+                recorded.torn_tail = jsonl::objects::read(input, self.fields.is_empty(), entries)?
+            }
+            Format::Edn => Operations::new(input).read(entries)?,
+            Format::Jepsen => recorded.notices.extend(jepsen::read(input, entries)?),
+            Format::Csv => csv::read(input, entries)?,
+            Format::Porcupine => porcupine::read(input, entries)?,
+            Format::Plume | Format::Dbcop | Format::Cobra => {
+                sessions::read(format, input, path, &mut |txn, line| {
+                    entries(Entry::Record(txn.record()), line)
+                })?
+            }
+        }
+        recorded.notices.extend(records.notices());
+        Ok(recorded)
+    }
+}

@@ -1,0 +1,74 @@
+//! The flags that say how a history is read.
+
+use clap::{Args, ValueEnum};
+use ordalia_history::edn::Keys;
+use ordalia_history::{FIELDS, Import};
+use ordalia_plan::unknown;
+
+/// A history itself may take this much memory, or that of `--memory` if it is more.
+const HISTORY_BYTES: u64 = 4 << 30;
+
+/// How a history is read.
+#[derive(Debug, Args)]
+#[command(next_help_heading = "Reading")]
+pub struct ImportArgs {
+    /// Format of the file
+    #[arg(long, alias = "from", value_enum, default_value_t = Format::Auto)]
+    format: Format,
+    /// Name that a field has in the file, such as time=t_ns; can be repeated
+    #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
+    fields: Vec<(String, String)>,
+    /// Give an operation another name, such as put=write; can be repeated
+    #[arg(long = "rename", value_name = "OLD=NEW", value_delimiter = ',', value_parser = pair)]
+    renames: Vec<(String, String)>,
+    /// Each value is [key value], or [key from to] for a cas, as Jepsen prints independent keys
+    #[arg(long)]
+    plain_keys: bool,
+    /// Take "812" and 812.0 for 812
+    #[arg(long)]
+    coerce: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Format {
+    Auto,
+    #[value(alias = "json")]
+    Jsonl,
+    Edn,
+    Porcupine,
+    Jepsen,
+    Csv,
+    #[value(alias = "awdit")]
+    Plume,
+    Dbcop,
+    Cobra,
+}
+
+fn pair(text: &str) -> Result<(String, String), String> {
+    let pair = text.split_once('=').filter(|(left, right)| !left.is_empty() && !right.is_empty());
+    pair.map(|(left, right)| (left.to_owned(), right.to_owned()))
+        .ok_or_else(|| "expected two names with = between them".to_owned())
+}
+
+fn field(text: &str) -> Result<(String, String), String> {
+    let (pair, names) = (pair(text)?, FIELDS.map(|(name, _)| name));
+    if names.contains(&pair.0.as_str()) { Ok(pair) } else { Err(unknown("field", &pair.0, names)) }
+}
+
+impl ImportArgs {
+    /// The settings of the reader. `memory` is the value of `--memory`.
+    pub fn import(&self, memory: u64) -> Import {
+        use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
+        Import {
+            format: (self.format as usize)
+                .checked_sub(1)
+                .map(|at| [Jsonl, Edn, Porcupine, Jepsen, Csv, Plume, Dbcop, Cobra][at]),
+            keys: if self.plain_keys { Keys::Plain } else { Keys::Tagged },
+            fields: self.fields.clone(),
+            renames: self.renames.clone(),
+            fold_case: true,
+            coerce: self.coerce,
+            most_bytes: Some(memory.max(HISTORY_BYTES)),
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! `ordalia check` for a history of transactions.
+
+use std::io::Write;
+use std::path::Path;
+use std::time::Instant;
+
+use ordalia_checker::{Judgement, TestVerdict, Verdict};
+use ordalia_history::{EventType, Format, Value};
+use ordalia_transactions::{Analysis, Example, Isolation, Level, Order, Transactions};
+use ordalia_verdict::text::{abridge, many};
+use serde::Deserialize;
+
+use crate::args::CheckArgs;
+use crate::commands::proof::{write_event, written};
+use crate::exit::{Failure, Outcome};
+use crate::streams::{note, stdout};
+
+/// The models of transactions. One checker judges both, and their mix.
+pub const MODELS: [(&str, &str); 2] = [
+    ("list-append", "transactions that append to lists and read them, judged by --level"),
+    ("rw-register", "transactions that write unique values and read them, judged by --level"),
+];
+/// The transactions of an example that are printed.
+const PRINTED: usize = 10;
+
+pub fn is_model(name: &str) -> bool {
+    MODELS.iter().any(|(known, _)| *known == name)
+}
+
+/// The level that is meant in a format.
+pub fn level_in(format: Format, given: Option<Level>) -> Level {
+    let given = given.unwrap_or(Level::STRICT);
+    let meant = if format.has_only_sessions() { given.with_sessions() } else { given };
+    if meant != given {
+        note!(
+            "ordalia: for the tools of this format, {given} includes the order of sessions; here that is called {meant}"
+        );
+    }
+    meant
+}
+
+pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcome {
+    if args.initial.is_some()
+        || !args.keys.is_empty()
+        || args.algorithm != "auto"
+        || args.checkers.iter().any(|name| name != Isolation::NAME)
+    {
+        return Err(Failure::usage(
+            "--initial, --key, --algorithm and other checkers do not apply to isolation levels; see --model multi-register",
+        ));
+    }
+    if args.model.as_deref() != Some(history.model()) {
+        note!(
+            "ordalia: using the model {}, because of the micro-operations of its transactions",
+            history.model()
+        );
+    }
+    if history.ignored > 0 {
+        note!("ordalia: ignored, because they are no transactions: {}", many(history.ignored, "operation"));
+    }
+    let (level, begun) = (level_in(format, args.level), Instant::now());
+    let analysis = Analysis::of(history, level, &super::budget(args));
+    let mut judgement = analysis.judgement();
+    judgement.detail("seconds", begun.elapsed().as_secs_f64());
+    if level.1 == Order::RealTime && !history.has_invocations {
+        let why = format!("there are no invocations, so real time cannot be judged, only {}", analysis.level);
+        if args.level.is_some() { judgement.because(Verdict::Unknown, why) } else { note!("ordalia: {why}") }
+    }
+    write_files(args, &analysis, &judgement)?;
+    if args.display.json {
+        print_json(&judgement)?
+    } else {
+        print(&judgement)?
+    }
+    Ok(Some(judgement.valid))
+}
+
+fn write_files(args: &CheckArgs, analysis: &Analysis<'_>, judgement: &Judgement) -> anyhow::Result<()> {
+    let unwritten = |path: &Path| {
+        note!("ordalia: {} was not written: the verdict is {}", path.display(), judgement.valid)
+    };
+    if let Some(path) = &args.html {
+        written(path, |out| {
+            out.write_all(
+                ordalia_report::isolation_page(&args.file.display().to_string(), judgement).as_bytes(),
+            )
+        })?;
+    }
+    match args
+        .certificate
+        .as_ref()
+        .map(|path| (path, analysis.certificate().filter(|_| judgement.valid != Verdict::Unknown)))
+    {
+        Some((path, Some(certificate))) => {
+            written(path, |out| Ok(serde_json::to_writer(out, &certificate)?))?
+        }
+        Some((path, None)) => unwritten(path),
+        None => {}
+    }
+    match args.minimal.as_ref().map(|path| (path, analysis.minimal())) {
+        Some((path, Some(events))) => {
+            written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
+            let count = events.iter().filter(|event| event.kind != EventType::Invoke).count();
+            note!("ordalia: {} has the anomaly in {}", path.display(), many(count, "transaction"));
+        }
+        Some((path, None)) => unwritten(path),
+        None => {}
+    }
+    Ok(())
+}
+
+/// The usual verdict, with the main results at the top too.
+fn print_json(judgement: &Judgement) -> anyhow::Result<()> {
+    let mut json =
+        serde_json::to_value(TestVerdict::compose([(Isolation::NAME.to_owned(), judgement.clone())].into()))?;
+    ["anomalies", "holds", "violated"]
+        .into_iter()
+        .for_each(|name| json[name] = judgement.details[name].clone());
+    Ok(writeln!(stdout(), "{json:#}")?)
+}
+
+fn print(judgement: &Judgement) -> anyhow::Result<()> {
+    let (mut out, details) = (stdout(), &judgement.details);
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let transactions = many(details["transactions"].as_u64().unwrap_or(0), "transaction");
+    writeln!(
+        out,
+        "{}: {}, {}, {transactions}\n",
+        judgement.valid,
+        text(&details["level"]),
+        text(&details["model"])
+    )?;
+    for (at, reason) in judgement.reasons.iter().enumerate() {
+        writeln!(out, "{reason}\n")?;
+        let Some(kind) = judgement.kinds.first().filter(|_| at == 0) else { continue };
+        let example = Example::deserialize(&details["anomalies"][kind][0])?;
+        for (at, txn) in example.transactions.iter().take(PRINTED).enumerate() {
+            let operations: Vec<&str> = txn.operations.iter().map(|(text, _)| text.as_str()).collect();
+            writeln!(out, "  {} ({}): {}", txn.name, txn.about, abridge(&operations.join(", "), 200))?;
+            if let Some(arrow) = example.cycle.get(at) {
+                let next = &example.transactions[(at + 1) % example.transactions.len()].name;
+                writeln!(
+                    out,
+                    "    {} → {next}{}",
+                    arrow.kind,
+                    arrow.reasons.first().map_or(String::new(), |reason| format!(" ({reason})"))
+                )?;
+            }
+        }
+        writeln!(out)?;
+    }
+    let names =
+        details["anomalies"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
+    for (head, list) in [
+        ("holds", &details["strongest"]),
+        ("violated", &details["violated"]),
+        ("undecided", &details["undecided"]),
+        ("anomalies", &names),
+    ] {
+        let list: Vec<String> = list.as_array().into_iter().flatten().map(text).collect();
+        if !list.is_empty() {
+            writeln!(
+                out,
+                "{head:11}{}{}",
+                list.join(", "),
+                if head == "holds" { ", and all that is weaker" } else { "" }
+            )?;
+        }
+    }
+    let search = if details["searched"] == true { ", with a search for the order of versions" } else { "" };
+    writeln!(out, "checked in {:.3} s{search}", details["seconds"].as_f64().unwrap_or(0.0))?;
+    if let Some(kind) = judgement.kinds.first() {
+        writeln!(
+            out,
+            "`explain {kind}` describes it; --html, --minimal and --certificate write a picture, a small history and a proof"
+        )?;
+    }
+    Ok(())
+}

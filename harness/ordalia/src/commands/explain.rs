@@ -1,0 +1,76 @@
+//! `ordalia explain`: what a name in a verdict means.
+
+use std::io::Write;
+
+use ordalia_plan::unknown;
+use ordalia_schedule::FaultKind;
+use ordalia_transactions::Level;
+
+use crate::Catalog;
+use crate::commands::list;
+use crate::exit::{Failure, Outcome};
+use crate::streams::stdout;
+
+const GLOSSARY: &str = include_str!("../../../docs/glossary.md");
+/// The pages whose tables have a row for each checker or model.
+const TABLES: [&str; 2] =
+    [include_str!("../../../docs/properties.md"), include_str!("../../../docs/models.md")];
+/// Parts of names that have an entry of their own.
+const AFFIXES: [&str; 4] = ["strong-session-", "strong-", "-process", "-realtime"];
+
+/// The entries of the glossary: a name, and its text.
+fn entries() -> impl Iterator<Item = (&'static str, &'static str)> {
+    GLOSSARY.split("\n### ").skip(1).filter_map(|entry| entry.split("\n## ").next()?.split_once('\n'))
+}
+
+fn entry(name: &str) -> Option<String> {
+    let (title, text) = entries().find(|(title, _)| title.eq_ignore_ascii_case(name))?;
+    Some(
+        text.lines()
+            .filter(|line| !line.starts_with("```"))
+            .fold(title.to_owned(), |all, line| all + "\n" + line),
+    )
+}
+
+/// Prints all that is known under a name.
+pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
+    let name = name.trim_start_matches(':');
+    let in_parts = |affix: &str| {
+        Some([entry(name.strip_prefix(affix).or(name.strip_suffix(affix))?)?, entry(affix)?].join("\n\n"))
+    };
+    let mut texts = Vec::from_iter(entry(name).or_else(|| AFFIXES.into_iter().find_map(in_parts)));
+    let listed = list::described(catalog);
+    texts.extend(
+        listed
+            .iter()
+            .filter(|(_, known, _)| known == name)
+            .map(|(what, _, about)| format!("{what} {name}: {about}")),
+    );
+    texts.extend(
+        FaultKind::ALL
+            .iter()
+            .filter(|kind| kind.name() == name)
+            .map(|kind| format!("The evidence of its effect: {}.", kind.evidence())),
+    );
+    let rows = TABLES
+        .iter()
+        .flat_map(|page| page.lines())
+        .filter_map(|line| line.strip_prefix("| ")?.split_once(" | "));
+    texts.extend(
+        rows.filter(|(head, _)| head.contains(&format!("`{name}`")))
+            .map(|(_, row)| row.trim_end_matches('|').replace(" | ", "\n")),
+    );
+    if texts.is_empty() {
+        let known = entries()
+            .map(|(title, _)| title)
+            .chain(Level::NAMES)
+            .chain(listed.iter().map(|(_, name, _)| name.as_str()));
+        let why = unknown("name", name, known);
+        let suggestion = why.split("; known:").next().unwrap_or_default();
+        return Err(Failure::usage(format!(
+            "{suggestion}; expected an anomaly, a level, a verdict, a checker, a model, a workload or a fault"
+        )));
+    }
+    writeln!(stdout(), "{}", texts.join("\n\n"))?;
+    Ok(None)
+}

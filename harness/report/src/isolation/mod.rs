@@ -1,0 +1,126 @@
+//! The anomalies of transactions: boxes, and the edges between them with their reasons.
+
+use std::collections::BTreeMap;
+
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use ordalia_transactions::{Arrow, Example, Shown};
+use ordalia_verdict::Judgement;
+use serde::Deserialize;
+
+use crate::{format, page, palette};
+
+const STYLE: &str = include_str!("style.css");
+/// The most transactions of an example, and the most operations of one that force no edge.
+const MOST: usize = 40;
+const MOST_OPERATIONS: usize = 12;
+
+#[derive(Deserialize)]
+struct Details {
+    level: String,
+    anomalies: BTreeMap<String, Vec<Example>>,
+    holds: Vec<String>,
+    violated: Vec<String>,
+    undecided: Vec<String>,
+}
+
+/// A page for the judgement of the checker `isolation`. It is one file that loads nothing.
+pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
+    let level = judgement.details.get("level").and_then(|level| level.as_str()).unwrap_or_default();
+    let markup = html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                title { (judgement.valid) " · " (title) " · Ordalia" }
+                style { (PreEscaped(palette::style(page::STYLE))) }
+            }
+            body { main {
+                p.under { (title) }
+                h1 { (level) ": " span.tone.(judgement.valid) { (judgement.valid) } }
+                @for reason in judgement.reasons.iter().skip(judgement.kinds.len()) { p.because { (reason) } }
+                (section(judgement))
+            } }
+        }
+    };
+    markup.into_string()
+}
+
+/// The first example of each anomaly, those that the level forbids first, and then the levels.
+pub(crate) fn section(judgement: &Judgement) -> Markup {
+    let Ok(details) = Details::deserialize(&judgement.details) else { return html! {} };
+    let mut anomalies: Vec<_> =
+        details.anomalies.iter().filter_map(|(name, examples)| Some((name, examples.first()?))).collect();
+    anomalies
+        .sort_by_key(|(name, _)| judgement.kinds.iter().position(|kind| kind == *name).unwrap_or(usize::MAX));
+    html! {
+        style { (PreEscaped(STYLE)) }
+        section #isolation {
+            @for (at, (name, example)) in anomalies.into_iter().enumerate() {
+                @let is_forbidden = judgement.kinds.contains(name);
+                details.anomaly open[at == 0 && is_forbidden] {
+                    summary { b { (name) } " rules out " (example.violates) @if !is_forbidden { "; " (details.level) " allows it" } }
+                    (picture(example))
+                }
+            }
+            dl.facts {
+                @for (head, tone, levels) in [("holds", "valid", &details.holds), ("violated", "invalid", &details.violated), ("undecided", "unknown", &details.undecided)] {
+                    @if !levels.is_empty() { div.(tone) { dt { (head) } dd { @for level in levels { span.pill { (level) } " " } } } }
+                }
+            }
+        }
+    }
+}
+
+fn picture(example: &Example) -> Markup {
+    let Example { sentence, transactions, cycle, faults, .. } = example;
+    let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
+    let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
+    html! {
+        p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a circle. No order can do that." } }
+        div.txns.ring[!cycle.is_empty()] {
+            @for (at, txn) in transactions.iter().take(MOST).enumerate() {
+                (transaction(txn, span))
+                @if let Some(edge) = cycle.get(at) { (arrow(edge, txn, &transactions[(at + 1) % transactions.len()])) }
+            }
+        }
+        @if transactions.len() > MOST { p.note { "Only " (MOST) " of " (transactions.len()) " transactions are shown." } }
+        @if !faults.is_empty() { p.because { "Faults at that time: " (faults.join("; ")) } }
+    }
+}
+
+fn transaction(txn: &Shown, [first, last]: [u64; 2]) -> Markup {
+    let percent = |from: u64, to: u64| 100.0 * to.saturating_sub(from) as f64 / (last - first).max(1) as f64;
+    html! {
+        div.txn {
+            div {
+                b { (txn.name) } " " span.quiet { (txn.about) }
+                div.ops {
+                    @for (at, (text, matters)) in txn.operations.iter().enumerate() {
+                        @if *matters || at < MOST_OPERATIONS { code.forces[*matters] { (text) } } @else if at == MOST_OPERATIONS { "…" }
+                    }
+                }
+            }
+            @if let Some([start, end]) = txn.times {
+                div.when {
+                    (format::time(start)) ", for " (format::duration(end.saturating_sub(start)))
+                    div { div style=(format!("margin-left:{:.1}%;width:{:.1}%", percent(first, start), percent(start, end))) {} }
+                }
+            }
+        }
+    }
+}
+
+fn arrow(edge: &Arrow, from: &Shown, to: &Shown) -> Markup {
+    let text =
+        html! { b { (from.name) " before " (to.name) } span.pill { (edge.kind) } " " (edge.because) "." };
+    html! {
+        div.edge.invalid[edge.kind == "rw"] {
+            (text)
+            @if !edge.reasons.is_empty() {
+                details { summary { "How is that order known?" } ul { @for reason in &edge.reasons { li { (reason) } } } }
+            }
+        }
+    }
+}

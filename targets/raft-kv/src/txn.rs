@@ -1,0 +1,151 @@
+//! Optimistic transactions (Kung and Robinson 1981).
+//!
+//! The node that is asked takes a *snapshot* of the keys from its own state, which may lag. The transaction goes through the
+//! log with it, and is validated there.
+//!
+//! | `--isolation` | if a key that it writes has changed | reads | one that only reads |
+//! |---|---|---|---|
+//! | `strict-serializable` | it aborts | the current state | goes through the log |
+//! | `serializable` | it aborts | the current state | is answered from the snapshot |
+//! | `snapshot-isolation` | it aborts | the snapshot | the same |
+//! | `read-committed` | it writes anyway | the snapshot, until it has written that key | the same |
+//! | `read-uncommitted` | it aborts | the snapshot | also sees the last writes that its node has proposed |
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Key, NodeConfig, OptionInfo, Value};
+use ordalia_vocabulary::txn::{self, MicroOp, Verb};
+use serde::{Deserialize, Serialize};
+
+use crate::kv::Response;
+
+const ISOLATIONS: &[&str] =
+    &["strict-serializable", "serializable", "snapshot-isolation", "read-committed", "read-uncommitted"];
+const ISOLATION: OptionInfo = OptionInfo::one_of(txn::ISOLATION, ISOLATIONS, "the isolation of transactions");
+const LEVEL: OptionInfo = OptionInfo::one_of(
+    txn::LEVEL,
+    ISOLATIONS,
+    "the level that transactions are judged by, if not that of --isolation",
+);
+pub(crate) const OPTIONS: &[OptionInfo] = &[ISOLATION, LEVEL];
+
+ordalia_node::bugs! {
+    LostUpdate = "lost-update", "a transaction commits although a key that it has read and written has changed";
+    DirtyRead = "dirty-read", "a transaction sees writes that are only proposed";
+    WriteSkew = "write-skew", "only the keys that a transaction writes are validated";
+    StaleSnapshot = "stale-snapshot", "a transaction that only reads is answered by a node that may lag";
+    HalfCommit = "half-commit", "only the first key that a transaction writes is stored";
+}
+
+type Values = BTreeMap<Key, Value>;
+
+/// How the state machine treats a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum Validation {
+    Full,
+    OfWrites,
+    None,
+    /// As `Full`, with the bug.
+    HalfCommit,
+}
+
+/// A transaction in the log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Proposal {
+    steps: Vec<MicroOp>,
+    snapshot: Values,
+    validation: Validation,
+    /// Writes of another transaction that it sees, whether or not they were committed.
+    dirty: Vec<MicroOp>,
+}
+
+/// Makes the proposals of one node.
+#[derive(Debug)]
+pub(crate) struct Proposer {
+    validation: Validation,
+    reads_locally: bool,
+    /// The last writes that it has proposed, if it shows them.
+    dirty: Option<Vec<MicroOp>>,
+}
+
+impl Proposer {
+    pub fn new(config: &NodeConfig) -> Self {
+        let (bugs, isolation) = (Bugs::among(&config.bugs), ISOLATION.text(&config.options));
+        let validation = match isolation {
+            _ if bugs.has(Bug::HalfCommit) => Validation::HalfCommit,
+            _ if bugs.has(Bug::LostUpdate) || isolation == "read-committed" => Validation::None,
+            "strict-serializable" | "serializable" if !bugs.has(Bug::WriteSkew) => Validation::Full,
+            _ => Validation::OfWrites,
+        };
+        let dirty = (bugs.has(Bug::DirtyRead) || isolation == "read-uncommitted").then(Vec::new);
+        Self {
+            validation,
+            reads_locally: bugs.has(Bug::StaleSnapshot) || isolation != ISOLATION.default,
+            dirty,
+        }
+    }
+
+    /// The proposal for the log, or else the response at once.
+    pub fn begin(&mut self, steps: Vec<MicroOp>, state: &Values) -> Result<Proposal, Response> {
+        let mut snapshot = current(&steps, state);
+        if steps.iter().any(MicroOp::writes) {
+            self.dirty
+                .iter_mut()
+                .for_each(|dirty| *dirty = steps.iter().filter(|step| step.writes()).cloned().collect());
+            return Ok(Proposal { steps, snapshot, validation: self.validation, dirty: Vec::new() });
+        }
+        let proposal = Proposal {
+            steps,
+            snapshot: Values::new(),
+            validation: Validation::Full,
+            dirty: self.dirty.clone().unwrap_or_default(),
+        };
+        if self.reads_locally { Err(proposal.commit(&mut snapshot)) } else { Ok(proposal) }
+    }
+}
+
+fn current(steps: &[MicroOp], state: &Values) -> Values {
+    steps
+        .iter()
+        .filter_map(|step| state.get_key_value(&step.key()))
+        .map(|(key, value)| (key.clone(), value.clone()))
+        .collect()
+}
+
+impl Proposal {
+    pub(crate) fn values(&self) -> impl Iterator<Item = &Value> {
+        self.steps.iter().chain(&self.dirty).flat_map(|step| [&step.1, &step.2]).chain(self.snapshot.values())
+    }
+
+    pub(crate) fn commit(&self, state: &mut Values) -> Response {
+        let written: Vec<Key> = self.steps.iter().filter(|step| step.writes()).map(MicroOp::key).collect();
+        if self.validation != Validation::None
+            && written.iter().any(|key| self.snapshot.get(key) != state.get(key))
+        {
+            return Response::Aborted;
+        }
+        let is_stale = matches!(self.validation, Validation::OfWrites | Validation::None);
+        let (mut seen, mut steps) =
+            (if is_stale { self.snapshot.clone() } else { current(&self.steps, state) }, self.steps.clone());
+        for mut write in self.dirty.iter().cloned() {
+            let value = seen.entry(write.key()).or_default();
+            if value.as_array().is_none_or(|list| !list.contains(&write.2)) {
+                write.apply(value);
+            }
+        }
+        for step in &mut steps {
+            let (key, is_lost) = (
+                step.key(),
+                self.validation == Validation::HalfCommit && written.first() != Some(&step.key()),
+            );
+            let value = seen.entry(key.clone()).or_default();
+            // An append needs no read, so even without validation it goes to the current list.
+            if step.0 == Verb::Append && !is_lost {
+                *value = state.get(&key).cloned().unwrap_or_default();
+            }
+            step.apply(value);
+            state.extend((step.writes() && !is_lost).then(|| (key, value.clone())));
+        }
+        Response::Committed(steps)
+    }
+}

@@ -1,0 +1,79 @@
+//! `bank`: transfers between accounts, which begin at 0 and may go below it. Every read must sum to 0.
+
+use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_history::Value;
+use ordalia_node::Body;
+use ordalia_vocabulary::txn::{MicroOp, Txn, Verb};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use rand::RngExt;
+use serde_json::json;
+
+use super::{REQUIRES, read, results};
+use crate::keys::rng;
+use crate::settings::{lenient_stats, paced};
+
+const READ: Op = Op { f: "read", key: None, value: Value::Null };
+
+/// The workload.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Bank(pub WorkloadSettings);
+
+impl Bank {
+    fn accounts(&self) -> u64 {
+        self.0.shape.keys_or(8).max(2)
+    }
+}
+
+impl Workload for Bank {
+    fn name(&self) -> &'static str {
+        "bank"
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (accounts, mut rng) = (self.accounts(), rng(self.0.seed, 0));
+        let next = move || {
+            let from = rng.random_range(0..accounts);
+            let value = json!({"from": from, "to": (from + rng.random_range(1..accounts)) % accounts, "amount": rng.random_range(1..=5)});
+            if rng.random_bool(0.4) { READ } else { Op { f: "transfer", key: None, value } }
+        };
+        paced(&self.0, generators::ops(std::iter::repeat_with(next)))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::each_thread(|_| generators::once(READ)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let add = |account: &str, amount: i64| MicroOp(Verb::Add, op.value[account].clone(), amount.into());
+        let transfer =
+            op.value["amount"].as_i64().map(|amount| vec![add("from", -amount), add("to", amount)]);
+        Body::of(&Txn { txn: transfer.unwrap_or_else(|| (0..self.accounts()).map(read).collect()) })
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        let balance = |step: MicroOp| (step.key().0, if step.2.is_null() { 0.into() } else { step.2 });
+        match (op.f, results(request, &reply)) {
+            ("read", Some(steps)) => Completion::ok(steps.into_iter().map(balance).collect()),
+            ("read", None) => Completion::unread(op, reply),
+            (_, Some(_)) => Completion::ok(op.value.clone()),
+            (_, None) => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let (bank, stats) = (
+            properties::Bank { total: Some(0), allow_negative: true },
+            lenient_stats().expecting(["read", "transfer"]),
+        );
+        vec![
+            Box::new(bank),
+            Box::new(stats),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

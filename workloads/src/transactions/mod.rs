@@ -1,0 +1,107 @@
+//! Workloads of transactions. The checker `isolation` judges them, at the level that the target claims.
+
+mod bank;
+mod plan;
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_node::Body;
+use ordalia_transactions::{Isolation, Level};
+use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use serde_json::json;
+
+use crate::settings::paced;
+pub(crate) use bank::Bank;
+use plan::{Plan, read};
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = Txn::TYPES;
+/// The keys of one final read.
+const FINAL_KEYS: u64 = 16;
+
+/// The checker of these workloads.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: Isolation::NAME,
+    about: "transactions have no anomaly that their isolation level forbids; see --level",
+    make: |_| Box::new(Isolation(Level::STRICT)),
+}];
+
+/// What the transactions look like.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Pattern {
+    ListAppend,
+    RwRegister,
+    Mini,
+    LongFork,
+    WriteSkew,
+}
+
+/// The workload with this name.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Transactions(pub &'static str, pub Pattern, pub WorkloadSettings);
+
+fn operation(steps: &[MicroOp]) -> Op {
+    Op { f: "txn", key: None, value: json!(steps) }
+}
+
+/// The steps of a request with what they have read; `None` if the reply is not that.
+fn results(request: &Body, reply: &Reply) -> Option<Vec<MicroOp>> {
+    let (Txn { txn: asked }, TxnOk { txn: done }) = (request.read().ok()?, reply.answer()?);
+    let result = |(asked, done): (&MicroOp, MicroOp)| {
+        (asked.0 == done.0 && asked.key() == done.key())
+            .then(|| if asked.writes() { asked.clone() } else { MicroOp(done.0, asked.1.clone(), done.2) })
+    };
+    (asked.len() == done.len()).then(|| asked.iter().zip(done).map(result).collect())?
+}
+
+impl Workload for Transactions {
+    fn name(&self) -> &'static str {
+        self.0
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let mut plan = Plan::new(self.1, &self.2);
+        paced(&self.2, generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
+    }
+
+    /// Reads every key, so that the last writes have an order too.
+    fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
+        let mut plan = Plan::new(self.1, &self.2);
+        (0..invoked).for_each(|_| drop(plan.transaction()));
+        let reads = |first| operation(&(first..first + FINAL_KEYS).map(read).collect::<Vec<_>>());
+        Box::new(generators::ops((0..=plan.keys).step_by(FINAL_KEYS as usize).map(reads)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        Body::of(&json!({"type": "txn", "txn": op.value}))
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        results(request, &reply)
+            .map_or_else(|| Completion::unanswered(op, reply), |steps| Completion::ok(json!(steps)))
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        self.checkers_for(&BTreeMap::new())
+    }
+
+    fn checkers_for(&self, options: &BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
+        let level = [LEVEL, ISOLATION]
+            .iter()
+            .find_map(|name| options.get(*name)?.parse().ok())
+            .unwrap_or(Level::STRICT);
+        let stats = Stats::default().expecting(["txn"]);
+        vec![
+            Box::new(Isolation(level)),
+            Box::new(stats),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

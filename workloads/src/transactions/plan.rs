@@ -1,0 +1,111 @@
+//! The transactions of a load. They depend only on the seed.
+
+use ordalia_history::Value;
+use ordalia_vocabulary::txn::{MicroOp, Verb};
+use ordalia_workload::WorkloadSettings;
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use super::Pattern;
+use crate::keys::rng;
+
+/// The usual number of keys in use, the most steps of a transaction, and the most writes of a key.
+const KEYS: u64 = 8;
+const LENGTH: usize = 4;
+const WRITES: f64 = 64.0;
+/// The keys that each read of `long-fork` has.
+const GROUP: u64 = 4;
+
+/// A key in use, its writes so far, and the number after which it is replaced.
+#[derive(Clone, Copy, Default)]
+struct Active {
+    key: u64,
+    written: u64,
+    lifetime: u64,
+}
+
+pub(super) struct Plan {
+    pattern: Pattern,
+    rng: ChaCha8Rng,
+    active: Vec<Active>,
+    /// All keys so far are below this.
+    pub keys: u64,
+    turn: u64,
+}
+
+pub(super) fn read(key: u64) -> MicroOp {
+    MicroOp(Verb::R, key.into(), Value::Null)
+}
+
+impl Plan {
+    pub fn new(pattern: Pattern, settings: &WorkloadSettings) -> Self {
+        Self {
+            pattern,
+            rng: rng(settings.seed, 0),
+            active: vec![Active::default(); settings.shape.keys_or(KEYS) as usize],
+            keys: 0,
+            turn: 0,
+        }
+    }
+
+    /// Most keys are replaced soon, and a few live long: a lifetime of n has a chance of 1/n, as in Zipf's law.
+    fn choose(&mut self) -> &mut Active {
+        let at = self.rng.random_range(0..self.active.len() as u32) as usize;
+        if self.active[at].written == self.active[at].lifetime {
+            self.active[at] = Active {
+                key: self.keys,
+                written: 0,
+                lifetime: libm::pow(WRITES, self.rng.random()) as u64 + 1,
+            };
+            self.keys += 1;
+        }
+        &mut self.active[at]
+    }
+
+    fn step(&mut self, verb: Verb, chance: f64) -> MicroOp {
+        let writes = self.rng.random_bool(chance);
+        let active = self.choose();
+        active.written += u64::from(writes);
+        if writes { MicroOp(verb, active.key.into(), active.written.into()) } else { read(active.key) }
+    }
+
+    /// One in five only reads, so a replica can serve it.
+    fn mixed(&mut self, verb: Verb) -> Vec<MicroOp> {
+        let chance = if self.rng.random_bool(0.2) { 0.0 } else { 0.55 };
+        (0..self.rng.random_range(1..=LENGTH as u32)).map(|_| self.step(verb, chance)).collect()
+    }
+
+    /// Two reads, and writes of these keys only. So the reads give the order of all versions (Wei et al., ICDE 2025).
+    fn mini(&mut self) -> Vec<MicroOp> {
+        let steps = [self.step(Verb::W, 0.5), self.step(Verb::W, 0.5)];
+        let reads = steps.iter().map(|step| MicroOp(Verb::R, step.1.clone(), Value::Null));
+        reads.chain(steps.iter().filter(|step| step.writes()).cloned()).collect()
+    }
+
+    /// Each key is written once, and its whole group is read while that happens.
+    fn long_fork(&mut self) -> Vec<MicroOp> {
+        if self.rng.random_bool(0.3) {
+            self.keys += 1;
+            return vec![MicroOp(Verb::W, (self.keys - 1).into(), 1.into())];
+        }
+        let first = self.keys.saturating_sub(self.rng.random_range(1..=GROUP)) / GROUP * GROUP;
+        (first..first + GROUP).map(read).collect()
+    }
+
+    /// Two transactions read a new pair of keys, and each writes one of them.
+    fn write_skew(&mut self) -> Vec<MicroOp> {
+        let own = self.turn;
+        (self.turn, self.keys) = (own + 1, own + 1);
+        vec![read(own), read(own ^ 1), MicroOp(Verb::W, own.into(), 1.into())]
+    }
+
+    pub fn transaction(&mut self) -> Vec<MicroOp> {
+        match self.pattern {
+            Pattern::ListAppend => self.mixed(Verb::Append),
+            Pattern::RwRegister => self.mixed(Verb::W),
+            Pattern::Mini => self.mini(),
+            Pattern::LongFork => self.long_fork(),
+            Pattern::WriteSkew => self.write_skew(),
+        }
+    }
+}

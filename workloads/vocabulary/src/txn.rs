@@ -1,0 +1,72 @@
+//! Transactions, as in Maelstrom's `txn-list-append` and `txn-rw-register`.
+
+use ordalia_node::{Key, Value};
+use serde::{Deserialize, Serialize};
+
+/// The option of a target with the isolation level that it is judged by.
+pub const LEVEL: &str = "level";
+/// The option with the level that it runs at. Without [`LEVEL`], it is judged by that.
+pub const ISOLATION: &str = "isolation";
+
+/// A transaction.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "txn")]
+pub struct Txn {
+    /// Its steps. The value of a read is null.
+    pub txn: Vec<MicroOp>,
+}
+
+impl Txn {
+    /// The request types on the wire.
+    pub const TYPES: &'static [&'static str] = &["txn"];
+}
+
+/// The answer if it has committed. An abort is the error `txn-conflict`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "txn_ok")]
+pub struct TxnOk {
+    /// Its steps, with what they have read; null if there is no such key.
+    pub txn: Vec<MicroOp>,
+}
+
+/// One step: what it does, its key, and its value.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MicroOp(pub Verb, pub Value, pub Value);
+
+/// What a step does.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verb {
+    /// Reads.
+    R,
+    /// Writes.
+    W,
+    /// Appends to a list.
+    Append,
+    /// Reads a number, which is 0 at first, and writes the sum. Only `bank` has it; Maelstrom does not.
+    Add,
+}
+
+impl MicroOp {
+    /// Its key as text.
+    pub fn key(&self) -> Key {
+        Key(self.1.as_str().map_or_else(|| self.1.to_string(), str::to_owned))
+    }
+
+    /// Whether it changes its key.
+    pub fn writes(&self) -> bool {
+        self.0 != Verb::R
+    }
+
+    /// Executes it on the value of its key.
+    pub fn apply(&mut self, stored: &mut Value) {
+        let (Self(verb, _, value), number) = (self, |value: &Value| value.as_i64().unwrap_or(0));
+        match (verb, stored) {
+            (Verb::R, stored) => value.clone_from(stored),
+            (Verb::W, stored) => stored.clone_from(value),
+            (Verb::Append, Value::Array(list)) => list.push(value.clone()),
+            (Verb::Append, stored) => *stored = vec![value.clone()].into(),
+            (Verb::Add, stored) => *stored = number(stored).wrapping_add(number(value)).into(),
+        }
+    }
+}
