@@ -47,7 +47,8 @@ fn a_change_of_meaning_is_reported() {
         assert_eq!(stderr.contains("1 read of nil written as null"), warned, "{from} to {to}: {stderr}");
     }
     // The warning is true.
-    let verdict = |name: &str| status(&ordalia_with(&["check", &path(name), "--initial", "0"]));
+    let verdict =
+        |name: &str| status(&ordalia_with(&["check", &path(name), "--model", "register", "--initial", "0"]));
     assert_eq!((verdict("a.edn"), verdict("b.jsonl")), (2, 1));
 }
 

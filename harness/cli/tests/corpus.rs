@@ -209,29 +209,29 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
         1,
         "no operation ever wrote",
     ),
-("05_", &["--model", "register"], 0, "sorted"),
-("06_", &[], 0, "--plain-keys"),
-("07a_", &[], 2, "bank"),
-("07c_", &[], 2, "name the model"),
-("09c_", &[], 254, "expected a history"),
-("10a_", &["--model", "register"], 1, "ever wrote 2"),
-("10b_", &["--model", "register"], 1, "ever wrote 3"),
-("11_", &[], 1, "G-single-realtime"),
-("14_", &[], 0, "no invocations"),
-("16_", &["--model", "cas-register"], 0, "--plain-keys"),
-("17_", &["--model", "register"], 1, "valid with --initial 0"),
-("18_", &["--model", "register"], 1, "--coerce"),
-("20_", &["--model", "set", "--rename", "write-set=add,read-set-all=read"], 0, "valid"),
-// These have only a write, each in another form.
-("08a_", &["--model", "register"], 2, "nothing was observed"),
-("08d_", &["--model", "register"], 2, "nothing was observed"),
-("09a_", &["--model", "register"], 2, "nothing was observed"),
-("09b_", &["--model", "register"], 2, "nothing was observed"),
-("12_", &["--model", "register"], 2, "nothing was observed"),
-("13a_", &["--model", "register"], 2, "nothing was observed"),
-("13b_", &["--model", "register"], 2, "nothing was observed"),
-("13c_", &["--model", "register"], 2, "nothing was observed"),
-("13f_", &["--model", "register"], 2, "nothing was observed"),
+    ("05_", &["--model", "register"], 0, "sorted"),
+    ("06_", &[], 0, "--plain-keys"),
+    ("07a_", &[], 2, "bank"),
+    ("07c_", &[], 2, "name the model"),
+    ("09c_", &[], 254, "expected a history"),
+    ("10a_", &["--model", "register"], 1, "ever wrote 2"),
+    ("10b_", &["--model", "register"], 1, "ever wrote 3"),
+    ("11_", &[], 1, "G-single-realtime"),
+    ("14_", &[], 0, "no invocations"),
+    ("16_", &["--model", "cas-register"], 0, "--plain-keys"),
+    ("17_", &["--model", "register"], 1, "valid with --initial 0"),
+    ("18_", &["--model", "register"], 1, "--coerce"),
+    ("20_", &["--model", "set", "--rename", "write-set=add,read-set-all=read"], 0, "valid"),
+    // These have only a write, each in another form.
+    ("08a_", &["--model", "register"], 2, "nothing was observed"),
+    ("08d_", &["--model", "register"], 2, "nothing was observed"),
+    ("09a_", &["--model", "register"], 2, "nothing was observed"),
+    ("09b_", &["--model", "register"], 2, "nothing was observed"),
+    ("12_", &["--model", "register"], 2, "nothing was observed"),
+    ("13a_", &["--model", "register"], 2, "nothing was observed"),
+    ("13b_", &["--model", "register"], 2, "nothing was observed"),
+    ("13c_", &["--model", "register"], 2, "nothing was observed"),
+    ("13f_", &["--model", "register"], 2, "nothing was observed"),
     ("19_", &["--model", "register"], 2, "nothing was observed"),
 ];
 
@@ -256,14 +256,17 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
 
 #[test]
 fn the_histories_of_elle_get_a_full_answer() {
-let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
-return writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
-};
-let expect = |command, status, text| support::expect_in(&Path::new(&corpus).join("elle"), command, status, text);
-expect("check paper-example.edn --level read-committed", 0, "valid");
-expect("check paper-example.edn --level snapshot-isolation", 1, "G-single:");
-expect("check huge-scc.edn --level serializable", 0, "valid");
-assert!(!expect("check huge-scc.edn --level strong-snapshot-isolation", 1, "-realtime").contains("undecided"));
+    let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
+        return writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
+    };
+    let expect =
+        |command, status, text| support::expect_in(&Path::new(&corpus).join("elle"), command, status, text);
+    expect("check paper-example.edn --level read-committed", 0, "valid");
+    expect("check paper-example.edn --level snapshot-isolation", 1, "G-single:");
+    expect("check huge-scc.edn --level serializable", 0, "valid");
+    assert!(
+        !expect("check huge-scc.edn --level strong-snapshot-isolation", 1, "-realtime").contains("undecided")
+    );
 }
 
 /// Checks a history with this text, and returns the exit status and the standard error.
@@ -300,7 +303,7 @@ fn syntax_errors_name_the_file_and_the_line() {
     for (text, format, words) in [
         ("\n{:process 0 :type :invoke :f", "auto", "history:2: expected } to close the {"),
         ("\n{:process 0 :type :invoke :f", "edn", "history:2: expected } to close the {"),
-        ("INFO  jepsen.util - 0 :invoke :pop nil", "auto", "history:1: expected the operation :read"),
+        ("INFO  jepsen.util - 0 :invoke :pop nil", "porcupine", "history:1: expected the operation :read"),
         ("\nnonsense", "porcupine", "history:2: expected a line such as"),
         ("\nnonsense", "auto", "history:2: expected a history as JSON Lines"),
         ("{:process 0}\n{:process 1}\n", "jsonl", "history:1: expected an event"),

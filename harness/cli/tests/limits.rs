@@ -75,7 +75,7 @@ fn control_characters_in_histories_do_not_reach_the_terminal() {
     for args in [&["check", file][..], &["check", file, "--model", "register"], &["convert", file, "-"]] {
         let output = ordalia_with(args);
         let printed = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
-        assert!(printed.contains("2J"), "{args:?}: {printed}");
+        assert!(printed.to_uppercase().contains("2J"), "{args:?}: {printed}");
         assert!(!printed.contains(|c: char| c.is_control() && c != '\n'), "{args:?}: {printed:?}");
     }
 }

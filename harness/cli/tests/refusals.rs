@@ -212,7 +212,7 @@ fn errors_in_histories_name_the_file_and_the_line() {
     fs::write(&path, format!("{line}\n{{\"index\":1,\n{line}\n")).unwrap();
     refused(&["check", file], 255, &["history.jsonl:2", "expected an event"]);
     fs::write(&path, line.replace("invoke", "ok") + "\n").unwrap();
-    refused(&["check", file], 255, &["history.jsonl", "event 0", "expected an invoke first"]);
+    refused(&["check", file], 255, &["history.jsonl:1", "expected an invocation"]);
     refused(&["check", "/no/such/file"], 255, &["/no/such/file"]);
     refused(&["check", file, "--initial", "{"], 254, &["expected JSON"]);
     refused(&["report", folder.path().to_str().unwrap()], 255, &["holds no run", "run.json"]);

@@ -80,7 +80,7 @@ pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
             _ => Format::Edn,
         }),
         Some(b'(' | b'#') => Ok(Format::Edn),
-        _ if porcupine::is_log(content) => Ok(Format::Porcupine),
+        _ if porcupine::is_log(content) && !import::has_more_than_registers(content) => Ok(Format::Porcupine),
         _ if import::is_jepsen(content) => Ok(Format::Jepsen),
         _ if import::is_header(content) => Ok(Format::Csv),
         _ => {

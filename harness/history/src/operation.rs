@@ -245,7 +245,8 @@ fn complete(operation: &mut Operation, event: &Event) -> Result<(), PairError> {
     operation.error = event.error.clone();
     operation.completed_ns = Some(event.time);
     operation.complete_index = Some(event.index);
-    if operation.node.is_none() {
+    // A request may have been redirected.
+    if event.node.is_some() {
         operation.node = event.node.clone();
     }
     Ok(())

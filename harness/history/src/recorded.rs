@@ -16,6 +16,8 @@ pub struct Recorded {
     /// Whether the last line is incomplete, because the writer was killed while writing it. All complete
     /// events are in `events`. Only for [`Format::Jsonl`].
     pub torn_tail: bool,
+    /// Whether each record has a call and a return. Then the order of the file means nothing.
+    pub has_whole_operations: bool,
     /// What was repaired while reading, for the user.
     pub notices: Vec<String>,
 }

@@ -86,7 +86,10 @@ fn edn_operations_become_events() {
 fn edn_values_become_json() {
     for (text, value) in [
         ("nil", json!(null)),
-("[#inst \"2020\" ##NaN 1/3 0.09M 18446744073709551616]", json!(["2020", "##NaN", "1/3", "0.09M", "18446744073709551616"])),
+        (
+            "[#inst \"2020\" ##NaN 1/3 0.09M 18446744073709551616]",
+            json!(["2020", "##NaN", "1/3", "0.09M", "18446744073709551616"]),
+        ),
         ("true", json!(true)),
         (":a/b", json!("a/b")),
         ("[[:r 1 nil] [:append :x 2N]]", json!([["r", 1, null], ["append", "x", 2]])),
@@ -141,12 +144,9 @@ fn errors_in_edn_name_the_line_and_the_expected_form() {
         ),
         ("{:process 0 :type}", "line 1: expected a value for \"type\", found }"),
         ("{:process 0 :f :read}", "found no type"),
-        (
-            "{:process 0 :f :read :type :begin}",
-            "expected the type invoke, ok, fail or info",
-        ),
+        ("{:process 0 :f :read :type :begin}", "expected the type invoke, ok, fail or info"),
         ("{:process 0 :type :ok}", "found no f; if it has another name, use --map f=NAME"),
-("{:process 0 :type :ok :f :read :time :noon}", "expected a time"),
+        ("{:process 0 :type :ok :f :read :time :noon}", "expected a time"),
         ("{:f :a :f :b}", "line 1: expected each key of a map once, found \"f\" again"),
         (&operation("#jepsen.independent.Tuple [1]"), "line 2: expected [key value]"),
         (&operation("\"\\q\""), "line 2: expected one of the escapes"),

@@ -37,7 +37,19 @@ const SAMPLES: [&str; 4] = [
 "#,
 ];
 
-const FORMS: [&[u8]; 11] = [include_bytes!("forms/array.json"),include_bytes!("forms/calls.csv"),include_bytes!("forms/cobra/T1.log"),include_bytes!("forms/completions.edn"),include_bytes!("forms/dbcop.bincode"),include_bytes!("forms/dbcop.json"),include_bytes!("forms/history.txt"),include_bytes!("forms/jepsen.log"),include_bytes!("forms/loose.jsonl"),include_bytes!("forms/plume.txt"),include_bytes!("forms/tags.edn"),];
+const FORMS: [&[u8]; 11] = [
+    include_bytes!("forms/array.json"),
+    include_bytes!("forms/calls.csv"),
+    include_bytes!("forms/cobra/T1.log"),
+    include_bytes!("forms/completions.edn"),
+    include_bytes!("forms/dbcop.bincode"),
+    include_bytes!("forms/dbcop.json"),
+    include_bytes!("forms/history.txt"),
+    include_bytes!("forms/jepsen.log"),
+    include_bytes!("forms/loose.jsonl"),
+    include_bytes!("forms/plume.txt"),
+    include_bytes!("forms/tags.edn"),
+];
 
 const WORDS: [&str; 40] = [
     "{",
@@ -145,7 +157,7 @@ fn again(path: &Path, format: Format, events: &[Event]) -> Vec<Event> {
 /// Reads a damaged history in every way. Returns whether anything could be read.
 fn trial(rng: &mut Rng, folder: &Path) -> bool {
     let samples = [&SAMPLES.map(str::as_bytes)[..], &FORMS].concat();
-let mut text = samples[rng.below(samples.len())].to_vec();
+    let mut text = samples[rng.below(samples.len())].to_vec();
     for _ in 0..=rng.below(4) {
         rng.damage(&mut text);
     }
@@ -159,7 +171,16 @@ let mut text = samples[rng.below(samples.len())].to_vec();
         fs::write(&path, packed).unwrap();
     }
     let _ = read_with(&path, None, Keys::Plain);
-    for format in [Format::Jsonl, Format::Edn, Format::Porcupine, Format::Jepsen, Format::Csv, Format::Plume, Format::Dbcop, Format::Cobra] {
+    for format in [
+        Format::Jsonl,
+        Format::Edn,
+        Format::Porcupine,
+        Format::Jepsen,
+        Format::Csv,
+        Format::Plume,
+        Format::Dbcop,
+        Format::Cobra,
+    ] {
         let _ = read(&path, format);
     }
     let Ok(recorded) = read_auto(&path) else { return false };

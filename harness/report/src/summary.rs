@@ -14,6 +14,7 @@ use crate::statistics;
 pub(crate) fn text(loaded: &Loaded, report: &Path) -> String {
     let mut lines = Vec::new();
     verdict(loaded.verdict.as_ref(), &mut lines);
+    lines.extend(isolation(loaded));
     let counts = statistics::counts(loaded.clients());
     lines.push(format!(
         "operations  {}: {} ok, {} fail, {} info",
@@ -117,4 +118,13 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
         Some(Recovery { fault: number(value, "fault")?, label, recovery_ns: number(value, "recovery_ns") })
     };
     listed.into_iter().flatten().filter_map(read).collect()
+}
+
+/// The level that was demanded of transactions, and the strongest ones that hold.
+fn isolation(loaded: &Loaded) -> Option<String> {
+    let details = &loaded.verdict.as_ref()?.checkers.get(ordalia_transactions::Isolation::NAME)?.details;
+    let strongest: Vec<&str> =
+        details.get("strongest")?.as_array()?.iter().filter_map(Value::as_str).collect();
+    let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };
+    Some(format!("isolation   demanded: {}; holds: {holds}", details.get("level")?.as_str()?))
 }

@@ -11,7 +11,7 @@ use ordalia_record::RunFolder;
 use ordalia_report::{draw, summary};
 
 const SECTIONS: [&str; 10] =
-    ["verdict", "why", "violation", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];
+    ["verdict", "violation", "why", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];
 
 /// Draws the run and returns its page.
 fn page(run: &RunFolder) -> String {

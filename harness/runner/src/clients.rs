@@ -82,7 +82,7 @@ async fn serve(
     cuts: ClientCuts,
     timeout: Duration,
 ) {
-    while let Some(job) = jobs.recv().await {
+    while let Some(mut job) = jobs.recv().await {
         let Some(client) = clients.get_mut(&job.node) else { return };
         let deadline = Instant::now() + timeout;
         let reply = if cuts.drops(job.node) { None } else { Some(client.call(&job.request, timeout).await) };
@@ -93,6 +93,7 @@ async fn serve(
                 Reply::Lost(OpError::with_text("timeout", "the client is cut off"))
             }
         };
+        job.node = client.redirected_to().filter(|_| reply.is_answered()).unwrap_or(job.node);
         if report.send(Done { thread, job, reply }).is_err() {
             return;
         }

@@ -223,4 +223,9 @@ pub trait Target: Send + Sync {
 pub trait Client: Send {
     /// Sends a request and waits for its reply.
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply>;
+
+    /// The node that gave the last reply, if the request was redirected to another one.
+    fn redirected_to(&self) -> Option<NodeId> {
+        None
+    }
 }

@@ -60,7 +60,7 @@ impl Analysis<'_> {
     }
 
     /// The verdict on its level. The details have `anomalies`, a list of [`Example`]s for each name; the levels under `holds`,
-    /// `violated` and `undecided`; and the `strongest` ones that hold.
+    /// `violated` and `undecided`; the `strongest` ones that hold, and the `weakest` ones that do not.
     pub fn judgement(&self) -> Judgement {
         let (history, mut judgement, doubts) =
             (self.facts.history, Judgement::new(Verdict::Valid), self.doubts());
@@ -95,6 +95,13 @@ impl Analysis<'_> {
         judgement.detail(
             "strongest",
             with(Verdict::Valid).filter(is_strongest).map(|(name, _)| name).collect::<Vec<_>>(),
+        );
+        let is_weakest = |(_, level): &(&str, Level)| {
+            with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
+        };
+        judgement.detail(
+            "weakest",
+            with(Verdict::Invalid).filter(is_weakest).map(|(name, _)| name).collect::<Vec<_>>(),
         );
         judgement.detail("anomalies", anomalies);
         judgement.detail("level", self.level.to_string());

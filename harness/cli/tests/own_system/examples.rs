@@ -44,7 +44,7 @@ fn a_file_is_a_target_of_every_command() {
     }
     let (folder, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
     let campaign = format!(
-        "mode = 'real'\nseeds = '0..1'\n[defaults]\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\n"
+        "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\n"
     );
     fs::write(folder.path().join("matrix.toml"), campaign).unwrap();
     expect_in(folder.path(), "campaign matrix.toml", 0, "valid");

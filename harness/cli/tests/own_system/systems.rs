@@ -114,20 +114,20 @@ fn a_primary_of_redis_that_is_cut_off_loses_writes() {
 
 #[test]
 fn repeatable_read_of_mariadb_loses_updates() {
-let test = "-w mini-transactions --faults none -t 2s -r max -c 10 --keys 3";
-finding("mariadb", ["--snapshot-isolation off", "--snapshot-isolation on"], test, "lost-update");
+    let test = "-w mini-transactions --faults none -t 2s -r max -c 10 --keys 3";
+    finding("mariadb", ["--snapshot-isolation off", "--snapshot-isolation on"], test, "lost-update");
 }
 
 #[test]
 fn repeatable_read_of_postgres_has_write_skew() {
-let test = "-w write-skew --level serializable --faults none -t 2s -r max -c 10 --keys 2";
-finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
+    let test = "-w write-skew --level serializable --faults none -t 2s -r max -c 10 --keys 2";
+    finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
 }
 
 #[test]
 fn an_asynchronous_standby_of_postgres_loses_commits() {
-let test = "-n 2 --failover on -w set --schedule schedules/lose-primary.json -t 9s -r 200";
-finding("postgres", ["--replication async", "--replication sync"], test, "acknowledged writes lost");
+    let test = "-n 2 --failover on -w set --schedule schedules/lose-primary.json -t 9s -r 200";
+    finding("postgres", ["--replication async", "--replication sync"], test, "acknowledged writes lost");
 }
 
 #[test]

@@ -36,6 +36,14 @@ pub(crate) fn is_jepsen(head: &[u8]) -> bool {
     operation(&text).is_some() || text.lines().any(|line| line.contains("INFO") && line.contains("jepsen"))
 }
 
+/// Whether clients invoke something that the logs of Porcupine's tests do not have.
+pub(crate) fn has_more_than_registers(head: &[u8]) -> bool {
+    let is_other = |[_, kind, rest]: [&str; 3]| {
+        kind == ":invoke" && ![":read", ":write", ":cas"].iter().any(|f| f.starts_with(word(rest).0))
+    };
+    String::from_utf8_lossy(head).lines().filter_map(logged).any(is_other)
+}
+
 /// The first form of EDN in a text, if there is one.
 fn form(parser: &mut Parser<&[u8]>) -> Result<Value, ParseError> {
     parser.next_form()?.map_or(Ok(Value::Null), |_| parser.value())
@@ -58,6 +66,13 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Opti
         };
         let mut parser = Parser::new(rest.as_bytes(), line);
         let (f, value) = (form(&mut parser)?, form(&mut parser));
+        // Texts are printed without quotes. Only the tabs between the columns show where they end.
+        let words = rest
+            .split('\t')
+            .nth(1)
+            .map(str::trim)
+            .filter(|text| text.starts_with(char::is_alphabetic) && text.contains(' '));
+        let value = words.map_or(value, |words| Ok(words.into()));
         let value =
             if kind == ":info" { value.unwrap_or_else(|_| excerpt(rest.as_bytes()).into()) } else { value? };
         let fields = [
@@ -65,7 +80,7 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Opti
             ("type", kind.into()),
             ("f", f),
             ("value", value),
-            ("error", form(&mut parser).unwrap_or_default()),
+            ("error", form(&mut parser).ok().filter(|_| words.is_none()).unwrap_or_default()),
         ];
         entries(
             Entry::Record(fields.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()),

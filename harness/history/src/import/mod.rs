@@ -4,6 +4,7 @@
 
 mod adjust;
 mod csv;
+mod fields;
 mod jepsen;
 mod order;
 mod records;
@@ -19,9 +20,9 @@ use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
 pub use adjust::coerce;
 pub(crate) use csv::is_header;
-pub(crate) use jepsen::is_jepsen;
+pub use fields::FIELDS;
+pub(crate) use jepsen::{has_more_than_registers, is_jepsen};
 use order::{Collector, Time};
-pub use records::FIELDS;
 use records::Records;
 
 /// How a file is read.
@@ -157,6 +158,7 @@ impl Import {
             }
         }
         recorded.notices.extend(records.notices());
+        recorded.has_whole_operations = records.has_whole_operations;
         Ok(recorded)
     }
 }

@@ -86,7 +86,10 @@ impl Collector {
         let unit = if times().all(|time| time.0 % BILLION == 0) { BILLION } else { 1 };
         let zero = if times().all(|time| time.nanoseconds().is_some()) { 0 } else { first.0 };
         let nanoseconds = |span: i128| u64::try_from(span / unit).unwrap_or(u64::MAX);
-        if !self.places.is_sorted_by_key(|place| place.0) {
+        if recorded.has_whole_operations {
+            self.sort();
+            recorded.notices.extend(self.ties());
+        } else if !self.places.is_sorted_by_key(|place| place.0) {
             let (late, most) = self.disorder();
             let places = self.sort();
             let far = format!(
@@ -101,6 +104,21 @@ impl Collector {
             recorded.lines.note(index, line);
         }
         Recorded { events: self.events, ..recorded }
+    }
+
+    /// If two processes both return and call at one time, no order of events keeps all their operations concurrent.
+    fn ties(&self) -> Option<String> {
+        let is_tie = |(events, places): &(&[Event], &[(Option<Time>, u64)])| {
+            places[0].0 == places[1].0
+                && events[0].process != events[1].process
+                && events[0].kind != EventType::Invoke
+                && events[1].kind == EventType::Invoke
+        };
+        let (_, places) = self.events.windows(2).zip(self.places.windows(2)).find(is_tie)?;
+        Some(format!(
+            "the clock is too coarse: several processes return and call at the same time, first in line {}; the returns are put first, which may cause a false alarm",
+            places[1].1
+        ))
     }
 
     /// How many events stand after a later one, and by how much time at most.

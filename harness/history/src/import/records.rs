@@ -5,76 +5,11 @@ use std::collections::HashMap;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::fields::{Fields, kind, text};
 use super::{Entry, Events, Import, Time};
 use crate::name::Names;
 use crate::read_error::excerpt;
 use crate::{Event, EventType, OpError, ParseError, Process};
-
-/// Our fields, each with the other names that are understood. A record with a `call` is a whole operation.
-pub const FIELDS: [(&str, &[&str]); 14] = [
-    ("type", &["outcome", "status", "kind", "event", "phase"]),
-    ("f", &["op", "operation", "function", "method", "action", "cmd"]),
-    (
-        "process",
-        &[
-            "client",
-            "client_id",
-            "clientid",
-            "process_id",
-            "proc",
-            "pid",
-            "thread",
-            "thread_id",
-            "worker",
-            "session",
-        ],
-    ),
-    ("time", &["t_ns", "time_ns", "ts_ns", "time_us", "time_ms", "timestamp", "ts", "t"]),
-    ("value", &["val", "v"]),
-    ("key", &["k"]),
-    (
-        "call",
-        &[
-            "start",
-            "invoke",
-            "call_time",
-            "start_time",
-            "invoke_time",
-            "call_ns",
-            "start_ns",
-            "invoke_ns",
-            "begin",
-        ],
-    ),
-    (
-        "return",
-        &[
-            "end",
-            "complete",
-            "return_time",
-            "end_time",
-            "complete_time",
-            "return_ns",
-            "end_ns",
-            "complete_ns",
-            "ret",
-        ],
-    ),
-    ("input", &["arg", "args", "argument"]),
-    ("output", &["result"]),
-    ("index", &[]),
-    ("error", &[]),
-    ("node", &[]),
-    ("intended", &[]),
-];
-
-const TYPES: [(EventType, &[&str]); 4] = [
-    (EventType::Invoke, &["invoke", "call", "start"]),
-    (EventType::Ok, &["ok", "return", "success", "true"]),
-    (EventType::Fail, &["fail", "failed"]),
-    // Nothing says that these had no effect.
-    (EventType::Info, &["info", "unknown", "timeout", "error", "false"]),
-];
 
 /// Named processes get numbers from here on, if others have numbers of their own.
 const FIRST_NAMED: u64 = 9_000_000_000_000_000;
@@ -82,7 +17,11 @@ const FIRST_NAMED: u64 = 9_000_000_000_000_000;
 pub(super) struct Records<'a> {
     import: &'a Import,
     names: Names,
-    count: u64,
+    /// The names of the fields in the first record.
+    first: Option<Vec<String>>,
+    /// Whether a record had a call and a return.
+    pub has_whole_operations: bool,
+    has_values: bool,
     /// The last index, and how many did not follow the one before.
     index: Option<i64>,
     odd_indices: u64,
@@ -95,18 +34,9 @@ pub(super) struct Records<'a> {
     spare: u64,
 }
 
-fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), |text| text.trim_start_matches(':').to_owned())
-}
-
 fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> ParseError {
     let absent = || format!("no {field}; if it has another name, use --map {field}=NAME");
     ParseError::form(line, expected, found.map_or_else(absent, |found| excerpt(text(found).as_bytes())))
-}
-
-fn kind(found: &Value) -> Option<EventType> {
-    let name = text(found).to_ascii_lowercase();
-    TYPES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(kind, _)| *kind)
 }
 
 impl<'a> Records<'a> {
@@ -115,7 +45,9 @@ impl<'a> Records<'a> {
         Self {
             import,
             names,
-            count: 0,
+            first: None,
+            has_whole_operations: false,
+            has_values: false,
             index: None,
             odd_indices: 0,
             named,
@@ -127,10 +59,11 @@ impl<'a> Records<'a> {
     }
 
     pub fn take(&mut self, entry: Entry, line: u64, events: Events<'_>) -> Result<(), ParseError> {
-        self.count += 1;
         match entry {
             Entry::Record(record) => self.record(record, line, events),
             Entry::Event(mut event) => {
+                self.first.get_or_insert_default();
+                self.has_values = true;
                 self.note_index(event.index as i64);
                 if let Process::Client(number) = event.process {
                     event.process = self.client(&number.into());
@@ -141,39 +74,19 @@ impl<'a> Records<'a> {
         }
     }
 
-    /// Each field, in the order of [`FIELDS`]. Other names count only if the record is not one of Jepsen, which may have
-    /// fields of any name.
-    fn fields(&self, mut record: Map<String, Value>) -> [Option<Value>; FIELDS.len()] {
-        if !record.contains_key("type") || record.keys().any(|name| name.starts_with(char::is_uppercase)) {
-            record = record
-                .into_iter()
-                .map(|(name, value)| (name.trim_start_matches(':').to_lowercase(), value))
-                .collect();
-        }
-        let is_usual = ["type", "f", "process"].iter().all(|name| record.contains_key(*name));
-        let mapped = FIELDS.map(|(ours, _)| {
-            let (_, theirs) = self.import.fields.iter().find(|(name, _)| name == ours)?;
-            Some(record.remove(theirs).or_else(|| record.remove(&theirs.to_lowercase())))
-        });
-        let mut mapped = mapped.into_iter();
-        FIELDS.map(|(ours, others)| {
-            let others = others.iter().filter(|name| !is_usual || name.len() > 2);
-            let usual = || std::iter::once(&ours).chain(others).find_map(|name| record.remove(*name));
-            mapped.next().flatten().unwrap_or_else(usual).filter(|value| !value.is_null())
-        })
-    }
-
     fn record(
         &mut self,
         record: Map<String, Value>,
         line: u64,
         events: Events<'_>,
     ) -> Result<(), ParseError> {
-        let first_names =
-            (self.count == 1).then(|| record.keys().take(8).cloned().collect::<Vec<_>>().join(", "));
-        let [
-            mut r#type,
-            mut f,
+        let is_first = self.first.is_none();
+        let first = self.first.get_or_insert_with(|| record.keys().cloned().collect());
+        self.has_values |= record.contains_key("value");
+        let fields = Fields::of(record, &self.import.fields, first);
+        let is_read = fields.is(&["read", "get"]);
+        let Fields {
+            f,
             process,
             time,
             value,
@@ -186,35 +99,30 @@ impl<'a> Records<'a> {
             error,
             node,
             intended,
-        ] = self.fields(record);
-        if let Some(names) =
-            first_names.filter(|_| [&r#type, &f, &process, &call].iter().all(|field| field.is_none()))
-        {
+            ..
+        } = fields;
+        if is_first && [&fields.kind, &f, &process, &call].iter().all(|field| field.is_none()) {
+            let names = excerpt(first[..first.len().min(8)].join(", ").as_bytes());
             return Err(ParseError::Foreign(format!(
-                "a record with the fields {}; --map type=NAME renames a field",
-                excerpt(names.as_bytes())
+                "a record with the fields {names}; --map type=NAME renames a field"
             )));
         }
-        let call =
-            call.filter(|_| time.is_none() && r#type.as_ref().and_then(kind) != Some(EventType::Invoke));
-        if call.is_some() && f.is_none() {
-            f = r#type.take_if(|name| kind(name).is_none());
-        }
-        let implied = call
-            .as_ref()
-            .map(|_| if end.is_some() && error.is_none() { EventType::Ok } else { EventType::Info });
-        let kind = r#type
-            .as_ref()
-            .map_or(implied, kind)
-            .ok_or_else(|| wrong(line, "the type invoke, ok, fail or info", r#type.as_ref(), "type"))?;
+        let named = fields.kind.as_ref();
+        let kind = named
+            .and_then(kind)
+            .ok_or_else(|| wrong(line, "the type invoke, ok, fail or info", named, "type"))?;
         let process = self.process(process.as_ref(), kind, line)?;
-        let argument = input.or_else(|| value.clone().filter(|_| call.is_some()));
+        let argument = input.or_else(|| value.clone().filter(|_| call.is_some())).filter(|_| !is_read);
         let value = if call.is_some() { output.or(value) } else { value.or(output) }
             .or_else(|| argument.clone())
             .unwrap_or_default();
+        // Locks need no values, but reads do.
+        self.has_values |=
+            !value.is_null() || !is_read && f.as_ref().is_some_and(|f| f != "write" && f != "put");
         let f = match f {
             Some(Value::String(name)) => self.names.name(&name),
             other if process == Process::Nemesis => self.names.name(&other.unwrap_or_default().to_string()),
+            Some(Value::Number(code)) if call.is_some() => self.names.name(&code.to_string()),
             None if value.is_array() => self.names.name("txn"),
             other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
         };
@@ -246,9 +154,8 @@ impl<'a> Records<'a> {
         if end.is_none() && kind == EventType::Ok || end.is_some_and(|end| end < call) {
             return Err(ParseError::form(line, "a return that is not before its call", "none"));
         }
-        let value = argument
-            .filter(|_| !["read", "get"].contains(&event.f.to_lowercase().as_str()))
-            .unwrap_or_default();
+        self.has_whole_operations = true;
+        let value = argument.unwrap_or_default();
         if kind == EventType::Info && process.is_client() {
             // Its process may go on while it is open.
             self.spare += 1;
@@ -317,7 +224,10 @@ impl<'a> Records<'a> {
             (!some.is_empty()).then(|| format!("processes are numbered as they appear: {}", some.join(", ")));
         let odd = self.odd_indices;
         let indices = (odd > 0).then(|| format!("the indices are not consecutive ({odd} of them), so events may be missing; they are numbered anew from 0"));
-        processes.into_iter().chain(indices)
+        let values = (self.first.is_some() && !self.has_values).then(|| {
+            "no operation has a value; if that field has another name, use --map value=NAME".to_owned()
+        });
+        processes.into_iter().chain(indices).chain(values)
     }
 }
 

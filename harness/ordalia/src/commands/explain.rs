@@ -39,6 +39,15 @@ pub fn explain(catalog: &Catalog, name: &str) -> Outcome {
         Some([entry(name.strip_prefix(affix).or(name.strip_suffix(affix))?)?, entry(affix)?].join("\n\n"))
     };
     let mut texts = Vec::from_iter(entry(name).or_else(|| AFFIXES.into_iter().find_map(in_parts)));
+    // The names that textbooks have for some of Adya's anomalies.
+    let other_names = [
+        ("write-skew", "G2-item"),
+        ("read-skew", "G-single"),
+        ("long-fork", "G-nonadjacent"),
+        ("dirty-read", "G1a"),
+        ("dirty-write", "G0"),
+    ];
+    texts.extend(other_names.iter().find(|(other, _)| *other == name).and_then(|(_, name)| entry(name)));
     let listed = list::described(catalog);
     texts.extend(
         listed

@@ -14,7 +14,7 @@ use ordalia_checker::certificate::{Proved, Refusal};
 use ordalia_checker::{Certificate, Verdict};
 use ordalia_history::Value;
 use ordalia_record::read_text;
-use ordalia_transactions::{Level, Transactions};
+use ordalia_transactions::{Level, Order, Transactions};
 use ordalia_verdict::text::{many, shorten};
 
 use super::check::input::{self, Input};
@@ -31,13 +31,23 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
     let has_level =
         args.level.is_some() || serde_json::from_str::<ordalia_transactions::Certificate>(&text).is_ok();
     let as_transactions = args.model.as_deref().map_or(has_level, transactions::is_model);
-    let recorded = match input::read(&args.history, &args.import.import(0), Some(as_transactions))? {
-        Input::Transactions(history, format) => {
-            let level = transactions::level_in(format, args.level);
-            return Ok(Some(of_transactions(&text, &history, level).with_context(named)?));
-        }
-        Input::Events(recorded) => recorded,
-    };
+    let recorded =
+        match input::read(&args.history, &args.import.import(0), Some(as_transactions), initial.as_ref())? {
+            Input::Transactions(history, format) => {
+                let level = transactions::level_in(format, args.level);
+                let verdict = of_transactions(&text, &history, level).with_context(named)?;
+                if verdict == Verdict::Valid
+                    && args.level.is_some()
+                    && level.1 == Order::RealTime
+                    && !history.has_invocations
+                {
+                    note!("ordalia: there are no invocations, so {level} is not proved");
+                    return Ok(Some(Verdict::Unknown));
+                }
+                return Ok(Some(verdict));
+            }
+            Input::Events(recorded) => recorded,
+        };
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
     let (history, _) = input::history(&args.history, recorded, initial.as_ref())?;
     let model = check::model(args.model.as_deref(), &history.operations)?;

@@ -74,15 +74,22 @@ trait Connection: Send {
 pub(crate) struct Caller {
     deployment: Arc<Deployment>,
     node: NodeId,
+    /// The node that was asked last.
+    last: NodeId,
     name: String,
     connections: BTreeMap<NodeId, Box<dyn Connection>>,
 }
 
 impl Client for Caller {
+    fn redirected_to(&self) -> Option<NodeId> {
+        Some(self.last).filter(|last| *last != self.node)
+    }
+
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
             let (mut node, mut hops) = (self.node, 1);
             loop {
+                self.last = node;
                 let leader = match self.ask(node, request, within).await {
                     Outcome::Done(reply) => return reply,
                     Outcome::Redirect(leader) => leader,
@@ -103,7 +110,13 @@ impl Client for Caller {
 
 impl Caller {
     pub fn new(deployment: &Arc<Deployment>, node: NodeId, name: &str) -> Self {
-        Self { deployment: Arc::clone(deployment), node, name: name.to_owned(), connections: BTreeMap::new() }
+        Self {
+            deployment: Arc::clone(deployment),
+            node,
+            last: node,
+            name: name.to_owned(),
+            connections: BTreeMap::new(),
+        }
     }
 
     async fn ask(&mut self, node: NodeId, request: &Body, within: Duration) -> Outcome {

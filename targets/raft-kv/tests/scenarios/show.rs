@@ -91,6 +91,7 @@ pub fn result(result: &Result<Answer, Refusal>) -> String {
     match result {
         Ok(Answer::Kv(answer)) => format!("{answer:?}"),
         Ok(Answer::Leader(answer)) => format!("{answer:?}"),
+        Ok(Answer::Txn(answer)) => format!("{answer:?}"),
         Err(refusal) => refusal.to_string(),
     }
 }

@@ -16,6 +16,8 @@ const TWINS: &str = "a number is also there as a text; --coerce takes them for e
 /// Makes [`Transactions`].
 pub struct Builder {
     history: Transactions,
+    /// The value of registers before their first write. It is kept as nil.
+    initial: Value,
     keys: HashMap<Atom, Id>,
     versions: HashMap<(Id, Atom), Id>,
     /// The number of each process, and its last transaction that was ok.
@@ -38,6 +40,10 @@ fn micro_op(op: &Value) -> Result<(Verb, &Value, &Value), String> {
     let (name, key, value) = match op.as_array().map(Vec::as_slice) {
         Some([Value::String(name), key, value]) => (name, key, value),
         Some([Value::String(name), key]) => (name, key, &Value::Null),
+        None if !op["key"].is_null() => match ["op", "f", "type"].iter().find_map(|name| op.get(name)) {
+            Some(Value::String(name)) => (name, &op["key"], op.get("value").ok_or_else(wrong)?),
+            _ => return Err(wrong()),
+        },
         _ => return Err(wrong()),
     };
     let verbs = [
@@ -68,6 +74,7 @@ impl Default for Builder {
         };
         Self {
             history,
+            initial: Value::Null,
             keys: HashMap::default(),
             versions: HashMap::default(),
             processes: HashMap::default(),
@@ -77,6 +84,11 @@ impl Default for Builder {
 }
 
 impl Builder {
+    /// For registers that have this value at first.
+    pub fn starting_at(initial: Value) -> Self {
+        Self { initial, ..Self::default() }
+    }
+
     /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation.
     pub fn takes(event: &Event) -> bool {
         event.f == "txn" || event.value.get(0).is_some_and(|op| micro_op(op).is_ok())
@@ -87,9 +99,16 @@ impl Builder {
     /// # Errors
     /// The index of the first event that [`push`](Self::push) refuses, and why.
     pub fn of(events: &[Event]) -> Result<Transactions, (u64, String)> {
-        let mut builder = Self::default();
-        events.iter().try_for_each(|event| builder.push(event.clone()).map_err(|why| (event.index, why)))?;
-        Ok(builder.finish())
+        Self::default().finish_with(events)
+    }
+
+    /// The history after these further events.
+    ///
+    /// # Errors
+    /// As for [`of`](Self::of).
+    pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, String)> {
+        events.iter().try_for_each(|event| self.push(event.clone()).map_err(|why| (event.index, why)))?;
+        Ok(self.finish())
     }
 
     /// About the memory that the history and its graph will take.
@@ -111,7 +130,13 @@ impl Builder {
             self.history.nemesis.push(event);
             return Ok(());
         }
-        if !process.is_client() || invoked.is_none() && !Self::takes(&event) {
+        // A read may be invoked without its keys. Then only its completion shows that it is a transaction.
+        let may_be_one = event.kind == EventType::Invoke && event.value.is_null();
+        if !process.is_client()
+            || !may_be_one
+                && !invoked.as_ref().is_some_and(|(open, _)| Self::takes(open))
+                && !Self::takes(&event)
+        {
             self.history.ignored += u64::from(process.is_client() && event.kind != EventType::Invoke);
             return Ok(());
         }
@@ -135,7 +160,7 @@ impl Builder {
             }
             (_, None) => self.complete(&event, &event, 0),
             (kind, Some((mut invocation, after))) => {
-                if kind != EventType::Ok && invocation.value.is_array() {
+                if kind != EventType::Ok && invocation.value.get(0).is_some() {
                     event.value = invocation.value.take();
                 }
                 self.complete(&invocation, &event, after)
@@ -220,6 +245,7 @@ impl Builder {
 
     fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
         let key = self.key(key);
+        let value = if verb != Verb::Append && *value == self.initial { &Value::Null } else { value };
         let list =
             value.as_array().filter(|_| verb == Verb::Read && self.history.key(key).is_list != Some(false));
         let is_list = verb == Verb::Append || list.is_some();
@@ -238,7 +264,7 @@ impl Builder {
         let (version, txn) = (self.version(key, value), self.history.count() - 1);
         let history = &mut self.history;
         match history.outcome_of(version) {
-            _ if value.is_null() => self.flaw(key, "nil is written, which is also its initial value"),
+            _ if value.is_null() => self.flaw(key, "its initial value is written again"),
             // A client may try again after a failure.
             None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
             Some(_) if history.txn(txn).outcome == Outcome::Fail => {}

@@ -24,7 +24,10 @@ pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
             "isolation levels need the model list-append or rw-register, found {model}"
         ))),
         Some(model) => Ok(Some(is_model(model))),
-        None => Ok((has_level || !args.checkers.is_empty() || args.initial.is_some()).then_some(has_level)),
+        None => Ok((has_level
+            || !args.checkers.is_empty()
+            || args.initial.as_ref().is_some_and(|each| each.contains(['=', '{'])))
+        .then_some(has_level)),
     }
 }
 

@@ -42,7 +42,10 @@ pub fn of(history: &History, model: &str, initial: Option<&Value>) -> Vec<String
         ));
     }
     let mut results = history.events.iter().filter(|event| event.kind == EventType::Ok);
-    if model.contains("register") && results.all(|event| event.key.is_none() && event.value.get(1).is_some())
+    if model == "multi-register" {
+        hints.push("hint: to judge these transactions by an isolation level, use --level".to_owned());
+    } else if model.contains("register")
+        && results.all(|event| event.key.is_none() && event.value.get(1).is_some())
     {
         hints.push("hint: if each value begins with a key, use --plain-keys".to_owned());
     }

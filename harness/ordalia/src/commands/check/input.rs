@@ -23,7 +23,10 @@ pub enum Input {
 /// Knossos's transactions have `read` and `write`, and are for the model multi-register.
 fn is_of_elle(event: &Event) -> bool {
     let verb = event.value[0][0].as_str().unwrap_or_default().trim_start_matches(':').to_lowercase();
-    ["r", "w", "append"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
+    let has_objects = event.value[0].get("key").is_some() && Builder::takes(event);
+    has_objects
+        || verb == "append"
+        || ["r", "w"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
 }
 
 fn failure(error: ReadError) -> Failure {
@@ -46,11 +49,17 @@ pub fn recorded(file: &Path, import: &Import) -> Result<Recorded, Failure> {
 }
 
 /// `as_transactions` is `None` to guess that.
-pub fn read(file: &Path, import: &Import, as_transactions: Option<bool>) -> Result<Input, Failure> {
+pub fn read(
+    file: &Path,
+    import: &Import,
+    as_transactions: Option<bool>,
+    initial: Option<&Value>,
+) -> Result<Input, Failure> {
+    let builder = || Builder::starting_at(initial.cloned().unwrap_or_default());
     // A pipe could not be read again.
     if as_transactions != Some(false)
         && (file.is_file() || file.is_dir())
-        && let Some(input) = streamed(file, import, as_transactions.is_some())?
+        && let Some(input) = streamed(file, import, builder(), as_transactions.is_some())?
     {
         return Ok(input);
     }
@@ -65,15 +74,21 @@ pub fn read(file: &Path, import: &Import, as_transactions: Option<bool>) -> Resu
     }) {
         return Ok(Input::Events(recorded));
     }
-    let history = Builder::of(&recorded.events)
+    let history = builder()
+        .finish_with(&recorded.events)
         .map_err(|(event, why)| anyhow!("{}: {why}", recorded.lines.place(file, event)))?;
     Ok(Input::Transactions(Box::new(history), recorded.format))
 }
 
 /// Reads transactions without keeping their events, which take fifty times the memory. `None` if the file has none, or if
 /// sorting or splitting its events may help.
-fn streamed(file: &Path, import: &Import, mut is_certain: bool) -> Result<Option<Input>, Failure> {
-    let (mut builder, mut seen, most) = (Builder::default(), 0, import.most_bytes.unwrap_or(u64::MAX));
+fn streamed(
+    file: &Path,
+    import: &Import,
+    mut builder: Builder,
+    mut is_certain: bool,
+) -> Result<Option<Input>, Failure> {
+    let (mut seen, most) = (0, import.most_bytes.unwrap_or(u64::MAX));
     let read = import.stream(file, &mut |streamed| {
         is_certain = is_certain || !matches!(&streamed, Streamed::Event(event) if !is_of_elle(event));
         seen += 1;
@@ -85,7 +100,7 @@ fn streamed(file: &Path, import: &Import, mut is_certain: bool) -> Result<Option
         }
     });
     match read {
-        Ok(recorded) if is_certain => {
+        Ok(recorded) if is_certain && !recorded.has_whole_operations => {
             tell(file, &recorded);
             Ok(Some(Input::Transactions(Box::new(builder.finish()), recorded.format)))
         }

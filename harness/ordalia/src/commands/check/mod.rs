@@ -38,7 +38,7 @@ pub fn check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
         args.model.iter().try_for_each(|model| make(model, initial.as_ref(), &args.algorithm).map(drop))?;
     }
     properties::named(catalog, args, initial.as_ref())?;
-    let mut recorded = match input::read(&args.file, &import, as_transactions)? {
+    let mut recorded = match input::read(&args.file, &import, as_transactions, initial.as_ref())? {
         Input::Transactions(history, format) => return transactions::check(args, &history, format),
         Input::Events(recorded) => recorded,
     };

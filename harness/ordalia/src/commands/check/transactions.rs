@@ -40,13 +40,13 @@ pub fn level_in(format: Format, given: Option<Level>) -> Level {
 }
 
 pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcome {
-    if args.initial.is_some()
+    if args.initial.as_ref().is_some_and(|each| each.contains(['=', '{']))
         || !args.keys.is_empty()
         || args.algorithm != "auto"
         || args.checkers.iter().any(|name| name != Isolation::NAME)
     {
         return Err(Failure::usage(
-            "--initial, --key, --algorithm and other checkers do not apply to isolation levels; see --model multi-register",
+            "an --initial for each key, --key, --algorithm and other checkers do not apply to isolation levels; see --model multi-register",
         ));
     }
     if args.model.as_deref() != Some(history.model()) {
@@ -65,6 +65,12 @@ pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcom
     if level.1 == Order::RealTime && !history.has_invocations {
         let why = format!("there are no invocations, so real time cannot be judged, only {}", analysis.level);
         if args.level.is_some() { judgement.because(Verdict::Unknown, why) } else { note!("ordalia: {why}") }
+    }
+    if args.initial.is_none()
+        && history.model() == "rw-register"
+        && judgement.kinds.iter().any(|kind| kind == "garbage-read")
+    {
+        note!("ordalia: hint: if all keys have a value at first, name it, as in --initial 0");
     }
     write_files(args, &analysis, &judgement)?;
     if args.display.json {
@@ -153,7 +159,7 @@ fn print(judgement: &Judgement) -> anyhow::Result<()> {
         details["anomalies"].as_object().into_iter().flatten().map(|(name, _)| name.as_str()).collect();
     for (head, list) in [
         ("holds", &details["strongest"]),
-        ("violated", &details["violated"]),
+        ("violated", &details["weakest"]),
         ("undecided", &details["undecided"]),
         ("anomalies", &names),
     ] {
@@ -163,7 +169,12 @@ fn print(judgement: &Judgement) -> anyhow::Result<()> {
                 out,
                 "{head:11}{}{}",
                 list.join(", "),
-                if head == "holds" { ", and all that is weaker" } else { "" }
+                match head {
+                    "holds" => ", and all that is weaker",
+                    "violated" => ", and all that is stronger",
+                    "undecided" => "; --level asks for one of them",
+                    _ => "",
+                }
             )?;
         }
     }
