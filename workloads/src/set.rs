@@ -182,6 +182,14 @@ impl Checker for LostWrites {
             let (head, first) = (if at == 0 { all.as_str() } else { "" }, writes[0]);
             let example =
                 format!("{}{} at {}", of_key(first.key.as_ref()), describe(first), time(first.invoked_ns));
+            let read = seen
+                .operations
+                .iter()
+                .rfind(|one| one.f == "read" && one.key == first.key && one.outcome == Outcome::Ok);
+            let example = example
+                + &read
+                    .map(|read| format!(", which the final {} did not find", describe(read)))
+                    .unwrap_or_default();
             judgement.broken(
                 "lost",
                 format!(

@@ -1,6 +1,7 @@
 //! The command line.
 
 mod bench;
+mod by_hand;
 mod campaign;
 mod check;
 mod compare;
@@ -9,6 +10,7 @@ mod files;
 mod gate;
 mod import;
 mod list;
+mod looking;
 mod maelstrom;
 mod mutants;
 mod node;
@@ -24,6 +26,7 @@ use std::collections::BTreeMap;
 use clap::{Parser, Subcommand};
 
 pub use bench::BenchArgs;
+pub use by_hand::{Action, At, CtlArgs, UpArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 pub use compare::CompareArgs;
@@ -31,9 +34,10 @@ pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
 pub use gate::GateArgs;
 pub use import::ImportArgs;
 pub use list::{ClaimsArgs, ListArgs, Listing};
+pub use looking::{OpenArgs, ServeArgs};
 pub use mutants::MutantsArgs;
 pub use node::NodeArgs;
-pub use parse::parse;
+pub use parse::{parse, parser};
 pub use results::{
     DiffArgs, GcArgs, ListResultsArgs, ResultsArgs, ResultsCommand, RmArgs, ShowArgs, VerdictFilter,
 };
@@ -61,6 +65,14 @@ pub enum Command {
     Sim(SimArgs),
     /// Check a recorded history, for example for linearizability
     Check(CheckArgs),
+    /// Start a cluster and keep it running, to play with it by hand
+    Up(UpArgs),
+    /// Read, write and inject faults in that cluster
+    Ctl(CtlArgs),
+    /// Show the newest report in the browser
+    Open(OpenArgs),
+    /// Browse all results on a local web page
+    Serve(ServeArgs),
     /// Write a file that describes your own system
     #[command(subcommand)]
     New(NewCommand),
@@ -95,6 +107,19 @@ pub enum Command {
     Convert(ConvertArgs),
     /// Verify the certificate of a verdict against the history
     Verify(VerifyArgs),
+    /// Print the completions for a shell
+    Completions {
+        /// The shell
+        shell: clap_complete::Shell,
+    },
+    /// Write the man pages
+    Man {
+        /// Folder for a page of each command [default: print the main page]
+        folder: Option<std::path::PathBuf>,
+        /// Print the whole reference as Markdown
+        #[arg(long, conflicts_with = "folder")]
+        markdown: bool,
+    },
     /// Run one node of a target; `run` starts nodes with it
     #[command(hide = true)]
     Node(NodeArgs),
@@ -106,6 +131,7 @@ impl Command {
         match self {
             Command::Run(RunArgs { target, .. })
             | Command::Target(TargetCommand::Check { target, .. })
+            | Command::Up(UpArgs { target, .. })
             | Command::Sim(SimArgs { target, .. })
             | Command::Bench(BenchArgs { target, .. })
             | Command::Node(NodeArgs { target, .. }) => Some(&mut target.options),

@@ -20,6 +20,7 @@ use ordalia_workload::{WorkloadInfo, unsupported};
 use crate::exit::Failure;
 
 mod check;
+mod reports;
 mod startable;
 
 pub(crate) use startable::{Startable, is_required};

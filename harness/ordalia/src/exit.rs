@@ -70,7 +70,7 @@ pub fn code(outcome: Outcome) -> ExitCode {
                 Failure::Usage(_) => USAGE,
                 // The runner must distinguish a panic of the node from a failure of the harness.
                 Failure::Harness(error) if is_panic(&error) => PANICKED,
-                Failure::Harness(error) if is_under_way(&error) => USAGE,
+                Failure::Harness(error) if is_under_way(&error) || is_missing_file(&error) => USAGE,
                 Failure::Harness(_) => FAILED,
             })
         }
@@ -85,6 +85,13 @@ fn is_panic(error: &anyhow::Error) -> bool {
 /// Whether the command was for a run that another process still writes to.
 fn is_under_way(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(RecordError::UnderWay { .. }))
+}
+
+/// Whether a file or a folder does not exist.
+fn is_missing_file(error: &anyhow::Error) -> bool {
+    error.chain().any(|cause| {
+        cause.downcast_ref::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
+    })
 }
 
 /// An error with its causes. A cause that the text already contains is not repeated.

@@ -20,19 +20,22 @@
 //! This crate names no target and no workload.
 
 mod args;
+mod by_hand;
 pub mod campaign;
 pub mod catalog;
 pub mod claims;
 mod commands;
 pub mod comparison;
 mod exit;
+mod http;
 pub mod mutants;
-mod progress;
 pub mod requests;
+mod serve;
 pub mod store;
 mod streams;
 pub mod sweep;
 pub mod test;
+mod view;
 
 use std::ffi::OsString;
 use std::path::Path;

@@ -7,12 +7,15 @@
 use std::fmt;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::mem;
-use std::sync::OnceLock;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use ordalia_verdict::text::printable;
 
 /// The first error of the standard output. Nothing is written after it.
 static BROKEN: OnceLock<ErrorKind> = OnceLock::new();
+
+/// The notes of the time in which the live view has the terminal.
+static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
 
 /// Prints a line to the standard error, like `eprintln!`. It is dropped if it cannot be written.
 macro_rules! note {
@@ -24,8 +27,31 @@ pub(crate) use note;
 /// See [`note!`].
 pub fn print_note(text: fmt::Arguments<'_>) {
     let line = format!("{}\n", printable(&text.to_string()));
+    if let Some(held) = lock(&HELD).as_mut() {
+        return held.push(line);
+    }
     // All at once, so that the lines of several threads do not mix.
     let _ = io::stderr().write_all(line.as_bytes());
+}
+
+/// Keeps notes until [`release_notes`] prints them.
+pub fn hold_notes() {
+    lock(&HELD).get_or_insert_default();
+}
+
+/// The notes that are kept, from this position on.
+pub fn held_notes(from: usize) -> Vec<String> {
+    lock(&HELD).iter().flatten().skip(from).cloned().collect()
+}
+
+/// See [`hold_notes`].
+pub fn release_notes() {
+    let _ = io::stderr().write_all(lock(&HELD).take().unwrap_or_default().concat().as_bytes());
+}
+
+/// Locks something that is displayed. That must go on after a panic of another thread.
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Whether progress is displayed live: on a terminal, and without `--plain`.

@@ -50,6 +50,6 @@ pub use judge::{ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, Recorded, judge, j
 pub use latest::link_latest;
 pub use lock::FolderLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
-pub use reading::{each_json_line, each_line, read_json, read_json_lines, read_text};
-pub use samples::{DiskTotals, FaultRecord, LinkTotals, StatusSample};
+pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
+pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
 pub use trace::{Happened, TraceEvent};

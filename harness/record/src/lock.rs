@@ -28,6 +28,15 @@ impl FolderLock {
         Ok(Self { _files: vec![run] })
     }
 
+    /// Whether a process is making the folder now. The table of the kernel is read, because trying the lock could make that
+    /// process fail.
+    pub fn is_held(folder: &Path) -> bool {
+        let Ok(lock) = folder.join("run.lock").metadata() else { return false };
+        let inode = format!(":{} ", std::os::unix::fs::MetadataExt::ino(&lock));
+        std::fs::read_to_string("/proc/locks")
+            .is_ok_and(|all| all.lines().any(|line| line.contains("WRITE") && line.contains(&inode)))
+    }
+
     /// Locks a run that has ended, or whose process was killed. Waits for others who do the same.
     fn of_stored(folder: &Path) -> Result<Self, RecordError> {
         let run = LockFile::open(folder.join("run.lock"))?;

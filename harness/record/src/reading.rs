@@ -4,7 +4,7 @@
 //! decompress to gigabytes.
 
 use std::fs::File;
-use std::io::{BufRead, Read};
+use std::io::{BufRead, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
@@ -143,6 +143,23 @@ pub fn each_line(
     }
 }
 
+/// The last lines of a file before the byte `end`, from at most its last megabyte.
+///
+/// # Errors
+/// The file cannot be read.
+pub fn last_lines(path: &Path, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
+    let mut tail = Vec::new();
+    let read = File::open(path).and_then(|mut file| {
+        let end = end.min(file.metadata()?.len());
+        let start = file.seek(SeekFrom::Start(end.saturating_sub(bytes(1))))?;
+        file.take(end - start).read_to_end(&mut tail)
+    });
+    read.map_err(|source| RecordError::Io { path: path.to_owned(), source })?;
+    let mut last: Vec<String> =
+        String::from_utf8_lossy(&tail).lines().rev().take(lines).map(str::to_owned).collect();
+    last.reverse();
+    Ok(last)
+}
 #[cfg(test)]
 mod tests {
     use std::fs;

@@ -108,3 +108,21 @@ pub struct DiskTotals {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub at_least: bool,
 }
+
+/// The length of a node's log at a time. One is written whenever the log has grown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogMark {
+    /// Nanoseconds since the start of the load.
+    pub time: u64,
+    /// The node.
+    pub node: NodeId,
+    /// The length.
+    pub bytes: u64,
+}
+
+impl LogMark {
+    /// Their file in the folder of a run.
+    pub const FILE: &str = "logs.jsonl";
+    /// The time between two looks at a log.
+    pub const PERIOD_NS: u64 = 100_000_000;
+}

@@ -4,21 +4,34 @@ use ordalia_history::{Operation, Outcome};
 pub use ordalia_verdict::text::{abridge, bytes, count, duration, many, one_line, percent, shorten, time};
 use serde_json::Value;
 
-/// A value as short text: strings without quotes, null as `nil`, other values as JSON.
+/// A value as short text: strings without quotes, null as `nil`, objects as `(name value, …)`.
 pub fn value(value: &Value) -> String {
     match value {
         Value::Null => "nil".to_owned(),
-        Value::String(text) => text.clone(),
+        Value::String(text) => unpadded(text),
         Value::Array(items) => {
             let items: Vec<String> = items.iter().map(self::value).collect();
             format!("[{}]", items.join(" "))
         }
+        Value::Object(members) => format!(
+            "({})",
+            members
+                .iter()
+                .map(|(name, item)| format!("{} {}", name.replace('_', " "), self::value(item)))
+                .collect::<Vec<_>>()
+                .join(", ")
+        ),
         other => other.to_string(),
     }
 }
 
 /// An operation as short text: `cas 1→2`, `read 3`, `write 5`; a read without a result is `read ?`.
 pub fn operation(operation: &Operation) -> String {
+    operation_within(operation, 28)
+}
+
+/// The same, with at most so many characters.
+pub(crate) fn operation_within(operation: &Operation, most: usize) -> String {
     let text = match (operation.f.as_str(), &operation.input) {
         ("cas", Value::Array(pair)) if pair.len() == 2 => {
             format!("cas {}→{}", value(&pair[0]), value(&pair[1]))
@@ -27,9 +40,17 @@ pub fn operation(operation: &Operation) -> String {
         ("read", _) => format!("read {}", value(&operation.output)),
         (f, Value::Null) if operation.output.is_null() => f.to_owned(),
         (f, Value::Null) => format!("{f} {}", value(&operation.output)),
+        ("txn", _) if operation.outcome == Outcome::Ok => value(&operation.output),
+        (f, input)
+            if operation.outcome == Outcome::Ok
+                && operation.output.is_number()
+                && operation.output != *input =>
+        {
+            format!("{f} {} → {}", value(input), operation.output)
+        }
         (f, input) => format!("{f} {}", value(input)),
     };
-    shorten(&text, 28)
+    shorten(&text, most)
 }
 
 /// The name of an outcome.
@@ -39,4 +60,36 @@ pub fn outcome(outcome: Outcome) -> &'static str {
         Outcome::Fail => "fail",
         Outcome::Info => "info",
     }
+}
+
+/// A time with microseconds, because the operations around a failure are close together.
+pub fn precise_time(ns: u64) -> String {
+    format!("{}.{:06} s", ns / 1_000_000_000, ns % 1_000_000_000 / 1_000)
+}
+
+/// A text with a full stop, and with a capital unless it begins with a name such as `n1`.
+pub(crate) fn sentence(text: &str) -> String {
+    let mut text = format!("{}.", text.trim_end_matches('.'));
+    if text
+        .split([' ', ':', '.'])
+        .next()
+        .is_some_and(|word| word.bytes().all(|byte| byte.is_ascii_lowercase()))
+    {
+        text[..1].make_ascii_uppercase();
+    }
+    text
+}
+
+/// Workloads make values longer with dashes, which say nothing.
+pub(crate) fn unpadded(text: &str) -> String {
+    let mut parts = text.split("-----");
+    let first = parts.next().unwrap_or_default().to_owned();
+    parts.fold(first, |all, part| {
+        format!("{}…{}", all.trim_end_matches('…'), part.trim_start_matches(['-', '…']))
+    })
+}
+
+/// A duration in a table, where 0 has no unit.
+pub(crate) fn length(ns: u64) -> String {
+    if ns == 0 { "0".to_owned() } else { duration(ns) }
 }

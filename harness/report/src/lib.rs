@@ -1,8 +1,8 @@
 //! The report of a stored run: a self-contained page with plots, and a short summary in plain text.
 //!
-//! [`draw`] reads a run's folder ([`ordalia_record`]) and writes `report/index.html` and the plots as SVG files. If the
+//! [`Reporter`] reads a run's folder ([`ordalia_record`]) and writes `report/index.html` and the plots as SVG files. If the
 //! linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a space–time
-//! diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. [`summary`] returns the plain
+//! diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
 //! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
 //! missing.
 //!
@@ -17,6 +17,7 @@ mod bands;
 mod campaign;
 mod comparison;
 pub mod drawing;
+mod finding;
 pub mod format;
 mod isolation;
 mod linearization;
@@ -76,45 +77,73 @@ pub enum ReportError {
 /// The file of the page on linearizability.
 const LINEARIZATION: &str = "linearization.html";
 
-/// Draws the report of a stored run and returns the path of its page, `report/index.html`. Of `sections`, those are
-/// drawn for which the run has data.
-///
-/// Files that cannot be read are left out, and the page lists them.
-///
-/// # Errors
-/// The report cannot be written, or a plot cannot be drawn.
-pub fn draw(run: &RunFolder, sections: &[Section]) -> Result<PathBuf, ReportError> {
-    let mut loaded = Loaded::read(run);
-    let plots = plots::all(&loaded)?;
-    let sections = section::Shown::all(&loaded, sections)?;
-    let folder = run.report();
-    fs::create_dir_all(&folder).map_err(|source| ReportError::Write { path: folder.clone(), source })?;
-    loaded.space_time = spacetime::draw(run, &mut loaded)?;
-    for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
-        write(&folder.join(plot.file), &plot.stand_alone())?;
-    }
-    if let Some(visualization) = &loaded.visualization {
-        let page = LinearizationPage {
-            title: &page::title(&loaded),
-            visualization,
-            operations: &loaded.operations,
-            faults: &loaded.windows,
-            back: Some("index.html"),
-        };
-        write(&folder.join(LINEARIZATION), &page.render())?;
-    }
-    let index = folder.join("index.html");
-    write(&index, &page::render(&loaded, &plots, &sections).into_string())?;
-    Ok(index)
+/// What a program adds to the report of a run.
+#[derive(Debug, Default)]
+pub struct Reporter<'a> {
+    /// Those are drawn for which the run has data.
+    pub sections: &'a [Section],
+    /// What each checker and invariant demands, by its name.
+    pub promises: std::collections::BTreeMap<&'a str, &'a str>,
+    /// What can be done with a finding: a verb, and the command.
+    pub commands: Vec<(&'a str, String)>,
 }
 
-/// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,
-/// recovery, and the path of the report. Plain text, ending in a newline.
-///
-/// # Errors
-/// None at present; the text lists files that cannot be read.
-pub fn summary(run: &RunFolder) -> Result<String, ReportError> {
-    Ok(summary::text(&Loaded::read(run), &run.report().join("index.html")))
+impl Reporter<'_> {
+    /// Draws the report of a stored run and returns the path of its page, `report/index.html`.
+    ///
+    /// Files that cannot be read are left out, and the page lists them.
+    ///
+    /// # Errors
+    /// The report cannot be written, or a plot cannot be drawn.
+    pub fn draw(&self, run: &RunFolder) -> Result<PathBuf, ReportError> {
+        let mut loaded = Loaded::read(run);
+        let plots = plots::all(&loaded)?;
+        let sections = section::Shown::all(&loaded, self.sections)?;
+        let folder = run.report();
+        fs::create_dir_all(&folder).map_err(|source| ReportError::Write { path: folder.clone(), source })?;
+        loaded.space_time = spacetime::draw(run, &mut loaded, self)?;
+        for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
+            write(&folder.join(plot.file), &plot.stand_alone())?;
+        }
+        if let Some(visualization) = &loaded.visualization {
+            let page = LinearizationPage {
+                title: &page::title(&loaded),
+                visualization,
+                operations: &loaded.operations,
+                faults: &loaded.windows,
+                clients: loaded.info.as_ref().map(|info| info.concurrency),
+                back: Some("index.html"),
+            };
+            write(&folder.join(LINEARIZATION), &page.render())?;
+        }
+        let index = folder.join("index.html");
+        write(&index, &page::render(&loaded, self, &plots, &sections).into_string())?;
+        Ok(index)
+    }
+
+    /// Writes the plots of a drawn report as PNG files too.
+    ///
+    /// # Errors
+    /// As for [`draw`](Self::draw), or no font is installed.
+    pub fn draw_png(&self, run: &RunFolder) -> Result<(), ReportError> {
+        let loaded = Loaded::read(run);
+        let (plots, sections) = (plots::all(&loaded)?, section::Shown::all(&loaded, self.sections)?);
+        plots::png::write(
+            plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)),
+            &run.report(),
+        )
+    }
+
+    /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,
+    /// recovery, the finding, and the path of the report. Plain text, ending in a newline.
+    pub fn summary(&self, run: &RunFolder) -> String {
+        summary::text(&Loaded::read(run), self, &run.report().join("index.html"))
+    }
+}
+
+/// The style sheet of reports, with both colour schemes.
+pub fn style() -> String {
+    palette::style(page::STYLE)
 }
 
 /// Writes a file.

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_record::{
-    FaultRecord, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history, read_json,
-    read_json_lines,
+    FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
+    read_json, read_json_lines,
 };
 use ordalia_verdict::TestVerdict;
 use ordalia_verdict::Visualization;
@@ -41,6 +41,8 @@ pub(crate) struct Loaded {
     pub minimal: Option<PathBuf>,
     /// Whether there is a space–time diagram. Only simulated runs have one.
     pub space_time: bool,
+    /// The events of that diagram. They are read only for the page.
+    pub trace: Vec<ordalia_record::TraceEvent>,
     /// The last recorded time, in nanoseconds since the start of the load; at least 1.
     pub end_ns: u64,
     /// Sentences on the files that are missing or damaged.
@@ -83,6 +85,39 @@ impl Loaded {
         let named = self.links.iter().flat_map(|link| [&link.from, &link.to]).filter_map(|n| n.parse().ok());
         let nodes: BTreeSet<NodeId> = self.status.iter().map(|sample| sample.node).chain(named).collect();
         nodes.into_iter().collect()
+    }
+
+    /// `client 3`. A client goes on as a new process after each operation of unknown outcome.
+    pub(crate) fn client(&self, process: Process) -> String {
+        match (process, &self.info) {
+            (Process::Client(number), Some(info)) => {
+                format!("client {}", number % info.concurrency.max(1) as u64)
+            }
+            (Process::Service(_), _) => "the service".to_owned(),
+            _ => format!("process {process}"),
+        }
+    }
+
+    /// Who made an operation: `client 3 at n2`, or a node itself.
+    pub(crate) fn actor(&self, operation: &Operation) -> String {
+        match (operation.process, &operation.node) {
+            (Process::Node(_), Some(node)) => node.to_string(),
+            (process @ Process::Client(_), Some(node)) => format!("{} at {node}", self.client(process)),
+            (process, _) => self.client(process),
+        }
+    }
+
+    /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time on both.
+    pub(crate) fn load_start(&self) -> u64 {
+        let first =
+            |is: fn(&Happened) -> bool| self.trace.iter().find(|event| is(&event.what)).map(|event| event.at);
+        let by_client = first(|what| matches!(what, Happened::Asked { .. }))
+            .zip(self.clients().first().map(|one| one.invoked_ns));
+        let by_fault = || {
+            first(|what| matches!(what, Happened::Fault { .. }))
+                .zip(self.faults.first().map(|fault| fault.time))
+        };
+        by_client.or_else(by_fault).map_or(0, |(traced, recorded)| traced.saturating_sub(recorded))
     }
 
     /// Reads a file with one JSON value, and notes if it is missing or damaged.

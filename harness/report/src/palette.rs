@@ -8,7 +8,7 @@ use plotters::style::RGBColor;
 /// A colour with its variable's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ink {
-    name: &'static str,
+    pub(crate) name: &'static str,
     light: u32,
     dark: u32,
 }
@@ -29,21 +29,21 @@ inks! {
     TEXT "text" 0x1A1F27 0xE4E8EE;
     MUTED "muted" 0x5A6472 0x97A1B0;
     GRID "grid" 0xE4E8ED 0x2A3039;
-    OK "ok" 0x1A8F4C 0x45C17F;
+    OK "ok" 0x189252 0x45CC86;
     FAIL "fail" 0x7C8798 0x8E99AA;
-    INFO "info" 0xCC7A00 0xF2A93B;
-    BAD "bad" 0xD1242F 0xFF6B6B;
-    BLUE "blue" 0x2B6CD8 0x6BA4FF;
+    INFO "info" 0xCF7700 0xF1A839;
+    BAD "bad" 0xCE232B 0xF7685D;
+    BLUE "blue" 0x2F7AD2 0x6995FF;
     ORANGE "orange" 0xD9661A 0xFF9A57;
-    VIOLET "violet" 0x8449D6 0xBE95FF;
+    VIOLET "violet" 0x8349D7 0xC0ABFF;
     TEAL "teal" 0x0E8C86 0x46CFC5;
     PINK "pink" 0xBF3B84 0xFF8CC3;
-    KILL "kill" 0xC8374B 0xF0707F;
-    PAUSE "pause" 0x8A63C9 0xB596EC;
-    PARTITION "partition" 0x2F7FA8 0x63B5DE;
+    KILL "kill" 0xC8394F 0xFF7086;
+    PAUSE "pause" 0x9665CC 0xC0ADF3;
+    PARTITION "partition" 0x3796A4 0x6596D8;
     DELAY "delay" 0xB58310 0xE0B64A;
-    LOSS "loss" 0x9A5B2C 0xD2935F;
-    OTHER "other" 0x6B7280 0x9AA3B0;
+    LOSS "loss" 0x9A551A 0xC48A50;
+    OTHER "other" 0x696680 0x94A7B6;
     LEADER "leader" 0x2F54C9 0x6D8DFF;
     FOLLOWER "follower" 0xCFD8E6 0x343D4C;
     CANDIDATE "candidate" 0xF0B429 0xD9A32A;
@@ -128,5 +128,48 @@ mod tests {
     fn colours_in_attributes_become_variables_and_text_stays() {
         let svg = r##"<text fill="#D1242F">#D1242F</text>"##;
         assert_eq!(with_variables(svg), r##"<text fill="var(--bad)">#D1242F</text>"##);
+    }
+
+    /// The matrices are those of Machado, Oliveira and Fernandes (2009), for eyes without red, green or blue cones.
+    #[test]
+    fn colours_that_are_drawn_together_differ_for_colour_blind_readers() {
+        let eyes: [[[f64; 3]; 3]; 3] = [
+            [[0.152, 1.053, -0.205], [0.115, 0.786, 0.099], [-0.004, -0.048, 1.052]],
+            [[0.367, 0.861, -0.228], [0.28, 0.673, 0.047], [-0.012, 0.043, 0.969]],
+            [[1.256, -0.077, -0.179], [-0.078, 0.931, 0.148], [0.005, 0.691, 0.304]],
+        ];
+        let seen = |colour: u32, cone: [f64; 3]| {
+            let light = colour
+                .to_be_bytes()
+                .into_iter()
+                .skip(1)
+                .zip(cone)
+                .map(|(part, weight)| (f64::from(part) / 255.0).powf(2.2) * weight);
+            255.0 * light.sum::<f64>().clamp(0.0, 1.0).powf(1.0 / 2.2)
+        };
+        for group in [
+            &[OK, FAIL, INFO, BAD][..],
+            &[KILL, PAUSE, PARTITION, DELAY, LOSS, OTHER],
+            &[BLUE, ORANGE, VIOLET],
+        ] {
+            for (one, other) in group
+                .iter()
+                .flat_map(|one| group.iter().map(move |other| (one, other)))
+                .filter(|(one, other)| one != other)
+            {
+                let differ = |a, b| {
+                    eyes.iter().all(|eye| {
+                        eye.iter().map(|cone| (seen(a, *cone) - seen(b, *cone)).powi(2)).sum::<f64>().sqrt()
+                            > 45.0
+                    })
+                };
+                assert!(
+                    differ(one.light, other.light) && differ(one.dark, other.dark),
+                    "{} and {}",
+                    one.name,
+                    other.name
+                );
+            }
+        }
     }
 }

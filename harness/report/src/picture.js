@@ -53,3 +53,79 @@ function time(ns, step = ns, like = step) {
   const digits = Math.max(0, Math.min(6, Math.ceil(-Math.log10(step / size) - 1e-9) + (step === ns ? 2 : 0)));
   return `${(ns / size).toFixed(digits)} ${unit}`;
 }
+
+/** A canvas with a time axis, from `a` to `b`. A subclass has `paint` and `look`. */
+class Picture {
+  widths = new Map();
+
+  draw() {
+    if (this.waiting || this.a === undefined) return;
+    this.waiting = true;
+    requestAnimationFrame(() => { this.waiting = false; this.labels = []; this.paint(); });
+  }
+
+  context(canvas, height) {
+    const scale = window.devicePixelRatio || 1, width = canvas.parentElement.clientWidth;
+    canvas.style.height = `${height}px`;
+    if (canvas.width !== Math.round(width * scale) || canvas.height !== Math.round(height * scale)) {
+      canvas.width = Math.round(width * scale);
+      canvas.height = Math.round(height * scale);
+    }
+    const g = canvas.getContext("2d");
+    g.setTransform(scale, 0, 0, scale, 0, 0);
+    g.clearRect(0, 0, width, height);
+    g.textBaseline = "middle";
+    return [g, width];
+  }
+
+  font(size, weight = 400) { this.g.font = `${weight} ${size}px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif`; }
+
+  measure(text) {
+    const name = `${this.g.font}|${text}`;
+    let width = this.widths.get(name);
+    if (width === undefined) {
+      if (this.widths.size > 20000) this.widths.clear();
+      this.widths.set(name, (width = this.g.measureText(text).width));
+    }
+    return width;
+  }
+
+  /** Draws a text, shortened to the room available. It is left out if it would be clipped, or cover an earlier one. */
+  label(text, x, y, room, colour) {
+    const { g } = this, share = { center: 0.5, right: 1 }[g.textAlign] ?? 0;
+    if (!share) room = Math.min(room, this.width - x - 2);
+    if (this.measure(text) > room) {
+      const fits = Math.floor((text.length * room) / this.measure(text)) - 2;
+      if (fits < 3) return;
+      // Long values often differ only at their ends, so keep the end too.
+      const tail = fits > 16 ? Math.floor(fits / 3) : 0;
+      text = `${text.slice(0, fits - tail)}…${tail ? text.slice(-tail) : ""}`;
+    }
+    const left = x - share * this.measure(text), right = left + this.measure(text);
+    if (right > this.width || (share < 1 && left < GUTTER)) return;
+    if (this.labels.some(([l, r, at]) => Math.abs(at - y) < 12 && l < right + 2 && left < r + 2)) return;
+    this.labels.push([left, right, y]);
+    g.fillStyle = colour;
+    g.fillText(text, x, y);
+  }
+
+  zoom(factor, around = (this.a + this.b) / 2) {
+    this.look(around - (around - this.a) * factor, around + (this.b - around) * factor);
+  }
+
+  pan(share) {
+    const by = (this.b - this.a) * share;
+    this.look(this.a + by, this.b + by);
+  }
+}
+
+/** A row for each fault, so that those that overlap are in different rows. */
+function faultRows(faults) {
+  const taken = [];
+  return faults.map((fault) => {
+    let row = taken.findIndex((end) => end <= fault.start);
+    if (row < 0) row = Math.min(taken.length, 3);
+    taken[row] = fault.end ?? Infinity;
+    return row;
+  });
+}

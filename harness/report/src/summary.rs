@@ -11,7 +11,7 @@ use crate::quantiles::Basis;
 use crate::statistics;
 
 /// The whole text.
-pub(crate) fn text(loaded: &Loaded, report: &Path) -> String {
+pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Path) -> String {
     let mut lines = Vec::new();
     verdict(loaded.verdict.as_ref(), &mut lines);
     lines.extend(isolation(loaded));
@@ -42,6 +42,10 @@ pub(crate) fn text(loaded: &Loaded, report: &Path) -> String {
         lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
+    if let Some(finding) = crate::finding::Finding::of(loaded) {
+        lines.push(format!("\npromised    {}", one_line(&finding.promise(reporter))));
+        lines.push(format!("happened    {}\nfault       {}\n", finding.happened(), finding.cause()));
+    }
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
     }

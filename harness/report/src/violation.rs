@@ -26,8 +26,6 @@ pub(crate) struct Violation<'a> {
     pub order: Vec<&'a Operation>,
     /// The number of operations in the longest linearization.
     pub prefix_length: Option<u64>,
-    /// The time around the violation, in nanoseconds since the start of the load.
-    pub window: Option<(u64, u64)>,
     /// Some of the failing keys.
     pub failing_keys: Vec<Value>,
     /// The number of failing keys.
@@ -49,9 +47,6 @@ impl<'a> Violation<'a> {
             loaded.operations.get(at)
         };
         let failing = details.get("operation").and_then(|found| number(found, "invoke_index")).and_then(find);
-        let window = details.get("window").and_then(|window| {
-            Some((number(window, "start_ns")?, number(window, "end_ns")?)).filter(|(start, end)| start <= end)
-        });
         Some(Self {
             key: details.get("key").filter(|key| !key.is_null()).cloned(),
             failing,
@@ -59,7 +54,7 @@ impl<'a> Violation<'a> {
             states: [texts(&details, "states"), texts(&details, "final_states")].concat(),
             order: list(&details, "linearized").iter().filter_map(Value::as_u64).filter_map(find).collect(),
             prefix_length: number(&details, "prefix_length"),
-            window,
+
             failing_keys: list(&details, "failing_keys").to_vec(),
             failing_key_count: number(&details, "failing_key_count"),
         })
@@ -70,11 +65,6 @@ impl<'a> Violation<'a> {
         let at = self.order.iter().position(|other| other.invoke_index == operation.invoke_index)? as u64;
         let length = self.order.len() as u64;
         Some(self.prefix_length.unwrap_or(length).max(length) - length + at + 1)
-    }
-
-    /// Whether an operation is on the failing key.
-    pub(crate) fn concerns(&self, operation: &Operation) -> bool {
-        operation.key == self.key
     }
 }
 

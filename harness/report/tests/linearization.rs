@@ -30,7 +30,15 @@ fn stale(value: impl Fn(u64) -> Value) -> History {
 fn page(history: &History, visualization: &Visualization) -> String {
     let faults = fault_windows(&history.events);
     let operations = &history.operations;
-    LinearizationPage { title: "h.jsonl", visualization, operations, faults: &faults, back: None }.render()
+    LinearizationPage {
+        title: "h.jsonl",
+        visualization,
+        operations,
+        faults: &faults,
+        clients: None,
+        back: None,
+    }
+    .render()
 }
 
 #[test]
@@ -137,6 +145,7 @@ fn a_page_of_100_000_operations_is_below_five_megabytes() {
         visualization: &visualization,
         operations: &operations,
         faults: &[],
+        clients: None,
         back: None,
     };
     let html = page.render();

@@ -8,14 +8,14 @@ use std::fs;
 use std::path::Path;
 
 use ordalia_record::RunFolder;
-use ordalia_report::{draw, summary};
+use ordalia_report::Reporter;
 
 const SECTIONS: [&str; 10] =
     ["verdict", "violation", "why", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];
 
 /// Draws the run and returns its page.
 fn page(run: &RunFolder) -> String {
-    fs::read_to_string(draw(run, &[]).unwrap()).unwrap()
+    fs::read_to_string(Reporter::default().draw(run).unwrap()).unwrap()
 }
 
 /// Checks that every element is closed, in the right order. `void` elements have no end tag in HTML.
@@ -111,7 +111,7 @@ fn missing_files_are_listed() {
         assert!(page.contains(text), "{text}");
     }
     assert!(page.contains("latency-raw.svg") && !page.contains("id=\"violation\""));
-    assert!(summary(&run).unwrap().starts_with("verdict     none"));
+    assert!(Reporter::default().summary(&run).starts_with("verdict     none"));
 }
 
 #[test]
@@ -155,14 +155,14 @@ fn an_empty_run_has_a_page() {
     fs::write(folder.path().join("history.jsonl"), "").unwrap();
     let run = RunFolder::open(folder.path()).unwrap();
     assert_balanced(&page(&run), &["meta"]);
-    assert!(summary(&run).unwrap().contains("0 ok, 0 fail, 0 info"));
+    assert!(Reporter::default().summary(&run).contains("0 ok, 0 fail, 0 info"));
 }
 
 #[test]
 fn the_summary_has_verdict_latency_recovery_and_report() {
     let folder = tempfile::tempdir().unwrap();
     let run = synthetic::write(folder.path());
-    let text = summary(&run).unwrap();
+    let text = Reporter::default().summary(&run);
     let starts: Vec<&str> = text.lines().map(|line| line.split("  ").next().unwrap()).collect();
     assert!(text.starts_with("verdict     INVALID\n  linearizable (invalid): key k"), "{text}");
     for line in ["operations", "latency", "recovery", "report"] {
@@ -171,6 +171,6 @@ fn the_summary_has_verdict_latency_recovery_and_report() {
     assert!(text.contains("after 6 of 7 faults, the slowest in 224 ms"), "{text}");
     assert!(!starts.contains(&"minimal"), "{text}");
     fs::write(run.minimal(), "").unwrap();
-    assert!(summary(&run).unwrap().contains("minimal.jsonl\nreport "));
+    assert!(Reporter::default().summary(&run).contains("minimal.jsonl\nreport "));
     assert!(page(&run).contains("href=\"../minimal.jsonl\""));
 }

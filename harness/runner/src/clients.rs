@@ -21,6 +21,7 @@ pub(crate) struct Job {
     pub(crate) node: NodeId,
     pub(crate) op: Op,
     pub(crate) request: Body,
+    pub(crate) invoked_ns: u64,
 }
 
 /// An operation with its reply.

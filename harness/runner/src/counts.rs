@@ -10,10 +10,14 @@ pub(crate) struct Counts {
     ok: AtomicU64,
     fail: AtomicU64,
     info: AtomicU64,
+    slowest_ns: AtomicU64,
 }
 
 impl Counts {
-    pub(crate) fn count(&self, kind: EventType) {
+    pub(crate) fn count(&self, kind: EventType, took_ns: u64) {
+        if kind == EventType::Ok {
+            self.slowest_ns.fetch_max(took_ns, Relaxed);
+        }
         let counter = match kind {
             EventType::Ok => &self.ok,
             EventType::Fail => &self.fail,
@@ -21,6 +25,11 @@ impl Counts {
             EventType::Invoke => return,
         };
         counter.fetch_add(1, Relaxed);
+    }
+
+    /// The latency of the slowest ok operation since the last call.
+    pub(crate) fn take_slowest_ns(&self) -> u64 {
+        self.slowest_ns.swap(0, Relaxed)
     }
 
     /// `(ok, fail, info)`

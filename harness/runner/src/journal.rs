@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_history::FaultPhase;
 use ordalia_record::FaultRecord;
+use ordalia_schedule::Injection;
 
 use crate::Recorder;
 
@@ -16,7 +17,7 @@ use crate::Recorder;
 pub struct Journal {
     recorder: Arc<Recorder>,
     file: Mutex<File>,
-    in_force: Mutex<BTreeMap<u64, String>>,
+    in_force: Mutex<BTreeMap<u64, (String, Injection)>>,
 }
 
 impl Journal {
@@ -44,7 +45,22 @@ impl Journal {
 
     /// The labels of the current faults, in order of their numbers.
     pub fn in_force(&self) -> Vec<String> {
-        self.in_force.lock().unwrap_or_else(PoisonError::into_inner).values().cloned().collect()
+        self.in_force
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .map(|(label, _)| label.clone())
+            .collect()
+    }
+
+    /// What they do, in the same order.
+    pub fn injections(&self) -> Vec<Injection> {
+        self.in_force
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .values()
+            .map(|(_, injection)| injection.clone())
+            .collect()
     }
 
     /// Makes everything durable.
@@ -59,7 +75,9 @@ impl Journal {
         let mut in_force = self.in_force.lock().unwrap_or_else(PoisonError::into_inner);
         match record.phase {
             FaultPhase::Healed => in_force.remove(&record.fault),
-            _ => in_force.insert(record.fault, record.label.clone()),
+            _ => serde_json::from_value(record.resolved.clone())
+                .ok()
+                .and_then(|injection| in_force.insert(record.fault, (record.label.clone(), injection))),
         };
     }
 }

@@ -11,12 +11,14 @@
 //! | `load`, `clients` | the clients, which run the operations of a workload |
 //! | `recorder`, `journal` | the history, and the log of the faults |
 //! | `nemesis/` | executes the fault schedule and collects evidence |
+//! | `by_hand/` | faults and operations that a person asks for |
 //! | `monitor` | polls the status of the nodes |
 //! | `external/` | the external service that nodes call over HTTP |
 //! | `disks` | the number of fsync calls of the nodes |
 //! | `heal` | heals all faults and checks that the cluster recovers |
 
 mod builtin;
+mod by_hand;
 mod client_cuts;
 mod clients;
 mod counts;
@@ -30,6 +32,7 @@ mod live;
 mod load;
 mod monitor;
 mod nemesis;
+mod node_state;
 mod observer;
 mod recorder;
 mod settings;
@@ -39,8 +42,10 @@ mod wires;
 mod world;
 
 pub use builtin::BuiltIn;
+pub use by_hand::{Done, Order, Orders, Remote};
 pub use error::RunError;
 pub use live::Live;
+pub use node_state::{Health, NodeState};
 pub use observer::{Observer, Progress, Silent};
 pub use recorder::Recorder;
 pub use settings::TestSettings;

@@ -76,10 +76,10 @@ impl<'a> Load<'a> {
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let Invocation { thread, process, op, event } = invocation;
         let node = self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op));
-        self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
+        let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.invoked += 1;
         let request = self.workload.request_of(&op, process);
-        self.clients.send(thread, Job { node, op, request });
+        self.clients.send(thread, Job { node, op, request, invoked_ns });
         Ok(())
     }
 
@@ -100,7 +100,7 @@ impl<'a> Load<'a> {
             self.routing.failed(thread, now);
         }
         let completion = self.workload.complete(&job.op, &job.request, reply);
-        self.counts.count(completion.kind);
+        self.counts.count(completion.kind, now.saturating_sub(job.invoked_ns));
         match self.interpreter.complete(now, thread, completion) {
             Some(event) => {
                 self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event }).map(|_| ())

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ordalia_node::{NodeId, Status, Trigger};
-use ordalia_record::StatusSample;
+use ordalia_record::{LogMark, RunFolder, StatusSample};
 use ordalia_schedule::{ClusterView, Leader, Roles};
 use ordalia_target::{NodeReport, Target};
 use tokio::time::{MissedTickBehavior, interval};
@@ -22,11 +22,14 @@ use crate::world::World;
 const PERIOD: Duration = Duration::from_millis(200);
 
 /// The timeout of a status request.
-const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
+pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The latest status of the nodes, shared between the monitor and its readers.
 #[derive(Debug, Default)]
-pub(crate) struct SharedView(Mutex<ClusterView>);
+pub(crate) struct SharedView {
+    electing: Mutex<ClusterView>,
+    all: Mutex<BTreeMap<NodeId, Option<Status>>>,
+}
 
 impl SharedView {
     pub(crate) fn update(&self, node: NodeId, status: Option<Status>) {
@@ -52,8 +55,12 @@ impl SharedView {
         self.lock().roles()
     }
 
+    pub(crate) fn statuses(&self) -> BTreeMap<NodeId, Option<Status>> {
+        self.all.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     fn lock(&self) -> MutexGuard<'_, ClusterView> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.electing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -90,6 +97,7 @@ async fn try_watch(
             let sample = StatusSample { time: recorder.now_ns(), node, status: status.clone() };
             serde_json::to_writer(&mut file, &sample)?;
             file.write_all(b"\n")?;
+            view.all.lock().unwrap_or_else(PoisonError::into_inner).insert(node, sample.status);
             if world.electing.contains_key(&node) {
                 view.update(node, status);
             }
@@ -109,4 +117,21 @@ pub(crate) async fn ask_all(
         async move { (*node, request.await.ok()) }
     });
     join_all(requests).await
+}
+
+/// Records how the logs grow, until the future is dropped.
+pub(crate) async fn mark_logs(world: &World<'_>, recorder: &Recorder, folder: &RunFolder) -> io::Result<()> {
+    let (mut file, mut lengths) = (File::create(folder.root().join(LogMark::FILE))?, BTreeMap::new());
+    loop {
+        for &node in &world.nodes {
+            let bytes = folder.node(node).join("log").metadata().map_or(0, |log| log.len());
+            if lengths.insert(node, bytes) != Some(bytes) {
+                file.write_all(
+                    (serde_json::to_string(&LogMark { time: recorder.now_ns(), node, bytes })? + "\n")
+                        .as_bytes(),
+                )?;
+            }
+        }
+        tokio::time::sleep(Duration::from_nanos(LogMark::PERIOD_NS)).await;
+    }
 }

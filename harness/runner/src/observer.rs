@@ -4,6 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_node::NodeId;
+use ordalia_schedule::{Injection, Schedule};
+use ordalia_verdict::Verdict;
+
+use crate::{NodeState, Orders};
 
 /// The progress of a test.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -20,8 +24,14 @@ pub struct Progress {
     pub info: u64,
     /// Operations completed in the last second.
     pub ops_per_s: f64,
-    /// The current faults.
+    /// The latency of the slowest ok operation since the last report; 0 if there was none.
+    pub slowest: Duration,
+    /// The labels of the current faults.
     pub faults: Vec<String>,
+    /// What each of them does.
+    pub injections: Vec<Injection>,
+    /// The nodes.
+    pub nodes: Vec<NodeState>,
     /// The leader with its term, if one is known.
     pub leader: Option<(NodeId, Option<u64>)>,
 }
@@ -39,6 +49,17 @@ pub trait Observer: Send + Sync {
 
     /// A message for the user.
     fn note(&self, text: &str);
+
+    /// The faults: when the load begins, and after each change by hand.
+    fn schedule(&self, _schedule: &Schedule) {}
+
+    /// One of several tests is done.
+    fn tested(&self, _name: &str, _verdict: Verdict, _done: u64, _total: u64) {}
+
+    /// What a person asks of the test. It is called once, when the load begins.
+    fn orders(&self) -> Option<Orders> {
+        None
+    }
 }
 
 /// An observer that does nothing.

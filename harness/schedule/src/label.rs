@@ -35,20 +35,25 @@ pub(crate) fn targets_label(targets: &Targets, resolved: Option<&Injection>) -> 
 
 /// The sides of a cut: `n1 n2 | n3 n4 n5` both ways, `n1 -x-> n2 n3` one way, or the pairs that are cut.
 pub(crate) fn sides_label(cut: &[Link]) -> String {
-    let nodes = mentioned(cut);
-    let Some(first) = cut.first() else { return "nothing".to_owned() };
+    match sides(cut) {
+        Some(([near, far], is_mutual)) => {
+            format!("{} {} {}", names(&near), if is_mutual { "|" } else { "-x->" }, names(&far))
+        }
+        None if cut.is_empty() => "nothing".to_owned(),
+        None => pairs_label(&cut.iter().copied().collect()),
+    }
+}
+
+/// The two sides of a cut, if it has sides, and whether both directions are cut.
+pub(crate) fn sides(cut: &[Link]) -> Option<([Vec<NodeId>; 2], bool)> {
+    let (nodes, first) = (mentioned(cut), cut.first()?);
     let sorted: BTreeSet<Link> = cut.iter().copied().collect();
     let same = |links: Vec<Link>| links.into_iter().collect::<BTreeSet<Link>>() == sorted;
     let reached = |from: NodeId| sorted.iter().filter(move |link| link.from == from).map(|link| link.to);
     let far: Vec<NodeId> = reached(first.from).collect();
     let near: Vec<NodeId> = nodes.iter().copied().filter(|node| !far.contains(node)).collect();
-    if same(both_ways(&near, &far)) {
-        return format!("{} | {}", names(&near), names(&far));
-    }
-    if same(one_way(&near, &far)) {
-        return format!("{} -x-> {}", names(&near), names(&far));
-    }
-    pairs_label(&sorted)
+    let is_mutual = same(both_ways(&near, &far));
+    (is_mutual || same(one_way(&near, &far))).then_some(([near, far], is_mutual))
 }
 
 /// Pairs of nodes: `n1|n3` where both directions are cut, `n1→n3` where one is.

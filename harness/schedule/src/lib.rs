@@ -11,7 +11,9 @@
 //!
 //! This crate does not inject faults. That is the task of the runner and the simulator.
 
+mod by_hand;
 mod check;
+mod clause;
 mod cluster_view;
 mod draw;
 mod families;

@@ -8,7 +8,7 @@ use std::fs;
 
 use ordalia_history::{Event, EventType};
 use ordalia_record::{RunFolder, write_json};
-use ordalia_report::draw;
+use ordalia_report::Reporter;
 use ordalia_verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
@@ -21,7 +21,10 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
     if let Some(verdict) = verdict {
         write_json(&run.verdict(), verdict).unwrap();
     }
-    let page = fs::read_to_string(draw(&run, ordalia_sections::ALL).unwrap()).unwrap();
+    let page = fs::read_to_string(
+        Reporter { sections: ordalia_sections::ALL, ..Reporter::default() }.draw(&run).unwrap(),
+    )
+    .unwrap();
     let file = |run: &RunFolder, name: &str| fs::read_to_string(run.report().join(name)).ok();
     let (whole, close) = (file(&run, "rounds.svg"), file(&run, "rounds-close.svg"));
     (page, whole.unwrap_or_default(), close)
@@ -245,6 +248,6 @@ fn plots_to_look_at() {
         if let Some(verdict) = verdict {
             write_json(&run.verdict(), &verdict).unwrap();
         }
-        draw(&run, ordalia_sections::ALL).unwrap();
+        Reporter { sections: ordalia_sections::ALL, ..Reporter::default() }.draw(&run).unwrap();
     }
 }

@@ -99,9 +99,31 @@ pub struct GateReport {
     pub done: u64,
     /// The number of runs in the campaign.
     pub planned: u64,
+    /// The time of the runs of each cell, in milliseconds.
+    pub wall_ms: BTreeMap<String, u64>,
+    /// The folder of results, or its address, for links to reports.
+    pub results: String,
 }
 
 impl GateReport {
+    /// The link to the report of a finding, if its run is stored.
+    pub(crate) fn link(&self, concern: &Concern) -> Option<String> {
+        let Concern::NewFinding { finding, .. } = concern else { return None };
+        Some(format!(
+            "{}/{}/report/index.html",
+            self.results.trim_end_matches('/'),
+            finding.first.folder.as_ref()?
+        ))
+    }
+
+    /// The time of the runs of one cell, or of all, in seconds.
+    pub(crate) fn seconds(&self, cell: Option<&str>) -> f64 {
+        self.wall_ms
+            .iter()
+            .filter(|(name, _)| cell.is_none_or(|cell| cell == *name))
+            .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
+    }
+
     /// Whether a figure of the cell is worse.
     pub fn is_worse(&self, name: &str) -> bool {
         self.concerns.iter().any(|concern| matches!(concern, Concern::Worse { cell, .. } if cell == name))
@@ -151,6 +173,10 @@ impl GateReport {
             return self.concerns.push(Concern::NotRun { cell });
         }
         self.cells.push(cell.clone());
+        self.wall_ms.insert(
+            cell.clone(),
+            ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add),
+        );
         let listed: BTreeMap<&str, &KnownFinding> =
             known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
         for &finding in &ran.findings {

@@ -22,17 +22,26 @@ pub fn junit(report: &GateReport) -> String {
     let skipped = cells.values().filter(|concerns| is_skipped(concerns)).count();
     let failed = cells.values().filter(|concerns| !concerns.is_empty()).count() - skipped;
     let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
-    let totals = format!("tests=\"{}\" failures=\"{failed}\" skipped=\"{skipped}\"", cells.len());
+    let totals = format!(
+        "tests=\"{}\" failures=\"{failed}\" skipped=\"{skipped}\" time=\"{:.3}\"",
+        cells.len(),
+        report.seconds(None)
+    );
     let _ = writeln!(xml, "<testsuites {totals}>\n  <testsuite name=\"ordalia\" {totals}>");
     for (cell, concerns) in cells {
-        case(&mut xml, cell, &concerns);
+        case(&mut xml, report, cell, &concerns);
     }
     xml.push_str("  </testsuite>\n</testsuites>\n");
     xml
 }
 
-fn case(xml: &mut String, cell: &str, concerns: &[&Concern]) {
-    let _ = write!(xml, "    <testcase classname=\"ordalia\" name=\"{}\"", escaped(cell));
+fn case(xml: &mut String, report: &GateReport, cell: &str, concerns: &[&Concern]) {
+    let _ = write!(
+        xml,
+        "    <testcase classname=\"ordalia\" name=\"{}\" time=\"{:.3}\"",
+        escaped(cell),
+        report.seconds(Some(cell))
+    );
     if concerns.is_empty() {
         xml.push_str("/>\n");
         return;
@@ -46,6 +55,8 @@ fn case(xml: &mut String, cell: &str, concerns: &[&Concern]) {
             continue;
         }
         let repeat = words.repeat.map(|command| format!("\nto repeat: {command}")).unwrap_or_default();
+        let repeat =
+            repeat + &report.link(concern).map(|link| format!("\nreport: {link}")).unwrap_or_default();
         let _ = writeln!(xml, "      <failure message=\"{title}\">{why}{}</failure>", escaped(&repeat));
     }
     xml.push_str("    </testcase>\n");

@@ -20,18 +20,23 @@ pub fn markdown(report: &GateReport) -> String {
     let _ = writeln!(text, "## Ordalia: {}\n", headline(report));
     for concern in report.concerns.iter().take(MAX_DETAILED) {
         section(&mut text, concern);
+        text.extend(
+            report
+                .link(concern)
+                .map(|link| format!("[Report](<{}>)\n\n", link.replace(['<', '>', '\n'], ""))),
+        );
     }
     if let Some(more) = report.concerns.len().checked_sub(MAX_DETAILED).filter(|more| *more > 0) {
         let _ = writeln!(text, "… and {more} more.\n");
     }
     let _ = writeln!(
         text,
-        "{} of {}, of {}; {} within the noise of the baseline or better{}.",
+        "{} of {}, of {}; {} within the noise of the baseline or better. The runs took {:.0} s.",
         count(report.done),
         many(report.planned, "run"),
         many(report.cells.len(), "cell"),
         many(report.compared - worse(report), "figure"),
-        known(report)
+        report.seconds(None)
     );
     if !report.notes.is_empty() {
         let _ = writeln!(text, "\n<details><summary>Not compared</summary>\n");
@@ -65,13 +70,6 @@ fn section(text: &mut String, concern: &Concern) {
 
 fn worse(report: &GateReport) -> usize {
     report.concerns.iter().filter(|concern| matches!(concern, Concern::Worse { .. })).count()
-}
-
-fn known(report: &GateReport) -> String {
-    match report.known.len() {
-        0 => String::new(),
-        again => format!("; found again: {}", many(again, "known finding")),
-    }
 }
 
 /// Escapes Markdown in a text, which may come from histories and nodes.

@@ -91,8 +91,8 @@ fn explain_first<M: Model>(
     judgement.because(Verdict::Invalid, context.sentence());
     if failing.len() > 1 {
         let others: Vec<String> = failing[1..].iter().map(|(key, _)| show_key(&key.key)).collect();
-        let keys = if others.len() == 1 { "key fails" } else { "keys fail" };
-        let reason = format!("{} more {keys}: {}", others.len(), listed(&others));
+        let keys = if others.len() == 1 { "key" } else { "keys" };
+        let reason = format!("also not linearizable: {keys} {}", listed(&others));
         judgement.because(Verdict::Invalid, reason);
     }
     let names: Vec<&Option<Value>> = failing.iter().take(MAX_KEYS).map(|(key, _)| &key.key).collect();

@@ -168,8 +168,7 @@ impl Analysis<'_> {
     }
 
     fn verify_anomaly(&self, name: &str, level: Level) -> Result<(), String> {
-        let is_direct =
-            self.findings().iter().any(|finding| finding.name == name && level.implies(finding.level));
+        let is_direct = self.violation(level).is_some();
         let is_weak = (Base::MonotonicAtomicView..=Base::Causal).contains(&level.0);
         let is_there = is_direct || is_weak && self.visible(level)?.is_err();
         demand(

@@ -1,7 +1,5 @@
 //! The examples at the end of each command's help.
 
-use std::fmt::Write;
-
 use crate::Catalog;
 
 /// What a command does, and its words after the program's name; `TARGET` stands for the catalog's first target.
@@ -73,25 +71,57 @@ const RESULTS: &[Example] = &[
     ("Show the verdict and figures of the newest run", "results show"),
 ];
 
-/// The examples of a command, or of the program if the name is empty. Not every command has examples.
-pub fn examples(catalog: &Catalog, command: &str) -> String {
-    let examples = match command {
-        "" => PROGRAM,
-        "run" => RUN,
-        "sim" => SIM,
-        "compare" => COMPARE,
-        "mutants" => MUTANTS,
-        "check" => CHECK,
-        "campaign" => CAMPAIGN,
-        "gate" => GATE,
-        "results" => RESULTS,
-        _ => return String::new(),
+const OTHERS: &[Example] = &[
+    ("Start five nodes that curl can talk to", "up TARGET -n 5 --http"),
+    ("See who leads", "ctl status"),
+    ("Write at the leader", "ctl put x 1"),
+    ("Kill the leader", "ctl kill leader"),
+    ("Read at one node", "ctl get x --node n2"),
+    ("Have it all judged", "ctl check"),
+    ("Change 1 to 2", "ctl cas x 1 2"),
+    ("Stop a follower", "ctl pause follower"),
+    ("Let it go on", "ctl resume faulty"),
+    ("Bring a node back", "ctl restart n2"),
+    ("Cut two nodes off from the others", "ctl cut n1 n2"),
+    ("Make a node slow", "ctl delay n3 500ms"),
+    ("Make all well again", "ctl heal"),
+    ("Read a log", "ctl logs leader -n 50"),
+    ("See what was done", "ctl history"),
+    ("Stop the cluster", "ctl down"),
+    ("Show the newest report", "open"),
+    ("Show the newest comparison", "open comparisons/latest"),
+    ("Browse the results of this folder", "serve"),
+    ("Let others browse them, with a token", "serve --host 0.0.0.0 --port 9000"),
+    ("Write my-kv.toml", "new target my-kv"),
+    ("Try each request and each fault once", "target check my-kv.toml"),
+    ("See what this machine can do", "doctor"),
+    ("See which faults there are", "list faults"),
+    ("See the planted bugs of a target", "list bugs TARGET"),
+    ("Measure a target", "bench TARGET"),
+    ("See how two runs differ", "results diff RUN OTHER-RUN"),
+    ("Remove one run", "results rm RUN"),
+    ("Remove old runs", "results gc"),
+    ("Write the plots of the newest run as PNG too", "report --png"),
+    ("Look up an anomaly", "explain G-single"),
+    ("Write a history for Knossos or Elle", "convert history.jsonl history.edn"),
+    ("Verify what `check --certificate` wrote", "verify history.jsonl proof.json"),
+    ("Install them for bash", "completions bash > ~/.local/share/bash-completion/completions/PROGRAM"),
+    ("Install the pages", "man ~/.local/share/man/man1"),
+];
+
+/// Gives a command and all below it their examples. `path` is its words after the program's name, each with a space after it.
+pub fn with_examples(catalog: &Catalog, command: clap::Command, path: &str) -> clap::Command {
+    let all = if path.is_empty() {
+        PROGRAM.to_vec()
+    } else {
+        [RUN, SIM, COMPARE, MUTANTS, CHECK, CAMPAIGN, GATE, RESULTS, OTHERS].concat()
     };
-    let mut text = "Examples:".to_owned();
-    for (about, words) in examples {
-        let words = words.replace("TARGET", catalog.default_target());
-        // Writing to a string cannot fail.
-        let _ = write!(text, "\n  {about}:\n    {} {words}", catalog.program());
-    }
-    text
+    let own = all.iter().filter(|(_, words)| format!("{words} ").starts_with(path)).take(5);
+    let text: String = own.map(|(about, words)| format!("\n  {about}:\n    PROGRAM {words}")).collect();
+    let text = text.replace("TARGET", catalog.default_target()).replace("PROGRAM", catalog.program());
+    let command = if text.is_empty() { command } else { command.after_help(format!("Examples:{text}")) };
+    command.mut_subcommands(|inner| {
+        let path = format!("{path}{} ", inner.get_name());
+        with_examples(catalog, inner, &path)
+    })
 }

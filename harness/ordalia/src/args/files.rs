@@ -60,6 +60,9 @@ pub struct ReportArgs {
     pub run: PathBuf,
     #[command(flatten)]
     pub budget: BudgetArgs,
+    /// Write each plot as PNG too
+    #[arg(long, help_heading = "Output")]
+    pub png: bool,
     /// Print the verdict as JSON
     #[arg(long)]
     pub json: bool,

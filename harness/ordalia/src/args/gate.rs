@@ -60,6 +60,9 @@ pub struct GateArgs {
     /// Folder for stored runs
     #[arg(long, value_name = "DIR", default_value = "results", help_heading = "Output")]
     pub results: PathBuf,
+    /// Address at which that folder is published, for the links to reports [default: its path]
+    #[arg(long, value_name = "URL", help_heading = "Output")]
+    pub results_url: Option<String>,
     /// Print plain lines, no live progress
     #[arg(long, help_heading = "Output")]
     pub plain: bool,

@@ -5,19 +5,20 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use ordalia_node::NodeInfo;
 use ordalia_plan::TestPlan;
 use ordalia_verdict::text::printable;
 
-use super::examples::examples;
+use super::examples::with_examples;
 use super::{Cli, Command};
 use crate::Catalog;
 use crate::catalog::{Startable, SystemEntry};
 
 /// The commands that take the options of targets.
-const WITH_OPTIONS: [&str; 4] = ["run", "sim", "bench", "node"];
+const WITH_OPTIONS: [&str; 5] = ["run", "up", "sim", "bench", "node"];
 
 /// The commands that test the first target of the catalog if none is given.
-const WITH_DEFAULT: [&str; 3] = ["run", "sim", "bench"];
+const WITH_DEFAULT: [&str; 4] = ["run", "up", "sim", "bench"];
 
 /// Parses the command line.
 ///
@@ -27,17 +28,29 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
     let words = super::maelstrom::translate(words.into_iter().collect());
     let file = file_among(catalog, &words)?;
     let catalog = &file.into_iter().fold(catalog.clone(), Catalog::system);
-    let mut parser = Cli::command().name(catalog.program().to_owned()).after_help(examples(catalog, ""));
-    let names: Vec<String> = parser.get_subcommands().map(|command| command.get_name().to_owned()).collect();
-    for name in names {
-        parser = parser.mut_subcommand(&name, |command| command.after_help(examples(catalog, &name)));
+    // A target and a workload may have the same name, but the target comes first.
+    let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| *word == info.name));
+    let parser = parser(catalog, file.map(|file| file.info()).or(named))?;
+    let matches = parser.try_get_matches_from(words)?;
+    let mut command = Cli::from_arg_matches(&matches)?.command;
+    if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
+        *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
     }
+    Ok(command)
+}
+
+/// The definition of the command line. Its help lists the options of only one target.
+///
+/// # Errors
+/// An option of a target has the name of a flag.
+pub fn parser(catalog: &Catalog, target: Option<&NodeInfo>) -> Result<clap::Command, clap::Error> {
+    let mut parser = with_examples(catalog, Cli::command().name(catalog.program().to_owned()), "");
     for name in WITH_OPTIONS {
         check_options(catalog, &parser, name)?;
-        parser = parser.mut_subcommand(name, |command| with_target_options(catalog, command));
+        parser = parser.mut_subcommand(name, |command| with_target_options(catalog, target, command));
     }
-    parser = parser.mut_subcommand("target", |target| {
-        target.mut_subcommand("check", |check| with_target_options(catalog, check))
+    parser = parser.mut_subcommand("target", |command| {
+        command.mut_subcommand("check", |check| with_target_options(catalog, target, check))
     });
     for name in WITH_DEFAULT {
         let default = |target: Arg| target.required(false).default_value(catalog.default_target());
@@ -47,12 +60,7 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
         parser =
             parser.mut_subcommand(name, |command| command.mut_args(|arg| with_own_default(arg, simulated)));
     }
-    let matches = parser.try_get_matches_from(words)?;
-    let mut command = Cli::from_arg_matches(&matches)?.command;
-    if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
-        *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
-    }
-    Ok(command)
+    Ok(parser)
 }
 
 /// The target file of a command, whose options the parser must know.
@@ -115,34 +123,26 @@ fn option_names(catalog: &Catalog) -> BTreeSet<&'static str> {
 }
 
 /// Adds the targets' own options to a subcommand. Whether the chosen target takes them is checked later.
-fn with_target_options(catalog: &Catalog, mut command: clap::Command) -> clap::Command {
-    for name in option_names(catalog) {
-        let options =
-            catalog.infos().flat_map(|info| info.options.iter().map(move |option| (info.name, option)));
-        // Targets can share an option with the same description.
-        let mut alike: Vec<(String, Vec<&str>)> = Vec::new();
-        for (target, option) in options.filter(|(_, option)| option.name == name) {
-            let values = match option.values {
-                [] => String::new(),
-                values => format!(" [possible values: {}]", values.join(", ")),
-            };
-            let about = format!("{}{values} [default: {}]", option.about, option.default);
-            match alike.iter_mut().find(|(other, _)| *other == about) {
-                Some((_, targets)) => targets.push(target),
-                None => alike.push((about, vec![target])),
-            }
-        }
-        let help: Vec<String> =
-            alike.into_iter().map(|(about, targets)| format!("{}: {about}", targets.join(", "))).collect();
-        command = command.arg(
-            Arg::new(name)
-                .long(name)
-                .value_name("VALUE")
-                .help(help.join("; "))
-                .help_heading("Target options"),
-        );
-    }
-    command
+fn with_target_options(
+    catalog: &Catalog,
+    target: Option<&NodeInfo>,
+    command: clap::Command,
+) -> clap::Command {
+    command.args(option_names(catalog).into_iter().map(|name| {
+        let arg = Arg::new(name).long(name).value_name("VALUE");
+        let Some((target, option)) = target
+            .and_then(|info| Some((info.name, info.options.iter().find(|option| option.name == name)?)))
+        else {
+            return arg.hide(true);
+        };
+        let values = if option.values.is_empty() {
+            String::new()
+        } else {
+            format!(" [possible values: {}]", option.values.join(", "))
+        };
+        arg.help(format!("{}{values} [default: {}]", option.about, option.default))
+            .help_heading(format!("Options of {target}"))
+    }))
 }
 
 /// The targets' own options that were given.

@@ -60,6 +60,9 @@ pub struct SimArgs {
     /// Stop at the first failing seed
     #[arg(long, help_heading = "Failures")]
     pub fail_fast: bool,
+    /// Shrink the test of --repeat or --seed if it fails, as a sweep does
+    #[arg(long, help_heading = "Failures")]
+    pub shrink: bool,
     /// Time limit for shrinking the first failing test; 1ms disables shrinking
     #[arg(long, value_name = "TIME", default_value = "10m", value_parser = span::parse, help_heading = "Failures")]
     pub shrink_time: Duration,

@@ -13,7 +13,7 @@ use crate::exit::Failure;
 /// A target, its planted bugs and its options.
 #[derive(Clone, Debug, Default, Args)]
 pub struct TargetArgs {
-    /// System under test: a name from `list targets`, or a file such as my-kv.toml
+    /// System under test: a name from `list targets`, or a file such as my-kv.toml; with it, --help lists its options
     pub target: String,
     /// Plant this bug in the target; can be repeated; see `list bugs`
     #[arg(long = "bug", value_name = "NAME", help_heading = "Test")]

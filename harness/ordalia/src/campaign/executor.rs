@@ -108,7 +108,7 @@ impl<'a> LocalExecutor<'a> {
             test = test.with(&shrink(&test, &[&worst.checker], budget, time)?.settings);
         }
         let kept = keep(self.campaign.catalog, &test, &self.campaign.results, budget, on_folder)?;
-        ordalia_report::draw(&kept.folder, self.campaign.catalog.sections())?;
+        self.campaign.catalog.draw(&kept.folder)?;
         kept.folder.compress()?;
         Ok(self.relative(kept.folder.root()))
     }
@@ -133,7 +133,7 @@ impl<'a> LocalExecutor<'a> {
         let (folder, verdict) = ran?;
         let figures = figures_of(&folder)?;
         let RunInfo { assertions, .. } = read_json(&folder.root().join("run.json"), "the settings of a run")?;
-        ordalia_report::draw(&folder, self.campaign.catalog.sections())?;
+        self.campaign.catalog.draw(&folder)?;
         folder.compress()?;
         let folder = Some(self.relative(folder.root()));
         Ok(Some(TestResult { verdict, figures: Some(figures), assertions, folder, repeat }))

@@ -14,8 +14,8 @@ use crate::commands::interrupt;
 use crate::commands::table::table;
 use crate::comparison::{Folder, Sides, stored};
 use crate::exit::Outcome;
-use crate::progress::observer;
 use crate::streams::stdout;
+use crate::view::View;
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
@@ -27,12 +27,16 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
         sides.prepare();
         let interrupted = interrupt::flag("comparing the runs so far")?;
         if let Some(by) = &args.by {
-            let (curves, folder) =
-                sides.curves(by, args.trade_off.clone(), observer(display.plain).as_ref(), &interrupted)?;
+            let (curves, folder) = sides.curves(
+                by,
+                args.trade_off.clone(),
+                &View::new("compare", display.plain),
+                &interrupted,
+            )?;
             print(&curves, &curves_text(&curves), &folder, display.json)?;
             return Ok(Some(curves.verdict));
         }
-        sides.compare(observer(display.plain).as_ref(), &interrupted)?
+        sides.compare(&View::new("compare", display.plain), &interrupted)?
     } else {
         stored(catalog, &args.runs, results)?
     };

@@ -1,6 +1,7 @@
 //! Ctrl-C: the first one stops the command cleanly, the second one exits at once.
 
 use anyhow::Context;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use crate::streams::note;
@@ -19,18 +20,24 @@ pub fn flag(what: &'static str) -> anyhow::Result<watch::Receiver<bool>> {
 /// so it also works while the others compute.
 pub fn on_interrupt(what: &'static str, stop: impl FnOnce() + Send + 'static) -> anyhow::Result<()> {
     let runtime = runtime()?;
+    // From here on, not only when the thread runs.
+    let mut interrupts = runtime.block_on(async { signal(SignalKind::interrupt()) })?;
     let wait = move || {
         runtime.block_on(async {
-            if tokio::signal::ctrl_c().await.is_err() {
-                return;
-            }
+            interrupts.recv().await;
             note!("interrupted: {what}; press Ctrl-C again to exit at once");
             stop();
-            if tokio::signal::ctrl_c().await.is_ok() {
-                std::process::exit(255);
+            if interrupts.recv().await.is_some() {
+                exit();
             }
         });
     };
     let thread = std::thread::Builder::new().spawn(wait);
     thread.map(drop).context("cannot start the thread that waits for Ctrl-C")
+}
+
+/// Ends the program at once, with the terminal as it was.
+pub fn exit() {
+    crate::view::restore();
+    std::process::exit(255);
 }

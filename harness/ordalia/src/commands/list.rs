@@ -50,7 +50,11 @@ pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
     ];
     lists
         .into_iter()
-        .flat_map(|(kind, rows)| rows.into_iter().map(move |(name, about)| (kind, name, about)))
+        .flat_map(|(kind, rows)| {
+            rows.into_iter()
+                .filter(|(_, about)| !about.is_empty())
+                .map(move |(name, about)| (kind, name.trim().to_owned(), about))
+        })
         .collect()
 }
 
@@ -141,23 +145,39 @@ fn bugs(catalog: &Catalog, args: &ListArgs) -> Vec<(String, String)> {
     infos.flat_map(|info| info.bugs.iter().map(|bug| row(info.name, bug))).collect()
 }
 
+/// In groups. A head has no description, and each variant follows its kind.
 fn faults() -> Vec<(String, String)> {
-    let kinds = FaultKind::ALL.iter().map(|kind| (kind.name().to_owned(), kind.about().to_owned()));
-    let variants = FaultKind::ALL
-        .iter()
-        .flat_map(|kind| kind.described_variants().map(|(name, about)| variant(*kind, name, about)));
-    let presets = presets().into_iter().map(|preset| (preset.name.to_owned(), preset.about.to_owned()));
-    let modes = rows([("triggers", TRIGGERS), ("bursts", BURSTS)].into_iter());
-    kinds.chain(variants).chain(presets).chain(modes).collect()
+    let head = |text: &str| [(format!("{text}:"), String::new())];
+    let group = |kind: FaultKind| match kind {
+        _ if kind.needs_simulator() => "Only in the simulator",
+        _ if kind.is_of_links() || kind == FaultKind::ClientCut => "Of the network",
+        _ => "Of nodes",
+    };
+    let mut all = Vec::new();
+    for name in ["Of nodes", "Of the network", "Only in the simulator"] {
+        all.extend(head(name));
+        for kind in FaultKind::ALL.iter().filter(|kind| group(**kind) == name) {
+            all.push((format!("  {kind}"), kind.about().to_owned()));
+            all.extend(
+                kind.described_variants()
+                    .map(|(name, about)| (format!("    {kind}:{name}"), about.to_owned())),
+            );
+        }
+    }
+    let sets = [
+        ("all", "every kind that the target claims to tolerate"),
+        ("none", "no fault"),
+        ("triggers", TRIGGERS),
+        ("bursts", BURSTS),
+    ];
+    let sets = sets.into_iter().chain(presets().into_iter().map(|preset| (preset.name, preset.about)));
+    all.into_iter()
+        .chain(head("Sets and patterns"))
+        .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))
+        .collect()
 }
 
 const TRIGGERS: &str =
     "makes some of the other faults wait for a trigger, such as an election, an append or a snapshot";
 
 const BURSTS: &str = "makes the other faults come in quick succession, with long calms between them";
-
-/// One variant of a kind of fault, with its description.
-fn variant(kind: FaultKind, name: &str, about: &str) -> (String, String) {
-    let simulated = if kind.needs_simulator() { " (simulator only)" } else { "" };
-    (format!("{kind}:{name}"), format!("{about}{simulated}"))
-}

@@ -6,14 +6,17 @@ mod check;
 mod claims;
 mod compare;
 mod convert;
+mod ctl;
 mod doctor;
 mod explain;
 mod gate;
 mod interrupt;
 mod list;
+mod manual;
 mod mutants;
 mod new;
 mod node;
+mod open;
 mod proof;
 mod report;
 mod results;
@@ -21,6 +24,7 @@ mod run;
 mod sim;
 mod table;
 mod target_check;
+mod up;
 mod verdict;
 mod verify;
 
@@ -29,6 +33,7 @@ use ordalia_record::plain_or_compressed;
 use crate::Catalog;
 use crate::args::{Command, NewCommand, TargetCommand};
 use crate::exit::Outcome;
+use crate::view::waiting;
 
 /// Executes a command.
 pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
@@ -39,10 +44,16 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
             target_check::check(catalog, &target, nodes)
         }
         Command::Explain { name } => explain::explain(catalog, &name),
+        Command::Up(args) => up::up(catalog, &args),
+        Command::Ctl(args) => ctl::ctl(catalog, &args),
+        Command::Open(args) => open::open(catalog, &args),
+        Command::Serve(args) => crate::serve::serve(&args),
+        Command::Completions { shell } => manual::completions(catalog, shell),
+        Command::Man { folder, markdown } => manual::man(catalog, folder.as_deref(), markdown),
         Command::Doctor => doctor::doctor(catalog),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Campaign(args) => campaign::campaign(catalog, &args),
-        Command::Results(args) => results::results(&args),
+        Command::Results(args) => results::results(catalog, &args),
         Command::Mutants(args) => mutants::mutants(catalog, &args),
         Command::Sim(args) => sim::sim(catalog, &args),
         Command::Check(mut args) => {
@@ -51,15 +62,15 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         }
         Command::Verify(mut args) => {
             args.history = plain_or_compressed(args.history);
-            verify::verify(&args)
+            waiting("verifying", || verify::verify(&args))
         }
         Command::Convert(mut args) => {
             args.input = plain_or_compressed(args.input);
-            convert::convert(&args)
+            waiting("converting", || convert::convert(&args))
         }
         Command::Compare(args) => compare::compare(catalog, &args),
-        Command::Report(args) => report::report(catalog, &args),
-        Command::List(args) => list::list(catalog, &args),
+        Command::Report(args) => waiting("checking and drawing", || report::report(catalog, &args)),
+        Command::List(args) => waiting("testing", || list::list(catalog, &args)),
         Command::Bench(args) => bench::bench(catalog, &args),
         Command::Node(args) => node::node(catalog, args),
     }

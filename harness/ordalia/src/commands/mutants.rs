@@ -11,8 +11,8 @@ use crate::args::MutantsArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::mutants::{Found, Mutant, Row, Search};
-use crate::progress::Counter;
 use crate::streams::stdout;
+use crate::view::{Tally, View};
 
 /// Searches for every bug.
 pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
@@ -27,13 +27,16 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
         shrink: args.shrink,
         keep: args.keep.clone(),
     };
-    let counter = Counter::new(args.display.plain, mutants.len() as u64 * args.rounds);
+    super::interrupt::on_interrupt("no result", super::interrupt::exit)?;
+    let (view, total) = (View::new("mutants", args.display.plain), mutants.len() as u64 * args.rounds);
     let mut rows: Vec<Row> = Vec::new();
     for mutant in mutants {
         let done = rows.len() as u64 * args.rounds;
-        rows.push(search.find(&mutant, &|round| counter.update(done + round, &mutant.name()))?);
+        rows.push(search.find(&mutant, &|round| {
+            view.count(Tally { now: mutant.name(), ..Tally::of(done + round, total, "round") })
+        })?);
     }
-    drop(counter);
+    drop(view);
     print(&rows, args.display.json)?;
     let missed = rows.iter().any(|row| row.rounds.iter().any(Option::is_none));
     Ok(Some(if missed { Verdict::Invalid } else { Verdict::Valid }))

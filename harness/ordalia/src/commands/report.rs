@@ -9,6 +9,7 @@ use ordalia_workload::WorkloadSettings;
 
 use crate::Catalog;
 use crate::args::ReportArgs;
+use crate::by_hand::ByHand;
 use crate::commands::verdict::print_json;
 use crate::exit::Outcome;
 use crate::streams::stdout;
@@ -21,7 +22,11 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     let info = info_of(&folder)?;
     let RunInfo { seed, concurrency: threads, nodes, rate, .. } = info;
     let settings = WorkloadSettings { seed, threads, nodes, rate, ..WorkloadSettings::default() };
-    let workload = (catalog.find_workload(&info.workload)?.make)(&settings);
+    let workload = if info.workload == ByHand::NAME {
+        Box::new(ByHand)
+    } else {
+        (catalog.find_workload(&info.workload)?.make)(&settings)
+    };
     // By default the recorded limits apply, so the verdict stays the same.
     let plan = plan_of(&info);
     let check_time = args.budget.check_time.or(plan.check_time);
@@ -29,14 +34,17 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     let budget = TestPlan { check_time, check_memory, ..plan }.budget();
     let verdict = judge_folder(&folder, &workload.checkers_for(&info.target.options), &budget)?;
     show(catalog, &folder, &verdict, args.json)?;
+    if args.png {
+        catalog.reporter(&folder).draw_png(&folder)?;
+    }
     Ok(Some(verdict.valid))
 }
 
 /// Writes the report and prints the verdict.
 pub fn show(catalog: &Catalog, folder: &RunFolder, verdict: &TestVerdict, json: bool) -> anyhow::Result<()> {
-    ordalia_report::draw(folder, catalog.sections())?;
+    catalog.draw(folder)?;
     if json {
         return print_json(verdict);
     }
-    Ok(write!(stdout(), "{}", ordalia_report::summary(folder)?)?)
+    Ok(write!(stdout(), "{}", catalog.reporter(folder).summary(folder))?)
 }

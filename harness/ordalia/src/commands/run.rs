@@ -7,9 +7,9 @@ use crate::args::RunArgs;
 use crate::commands::interrupt;
 use crate::commands::report::show;
 use crate::exit::Outcome;
-use crate::progress::observer;
 use crate::streams::note;
 use crate::test::{RealTest, repeated};
+use crate::view::{View, waiting};
 
 /// Runs one test, checks it and writes its report.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
@@ -25,12 +25,12 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if let Some(note) = test.note() {
         note!("{note}");
     }
-    let observer = observer(args.output.display.plain);
+
     let interrupted = interrupt::flag("stopping the test")?;
-    let (folder, verdict) = test.run(observer.as_ref(), interrupted)?;
-    observer.phase("writing the report");
-    drop(observer);
-    show(catalog, &folder, &verdict, args.output.display.json)?;
+    let view = View::new(&plan.target_words(), args.output.display.plain).with_keys();
+    let (folder, verdict) = test.run(&view, interrupted)?;
+    drop(view);
+    waiting("writing the report", || show(catalog, &folder, &verdict, args.output.display.json))?;
     Ok(Some(verdict.valid))
 }
 

@@ -54,6 +54,24 @@ impl Folder {
         inside.map_or(run.clone(), |inside| Path::new("../..").join(inside)).display().to_string()
     }
 
+    /// The folder with a link to each run.
+    pub(super) fn links(&self) -> PathBuf {
+        self.root.join("runs")
+    }
+
+    /// Makes the link to a run, unless it exists.
+    pub(super) fn link(&self, side: usize, seed: u64, run: &RunFolder) -> Result<(), Failure> {
+        let link = self.links().join(format!("seed-{seed}-side-{}", side + 1));
+        if !link.is_symlink() {
+            // Joining an absolute path does not change it.
+            let target = Path::new("..").join(self.relative(run));
+            fs::create_dir_all(self.links())
+                .and_then(|()| symlink(&target, &link))
+                .with_context(|| link.display().to_string())?;
+        }
+        Ok(())
+    }
+
     /// Writes `compare.json`, the page, and a link to each run.
     pub(super) fn write(
         &self,
@@ -61,14 +79,7 @@ impl Folder {
         runs: &[((usize, u64), RunFolder)],
     ) -> Result<(), Failure> {
         write_json(&self.json(), comparison)?;
-        let links = self.root.join("runs");
-        fs::create_dir_all(&links).with_context(|| links.display().to_string())?;
-        for ((side, seed), run) in runs {
-            let link = links.join(format!("seed-{seed}-side-{}", side + 1));
-            // Joining an absolute path does not change it.
-            let target = Path::new("..").join(self.relative(run));
-            symlink(&target, &link).with_context(|| link.display().to_string())?;
-        }
+        runs.iter().try_for_each(|((side, seed), run)| self.link(*side, *seed, run))?;
         Ok(ordalia_report::draw_comparison(comparison, runs, &self.page())?)
     }
 

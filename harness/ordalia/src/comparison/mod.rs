@@ -78,6 +78,13 @@ impl Sides<'_> {
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
         conditions.notes.iter().for_each(|note| observer.note(note));
         let folder = Folder::create(self.results)?;
+        let later = Command::new([
+            self.catalog.program(),
+            "compare",
+            "--runs",
+            &folder.links().display().to_string(),
+        ]);
+        observer.note(&format!("if this is cut off, make the page of the finished runs with: {later}/*"));
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;
         }
@@ -125,10 +132,16 @@ impl Sides<'_> {
                 }
                 let entry = entry(number, info_of(&run)?, &run, folder.relative(&run))?;
                 observer.note(&line(&side.name, seed, &entry));
+                let (done, all) =
+                    (at * sides.len() + turn + 1, self.plan.seeds.len().saturating_mul(sides.len() as u64));
+                observer.tested(&side.name, entry.verdict.valid, done as u64, all);
                 of_seed.push((entry, run));
             }
             if *interrupted.borrow() {
                 break;
+            }
+            if prefix.is_empty() {
+                of_seed.iter().try_for_each(|(entry, run)| folder.link(entry.side, seed, run))?;
             }
             entries.append(&mut of_seed);
         }

@@ -31,7 +31,7 @@ impl Sides<'_> {
         let test = RealTest::new(self.catalog, &plan, self.results)?;
         let (folder, _) = test.run(observer, interrupted.clone())?;
         observer.phase("writing the report");
-        ordalia_report::draw(&folder, self.catalog.sections())?;
+        self.catalog.draw(&folder)?;
         // It is not locked any more: each lock is an open file, and there may be many runs.
         Ok(RunFolder::open(folder.root())?)
     }
@@ -84,7 +84,7 @@ impl Sides<'_> {
     /// Runs a simulated test, and stores it with its report.
     pub(super) fn store(&self, test: &SimTest) -> Result<RunFolder, Failure> {
         let kept = keep(self.catalog, test, self.results, &self.plan.budget(), &|_| {})?;
-        ordalia_report::draw(&kept.folder, self.catalog.sections())?;
+        self.catalog.draw(&kept.folder)?;
         Ok(RunFolder::open(kept.folder.root())?)
     }
 }

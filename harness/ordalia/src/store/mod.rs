@@ -1,6 +1,7 @@
 //! Finds stored runs by the names of their folders. Files are opened only when needed, so thousands of runs are listed
 //! quickly.
 
+mod differences;
 mod removal;
 
 use std::collections::BTreeMap;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::exit::Failure;
 use crate::test::target_of;
+pub(crate) use differences::Differences;
 pub use removal::{remove, repair_links};
 
 /// The folders in the results folder that have no runs.

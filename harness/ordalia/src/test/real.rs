@@ -99,6 +99,11 @@ impl RealTest {
         Ok(Self { target, workload, settings, note: entry.note() })
     }
 
+    /// The same test with a workload that is not in the catalog.
+    pub(crate) fn with_workload(self, workload: Box<dyn Workload>) -> Self {
+        Self { workload, ..self }
+    }
+
     /// The settings. Their `command` repeats the test.
     pub fn settings(&self) -> &TestSettings {
         &self.settings

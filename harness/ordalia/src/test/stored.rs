@@ -46,7 +46,8 @@ pub(crate) fn target_of(settings: &TargetSettings) -> TestPlan {
 pub fn plan_of(info: &RunInfo) -> TestPlan {
     TestPlan {
         mode: if info.simulated { Mode::Sim } else { Mode::Real },
-        workload: Some(info.workload.clone()),
+        // Faults by hand are repeated under the usual load.
+        workload: Some(info.workload.clone()).filter(|name| name != crate::by_hand::ByHand::NAME),
         nodes: Some(info.nodes),
         concurrency: Some(Concurrency::Total(info.concurrency)),
         rate: Some(Rate(info.rate)),

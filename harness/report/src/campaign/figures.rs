@@ -16,15 +16,11 @@ const COLUMNS: [Column; 9] = [
     Column { name: "ok_per_s", heading: "ok ops/s", format: |value| format!("{value:.0}") },
     Column { name: "p50_us", heading: "p50, ms", format: |value| format!("{:.2}", value / 1000.0) },
     Column { name: "p99_us", heading: "p99, ms", format: |value| format!("{:.2}", value / 1000.0) },
-    Column {
-        name: "availability",
-        heading: "answered operations, %",
-        format: |value| format!("{:.1}", value * 100.0),
-    },
-    Column { name: "unavailable_ms", heading: "unavailable, ms", format: |value| format!("{value:.0}") },
+    Column { name: "availability", heading: "answered, %", format: |value| format!("{:.1}", value * 100.0) },
+    Column { name: "unavailable_ms", heading: "down, ms", format: |value| format!("{value:.0}") },
     Column { name: "recovery_ms", heading: "slowest recovery, ms", format: |value| format!("{value:.0}") },
-    Column { name: "messages_per_op", heading: "messages/op", format: |value| format!("{value:.1}") },
-    Column { name: "fsyncs_per_op", heading: "fsyncs/op", format: |value| format!("{value:.2}") },
+    Column { name: "messages_per_op", heading: "messages per op", format: |value| format!("{value:.1}") },
+    Column { name: "fsyncs_per_op", heading: "fsyncs per op", format: |value| format!("{value:.2}") },
     Column { name: "elections", heading: "elections", format: |value| format!("{value:.0}") },
 ];
 

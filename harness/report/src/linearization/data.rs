@@ -19,6 +19,7 @@ use crate::texts::Texts;
 pub(super) struct Data {
     model: String,
     object: String,
+    clients: Option<usize>,
     /// The number of operations in the history, and the number before the first one drawn.
     total: usize,
     before: usize,
@@ -35,7 +36,7 @@ pub(super) struct Data {
 struct Key {
     name: String,
     verdict: String,
-    algorithm: String,
+
     operations: usize,
     /// The number of operations in the linearization.
     ordered: usize,
@@ -53,7 +54,7 @@ struct Key {
 /// The time in which a fault was active.
 #[derive(Debug, Serialize)]
 struct Fault {
-    kind: String,
+    colour: &'static str,
     label: String,
     start: u64,
     /// `None` if it was never healed.
@@ -102,6 +103,7 @@ impl Data {
         Data {
             model: page.visualization.model.clone(),
             object: page.visualization.object.clone(),
+            clients: page.clients,
             total: page.operations.len(),
             before: drawn.start,
             first: first_to_show(page.visualization, page.operations).unwrap_or(0),
@@ -128,7 +130,7 @@ impl Key {
         Key {
             name: format::abridge(&name, 60),
             verdict: key.verdict.to_string(),
-            algorithm: key.algorithm.clone(),
+
             operations,
             ordered: key.order.len(),
             stuck: place(key.stuck),
@@ -152,7 +154,7 @@ fn short(texts: &[String]) -> Vec<String> {
 impl Fault {
     fn of(window: &FaultWindow) -> Self {
         Fault {
-            kind: window.kind.clone(),
+            colour: crate::palette::fault(&window.kind).name,
             label: format::abridge(&window.label, 80),
             start: window.start_ns,
             end: window.end_ns,

@@ -25,6 +25,8 @@ pub struct LinearizationPage<'a> {
     pub operations: &'a [Operation],
     /// The faults with their times; empty if the history has none.
     pub faults: &'a [FaultWindow],
+    /// The number of clients, if it is known. Process `p` is then the client `p % clients`.
+    pub clients: Option<usize>,
     /// The address of the report that this page belongs to.
     pub back: Option<&'a str>,
 }

@@ -8,6 +8,7 @@ use ordalia_verdict::Verdict;
 use super::LinearizationPage;
 use super::data::Data;
 use super::selection::{drawn, first_to_show};
+use crate::format::precise_time;
 use crate::packing::packed;
 use crate::{format, palette};
 
@@ -45,8 +46,7 @@ pub(super) fn render(page: &LinearizationPage<'_>) -> Markup {
                     section { h2 #table-title { (table_title(key)) } (table(page, key)) }
                     footer {
                         "Times count from the start of the load. Each point is a possible linearization point of its operation; "
-                        "the points of a key from left to right are one legal order. Several processes can share a row, one after \
-                         the other; the row has the number of the last one that is visible."
+                        "the points of a key from left to right are one legal order."
                     }
                 }
                 script #data type="application/octet-stream" { (PreEscaped(packed(&Data::of(page)))) }
@@ -256,11 +256,6 @@ fn line(
             td.number { (operation.completed_ns.map_or("never".to_owned(), precise_time)) }
         }
     }
-}
-
-/// A time with microseconds, because the operations around a failure are close together.
-fn precise_time(ns: u64) -> String {
-    format!("{}.{:06} s", ns / 1_000_000_000, ns % 1_000_000_000 / 1_000)
 }
 
 /// The operation as the model formats it.

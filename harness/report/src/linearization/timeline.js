@@ -1,7 +1,7 @@
 // Draws the timeline. The data are columns with one entry per operation. Binary search finds the visible part, so the
 // time to draw a frame does not depend on the length of the history.
 
-const GUTTER = 46, RIBBON = 30, FOOT = 24, OVERVIEW = 46;
+const GUTTER = 84, RIBBON = 30, FOOT = 24, OVERVIEW = 46;
 
 /** A horizontal axis, in time or in events. `to` is NaN if an operation never completed. */
 function axis(from, length, label) {
@@ -34,8 +34,9 @@ function linearizationPoints(order, { from, to }, end, open) {
   return at;
 }
 
-class Timeline {
+class Timeline extends Picture {
   constructor(data) {
+    super();
     this.data = data;
     const c = data.columns;
     this.c = c;
@@ -45,10 +46,12 @@ class Timeline {
     // Some histories have no times, only the order of events.
     this.timed = this.times.end > this.times.start && this.times.end > 1;
     this.axis = this.timed ? this.times : this.events;
+    // A lane is one client or one process. Only if they are very many, they share lanes.
+    this.laneKind = data.clients ? "client" : new Set(c.process).size <= 60 ? "process" : "lane";
+    if (this.laneKind !== "lane") c.row = c.process.map((process) => (data.clients && Number.isInteger(process) ? process % data.clients : process));
     this.flags = { core: false, others: false };
     this.canvas = $("timeline");
     this.overview = $("overview");
-    this.widths = new Map();
     this.hover = -1;
     this.readColours();
     this.select(data.first);
@@ -87,6 +90,7 @@ class Timeline {
     this.arrange();
     this.goFailure();
     showKey(this);
+    listColours(this);
   }
 
   /** Computes the layout after a change of key, axis or flags. */
@@ -95,16 +99,23 @@ class Timeline {
     this.rank = new Map(this.order.map((op, i) => [op, i]));
     const shown = this.flags.others ? Array.from({ length: this.count }, (_, op) => op)
       : this.flags.core ? this.own.filter((op) => this.core.has(op)) : this.own;
-    const rows = [...new Set(shown.map((op) => this.c.row[op]))].sort((a, b) => a - b);
+    const rows = [...new Set(shown.map((op) => this.c.row[op]))].sort(new Intl.Collator("en", { numeric: true }).compare);
     const line = new Map(rows.map((row, i) => [row, i]));
     this.rows = rows.map(() => []);
     for (const op of shown) this.rows[line.get(this.c.row[op])].push(op);
     this.line = line;
-    this.faults = this.axis === this.times ? this.data.faults : [];
-    this.top = RIBBON + (this.faults.length ? 18 : 0) + 14;
+    this.faults = this.data.faults.map((fault) => ({ ...fault, start: this.onAxis(fault.start), end: fault.end && this.onAxis(fault.end) }));
+    this.faultRow = faultRows(this.faults);
+    this.top = RIBBON + new Set(this.faultRow).size * 16 + 14;
     this.step = this.rows.length <= 24 ? 28 : this.rows.length <= 60 ? 20 : 12;
     this.height = this.top + Math.max(1, this.rows.length) * this.step + FOOT;
     this.draw();
+  }
+
+  /** The place of a time on the axis. By event, that is just before the next invocation. */
+  onAxis(t) {
+    if (this.axis === this.times) return t;
+    return (this.events.from[first(this.count, (op) => this.times.from[op] >= t)] ?? this.events.end) - 0.5;
   }
 
   y(op) { return this.top + (this.line.get(this.c.row[op]) ?? 0) * this.step; }
@@ -122,12 +133,6 @@ class Timeline {
     this.draw();
   }
 
-  zoom(factor, around = (this.a + this.b) / 2) {
-    this.look(around - (around - this.a) * factor, around + (this.b - around) * factor);
-  }
-
-  pan(share) { const by = (this.b - this.a) * share; this.look(this.a + by, this.b + by); }
-
   /** Shows the failure and the operations before it; without a failure, the start of the history. */
   goFailure() {
     const { from, to, end } = this.axis, stuck = this.found.stuck;
@@ -135,12 +140,8 @@ class Timeline {
     if (stuck >= 0) {
       b = Number.isNaN(to[stuck]) ? end : to[stuck];
       a = Math.min(from[stuck], this.at[Math.max(0, this.at.length - 12)] ?? from[stuck]);
-      // Include the operation that set the state, if it is near.
-      const setter = this.found.setter;
-      if (setter >= 0) {
-        const between = this.own.filter((op) => from[op] >= from[setter] && from[op] <= b).length;
-        if (between <= 60) a = Math.min(a, from[setter]);
-      }
+      // The cause must be in the picture: the operation that set the state.
+      a = Math.min(a, from[this.found.setter] ?? a);
       b += (b - a) * 0.14;
     } else {
       a = this.own.length ? from[this.own[0]] : 0;
@@ -149,27 +150,6 @@ class Timeline {
     }
     const margin = (b - a) * 0.06;
     this.look(a - margin, b + margin);
-  }
-
-  draw() {
-    if (this.waiting || this.a === undefined) return;
-    this.waiting = true;
-    requestAnimationFrame(() => { this.waiting = false; this.paint(); });
-  }
-
-  context(canvas, height) {
-    const scale = window.devicePixelRatio || 1;
-    const width = canvas.parentElement.clientWidth;
-    canvas.style.height = `${height}px`;
-    if (canvas.width !== Math.round(width * scale) || canvas.height !== Math.round(height * scale)) {
-      canvas.width = Math.round(width * scale);
-      canvas.height = Math.round(height * scale);
-    }
-    const g = canvas.getContext("2d");
-    g.setTransform(scale, 0, 0, scale, 0, 0);
-    g.clearRect(0, 0, width, height);
-    g.textBaseline = "middle";
-    return [g, width];
   }
 
   paint() {
@@ -194,27 +174,6 @@ class Timeline {
       : `events ${thousands(Math.max(0, this.a))} to ${thousands(this.b)}`;
   }
 
-  font(size, weight = 400) { this.g.font = `${weight} ${size}px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif`; this.size = size; }
-
-  /** Draws a text, shortened to the room available. */
-  label(text, x, y, room, colour) {
-    const name = `${this.g.font}|${text}`;
-    let width = this.widths.get(name);
-    if (width === undefined) {
-      if (this.widths.size > 20000) this.widths.clear();
-      this.widths.set(name, (width = this.g.measureText(text).width));
-    }
-    if (width > room) {
-      const fits = Math.floor((text.length * room) / width) - 1;
-      if (fits < 4) return;
-      // Long values often differ only at their ends, so keep the end too.
-      const tail = fits > 16 ? Math.floor(fits / 3) : 0;
-      text = `${text.slice(0, fits - tail)}…${tail ? text.slice(-tail) : ""}`;
-    }
-    this.g.fillStyle = colour;
-    this.g.fillText(text, x, y);
-  }
-
   paintGrid() {
     const { g, ink } = this, foot = this.height - FOOT;
     const rough = (this.b - this.a) / Math.max(2, (this.width - GUTTER) / 110);
@@ -235,17 +194,18 @@ class Timeline {
   paintFaults() {
     const { g, ink } = this;
     this.font(11, 600);
-    for (const fault of this.faults) {
+    for (const [i, fault] of this.faults.entries()) {
+      const y = RIBBON + 8 + this.faultRow[i] * 16;
       const a = Math.max(GUTTER, this.x(fault.start)), b = Math.min(this.width, this.x(fault.end ?? this.axis.end));
       if (b < GUTTER || a > this.width) continue;
-      const colour = ink[fault.kind] ?? ink.other;
+      const colour = ink[fault.colour];
       g.fillStyle = colour;
       g.globalAlpha = 0.09;
       g.fillRect(a, RIBBON + 8, Math.max(1, b - a), this.height - FOOT - RIBBON - 8);
       g.globalAlpha = 0.85;
-      g.fillRect(a, RIBBON + 8, Math.max(1, b - a), 2);
+      g.fillRect(a, y, Math.max(1, b - a), 2);
       g.globalAlpha = 1;
-      this.label(fault.label, a + 5, RIBBON + 19, b - a - 8, colour);
+      this.label(fault.label, a + 5, y + 10, b - a - 8, colour);
     }
   }
 
@@ -269,13 +229,13 @@ class Timeline {
         // Skip bars within a pixel that is already painted, except the failing operation.
         if (x2 < GUTTER || (x2 < reached + 0.7 && row[i] !== this.found.stuck)) continue;
         const left = Math.max(x1, GUTTER - 6);
-        this.paintBar(row[i], left, Math.min(Math.max(x2, left + 1.5), this.width + 6));
+        this.paintBar(row[i], left, Math.min(Math.max(x2, left + 1.5), this.width + 6), i + 1 < row.length ? this.x(from[row[i + 1]]) : this.width);
         reached = x2;
       }
     }
   }
 
-  paintBar(op, x1, x2) {
+  paintBar(op, x1, x2, next) {
     const { g, ink, c } = this, y = this.y(op), height = this.step - 6, stuck = op === this.found.stuck;
     const colour = stuck ? ink.bad : c.outcome[op] === 1 && !c.place[op] ? ink.fail : this.colours.get(c.name[op]);
     const other = c.key[op] !== this.key;
@@ -300,7 +260,10 @@ class Timeline {
       g.lineWidth = 1.5;
       g.stroke();
     }
-    if (this.step >= 20 && x2 - x1 > 26) {
+    if (this.step >= 20 && x2 - x1 < 2 * this.measure(this.text(c.text[op])) + 30 && next - x2 > (x2 - x1) / 2) {
+      // A narrow bar has its label beside it.
+      this.label(this.text(c.text[op]), x2 + 7, y + height / 2 + 0.5, next - x2 - 12, stuck ? ink.bad : ink.text);
+    } else if (this.step >= 20 && x2 - x1 > 26) {
       const rank = this.rank.get(op), drawn = rank !== undefined && !other && this.at[rank] >= this.a && this.at[rank] <= this.b;
       const point = drawn ? this.x(this.at[rank]) : -1;
       // Draw the text before or after the point, where there is more room.
@@ -411,14 +374,8 @@ class Timeline {
     this.font(11);
     g.textAlign = "right";
     this.label("state", GUTTER - 8, RIBBON / 2 + 3.5, GUTTER, ink.muted);
-    const { from } = this.axis;
-    if (this.step >= 12) {
-      this.rows.forEach((row, i) => {
-        // Several processes may share a row, one after the other. Show the last visible one.
-        const at = first(row.length, (j) => from[row[j]] > this.b) - 1;
-        const process = this.c.process[row[Math.max(0, at)]];
-        this.label(String(process), GUTTER - 8, this.top + i * this.step + (this.step - 6) / 2, GUTTER - 8, ink.muted);
-      });
+    for (const [lane, i] of this.line) {
+      this.label(Number.isInteger(lane) ? `${this.laneKind} ${lane}` : String(lane), GUTTER - 8, this.top + i * this.step + (this.step - 6) / 2, GUTTER - 8, ink.muted);
     }
     g.textAlign = "left";
   }
@@ -431,7 +388,7 @@ class Timeline {
     for (const op of this.own) bins[Math.floor(x(from[op]) / 2)]++;
     const most = bins.reduce((a, b) => Math.max(a, b), 1);
     for (const fault of this.faults) {
-      g.fillStyle = ink[fault.kind] ?? ink.other;
+      g.fillStyle = ink[fault.colour];
       g.globalAlpha = 0.2;
       g.fillRect(x(fault.start), 0, Math.max(1, x(fault.end ?? end) - x(fault.start)), OVERVIEW);
     }

@@ -13,6 +13,8 @@ function showKey(timeline) {
   rewriteTable(timeline);
 }
 
+const several = (texts) => [...texts.slice(0, 4), ...(texts.length > 4 ? ["…"] : [])].join(" or ");
+
 function rewriteFacts({ found, data }) {
   const facts = $("facts");
   if (!facts) return;
@@ -23,10 +25,10 @@ function rewriteFacts({ found, data }) {
     facts.append(line);
   };
   add("Key", found.name);
-  if (found.stuck < 0) return add("Verdict", `${found.verdict} (algorithm ${found.algorithm})`);
+  if (found.stuck < 0) return add("Verdict", found.verdict);
   if (found.sentence) add("Cannot be linearized", found.sentence);
-  if (found.legal.length) add("Legal results", found.legal.slice(0, 4).join(" or "));
-  if (found.states.length) add(`State of the ${data.object}`, found.states.slice(0, 4).join(" or "));
+  if (found.legal.length) add("Legal results", several(found.legal));
+  if (found.states.length) add(`State of the ${data.object}`, several(found.states));
 }
 
 function rewriteTable(timeline) {
@@ -58,11 +60,15 @@ function listKeys(timeline) {
   const keys = timeline.data.keys.map((key, at) => ({ key, at }));
   keys.sort((x, y) => ranks[x.key.verdict] - ranks[y.key.verdict] || x.at - y.at);
   for (const { key, at } of keys) {
-    const button = element("button", undefined, { type: "button", class: key.verdict, "data-key": at, title: `${key.name}: ${key.verdict}, ${many(key.operations, "operation")}, algorithm ${key.algorithm}` });
+    const button = element("button", undefined, { type: "button", class: key.verdict, "data-key": at, title: `${key.name}: ${key.verdict}, ${many(key.operations, "operation")}` });
     button.append(element("span", `${signs[key.verdict]} `, { class: "sign" }), key.name);
     button.addEventListener("click", () => timeline.select(at));
+    button.hidden = box.children.length >= 24;
     box.append(button);
   }
+  if (keys.length <= 24) return;
+  const more = box.appendChild(element("button", `… all ${many(keys.length, "key")}`, { type: "button" }));
+  more.addEventListener("click", () => { for (const button of box.children) button.hidden = button === more; });
 }
 
 function listColours(timeline) {
@@ -75,11 +81,13 @@ function listColours(timeline) {
     item.append(sample, text);
     box.append(item);
   };
-  const names = [...timeline.colours].slice(0, 8);
+  const { c, found } = timeline, drawn = timeline.rows.flat().filter((op) => op !== found.stuck);
+  const isGrey = (op) => c.outcome[op] === 1 && !c.place[op];
+  const names = [...timeline.colours].filter(([name]) => drawn.some((op) => c.name[op] === name && !isGrey(op))).slice(0, 8);
   for (const [name, colour] of names) add(timeline.text(name), colour);
-  if (timeline.c.outcome.includes(1)) add("failed: no effect", timeline.ink.fail);
-  if (timeline.c.outcome.includes(2)) add("outcome unknown", timeline.ink.muted, "fades");
-  if (timeline.data.keys.some((key) => key.stuck >= 0)) add("cannot be linearized", timeline.ink.bad);
+  if (drawn.some(isGrey)) add("failed: no effect", timeline.ink.fail);
+  if (drawn.some((op) => c.outcome[op] === 2)) add("outcome unknown", timeline.ink.muted, "fades");
+  if (found.stuck >= 0) add("cannot be linearized", timeline.ink.bad);
   add("linearization point", timeline.ink.text, "point");
 }
 
@@ -134,6 +142,7 @@ function listen(timeline) {
   const run = (name) => {
     if (buttons.some((button) => button.dataset.do === name && button.hidden)) return;
     actions[name]();
+    listColours(timeline);
     const pressed = { core: timeline.flags.core, others: timeline.flags.others, axis: timeline.axis === timeline.events };
     for (const button of buttons) if (button.dataset.do in pressed) button.setAttribute("aria-pressed", String(pressed[button.dataset.do]));
   };

@@ -8,7 +8,7 @@ use crate::format;
 
 /// The labels of details whose names in `verdict.json` are not clear by themselves. Other names are shown with spaces
 /// for underscores, and without their unit.
-const LABELS: [(&str, &str); 51] = [
+const LABELS: [(&str, &str); 50] = [
     ("acknowledged", "acknowledged operations"),
     ("answered_fraction", "answered operations"),
     ("answered_ms", "first answer in the final phase after"),
@@ -18,7 +18,6 @@ const LABELS: [(&str, &str); 51] = [
     ("configured", "configuration changes"),
     ("count", "operations"),
     ("crashed", "operations of unknown outcome"),
-    ("decided_by", "keys decided by algorithm"),
     ("dequeued", "dequeued elements"),
     ("distinct", "distinct identifiers"),
     ("duplicated_count", "duplicated elements"),
@@ -89,6 +88,9 @@ fn label(name: &str) -> String {
 /// The value of a detail with its unit; `None` for lists and objects that have their own place on the page.
 fn text(name: &str, value: &Value) -> Option<String> {
     match value {
+        // How a checker came to its result says nothing about the system.
+        _ if ["decided_by", "algorithm", "searched"].contains(&name) => None,
+        _ if *value == 0 && (name.ends_with("_ns") || name.ends_with("_ms")) => None,
         Value::Number(number) => Some(match (number.as_u64(), number.as_f64()) {
             (Some(ns), _) if name.ends_with("_ns") => format::duration(ns),
             (Some(ms), _) if name.ends_with("_ms") => format::duration(ms.saturating_mul(1_000_000)),

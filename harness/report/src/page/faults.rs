@@ -38,11 +38,11 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
 
 /// How the cluster recovered after all faults were healed.
 fn healing(heal: &HealInfo) -> Markup {
-    let took = format::duration(heal.took_ms.saturating_mul(1_000_000));
+    let took = format::length(heal.took_ms.saturating_mul(1_000_000));
     html! {
         @let problems: Vec<&String> = heal.problems.iter().chain(&heal.network_problems).collect();
         @if problems.is_empty() {
-            p.note { "The cluster had recovered " (took) " after the last heal." }
+            p.note { "The cluster had recovered " @if heal.took_ms == 0 { "at once" } @else { (took) } " after the last heal." }
         } @else {
             div.warning {
                 "The cluster had not recovered " (took) " after all faults were healed:"
@@ -56,8 +56,8 @@ fn healing(heal: &HealInfo) -> Markup {
 fn row(window: &FaultWindow, loaded: &Loaded, recoveries: &[Recovery]) -> Markup {
     let records: Vec<&FaultRecord> = loaded.faults.iter().filter(|r| r.fault == window.fault).collect();
     let recovery = recoveries.iter().find(|recovery| recovery.fault == window.fault);
-    let recovery = recovery.map(|recovery| recovery.recovery_ns.map_or("never".to_owned(), format::duration));
-    let length = window.end_ns.map(|end| format::duration(end.saturating_sub(window.start_ns)));
+    let recovery = recovery.map(|recovery| recovery.recovery_ns.map_or("never".to_owned(), format::length));
+    let length = window.end_ns.map(|end| format::length(end.saturating_sub(window.start_ns)));
     html! {
         tr {
             td.number { (window.fault) }
@@ -93,9 +93,9 @@ fn evidence(records: &[&FaultRecord]) -> Markup {
         }
         @if !shown.is_empty() {
             details {
-                summary { (short_evidence(&shown)) }
+                summary { "show" }
                 @for record in &shown {
-                    div.evidence { (phase(record)) " " code { (record.evidence.to_string()) } }
+                    div.evidence { b { (phase(record)) } (fields(&record.evidence)) }
                 }
             }
         }
@@ -108,13 +108,13 @@ fn phase(record: &FaultRecord) -> String {
     format!("{name} {}", format::time(record.time))
 }
 
-/// A short form of the first evidence.
-fn short_evidence(records: &[&&FaultRecord]) -> String {
-    let first = records.first().map_or(&Value::Null, |record| &record.evidence);
-    let member = |(name, value): (&String, &Value)| format!("{name}: {}", format::value(value));
-    let text = match first {
-        Value::Object(members) => members.iter().map(member).collect::<Vec<_>>().join(", "),
-        other => format::value(other),
-    };
-    format::shorten(&text, 60)
+/// Evidence as names with their values, and a line for each item of a list.
+fn fields(evidence: &Value) -> Markup {
+    html! {
+        @match evidence {
+            Value::Array(items) => @for item in items { div { (fields(item)) } },
+            Value::Object(members) => @for (name, value) in members { " " span.quiet { (name.replace('_', " ")) } " " (fields(value)) },
+            other => (format::value(other)),
+        }
+    }
 }

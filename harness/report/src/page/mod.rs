@@ -15,6 +15,7 @@ mod violation;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_transactions::Isolation;
 
+use crate::finding::{self, Finding};
 use crate::format;
 use crate::load::Loaded;
 use crate::palette;
@@ -27,16 +28,22 @@ pub(crate) const STYLE: &str = include_str!("style.css");
 /// The script of the copy buttons.
 pub(crate) const SCRIPT: &str = include_str!("script.js");
 
-/// The file of the plot that is shown in the section of the violation.
+/// The file of the plot that is shown under the finding.
 const VIOLATION_PLOT: &str = "violation.svg";
 
 /// The file of the plot that is shown in the section of leaders.
 const LEADERS_PLOT: &str = "leaders.svg";
 
 /// The whole page.
-pub(crate) fn render(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Markup {
+pub(crate) fn render(
+    loaded: &Loaded,
+    reporter: &crate::Reporter<'_>,
+    plots: &[Plot],
+    sections: &[Shown],
+) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
-    let title = title(loaded);
+    let (title, finding) = (title(loaded), Finding::of(loaded));
+    let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
     html! {
         (DOCTYPE)
@@ -51,14 +58,16 @@ pub(crate) fn render(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Mar
             body {
                 main {
                     (header(loaded, &title))
-                    (verdict::banner(loaded))
-                    (contents(loaded, plots, sections))
+                    (verdict::banner(loaded, finding.as_ref().map(|finding| finding::page::sentences(finding, reporter))))
+                    @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
                     @if let Some(judgement) = isolation { (crate::isolation::section(judgement)) }
-                    (violation::section(loaded, find(VIOLATION_PLOT)))
+                    @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
+                    (contents(loaded, sections))
+                    (violation::section(loaded))
+                    @for section in sections { (section.markup()) }
                     (verdict::section(loaded))
                     (figures::section(loaded))
                     (settings::section(loaded))
-                    @for section in sections { (section.markup()) }
                     section #plots {
                         h2 { "Latency and throughput" }
                         @let special = |p: &&Plot| [VIOLATION_PLOT, LEADERS_PLOT].contains(&p.file);
@@ -109,9 +118,8 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
 }
 
 /// Links to the sections of this page.
-fn contents(loaded: &Loaded, plots: &[Plot], sections: &[Shown]) -> Markup {
-    let violated = plots.iter().any(|plot| plot.file == VIOLATION_PLOT)
-        || crate::violation::Violation::of(loaded).is_some();
+fn contents(loaded: &Loaded, sections: &[Shown]) -> Markup {
+    let violated = crate::violation::Violation::of(loaded).is_some();
     html! {
         nav {
             a href="#why" { "Checkers" }

@@ -1,9 +1,5 @@
 //! Leaders over time, and a table of the nodes.
 
-use std::fs::File;
-use std::io::{Read, Seek, SeekFrom};
-use std::path::Path;
-
 use maud::{Markup, html};
 use ordalia_node::{NodeId, Status};
 use ordalia_record::NodeDeath;
@@ -16,9 +12,6 @@ use crate::terms::{Leadership, Outage, State, leaderships, outages, segments, te
 
 /// The number of lines shown from the end of a node's log.
 const LOG_LINES: usize = 12;
-
-/// The number of bytes read from the end of a log.
-const LOG_BYTES: u64 = 8192;
 
 /// Leaders and terms over time, with a warning if two nodes led in one term.
 pub(super) fn leaders_section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
@@ -134,7 +127,7 @@ fn terms_led(leaderships: &[Leadership]) -> String {
         }
     }
     let name = |(term, length): &(Option<u64>, u64)| {
-        format!("{} ({})", or_dash(term.map(|term| term.to_string())), format::duration(*length))
+        format!("{} ({})", or_dash(term.map(|term| term.to_string())), format::length(*length))
     };
     let all: Vec<String> = terms.iter().map(name).collect();
     if all.is_empty() { "–".to_owned() } else { all.join(", ") }
@@ -142,24 +135,16 @@ fn terms_led(leaderships: &[Leadership]) -> String {
 
 /// The last lines of a node's log, folded.
 fn log_tail(node: NodeId, loaded: &Loaded) -> Markup {
-    let Some(tail) = tail(&loaded.root.join(log_path(node))) else { return html! {} };
+    let tail = ordalia_record::last_lines(&loaded.root.join(log_path(node)), u64::MAX, LOG_LINES)
+        .unwrap_or_default();
+    let tail: String = tail.iter().map(|line| format::abridge(line, 600) + "\n").collect();
+    if tail.is_empty() {
+        return html! {};
+    }
     html! {
         details {
             summary { "Last lines of " (node) "'s log" }
             pre { (tail) }
         }
     }
-}
-
-/// The last lines of a file; `None` if it is empty or cannot be read.
-fn tail(path: &Path) -> Option<String> {
-    let mut file = File::open(path).ok()?;
-    let length = file.metadata().ok()?.len();
-    file.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES))).ok()?;
-    let mut bytes = Vec::new();
-    file.take(LOG_BYTES).read_to_end(&mut bytes).ok()?;
-    let text = String::from_utf8_lossy(&bytes);
-    let lines: Vec<&str> = text.lines().collect();
-    let last = &lines[lines.len().saturating_sub(LOG_LINES)..];
-    (!last.is_empty()).then(|| last.join("\n"))
 }

@@ -71,7 +71,7 @@ fn phases(info: &RunInfo) -> Markup {
                         td { (phase.name) }
                         td.number { (format::time(phase.start_ns)) }
                         td.number { (format::time(phase.end_ns)) }
-                        td.number { (format::duration(phase.end_ns.saturating_sub(phase.start_ns))) }
+                        td.number { (format::length(phase.end_ns.saturating_sub(phase.start_ns))) }
                     }
                 }
             }

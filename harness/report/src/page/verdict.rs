@@ -35,18 +35,24 @@ fn pill(verdict: Verdict) -> Markup {
     html! { span class={ "pill " (class) } { (sign) " " (verdict) } }
 }
 
-/// The verdict in large letters, with its first reason and the most important figures.
-pub(super) fn banner(loaded: &Loaded) -> Markup {
+/// The verdict in large letters, with the finding, or else with its first reason and the most important figures.
+pub(super) fn banner(loaded: &Loaded, finding: Option<Markup>) -> Markup {
     let (class, sign) = appearance(loaded.verdict.as_ref().map(|verdict| verdict.valid));
     html! {
         section.verdict.(class) #verdict {
-            div.word { span.sign aria-hidden="true" { (sign) } span { (word(loaded)) } }
-            p.because {
-                (first_reason(loaded))
-                @if loaded.visualization.is_some() { " " a href=(crate::LINEARIZATION) { "See the timeline." } }
-                @if loaded.space_time { " " a href=(crate::spacetime::PAGE) { "See the space–time diagram." } }
+            div.word {
+                span.sign aria-hidden="true" { (sign) }
+                span { (word(loaded)) }
+                @if loaded.visualization.is_some() { a href=(crate::LINEARIZATION) { "All operations" } }
+                @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram" } }
+                a href="#why" { "All checkers" }
             }
-            dl.figures { (figures(loaded)) }
+            @if let Some(finding) = finding {
+                (finding)
+            } @else {
+                p.because { (first_reason(loaded)) }
+                dl.figures { (figures(loaded)) }
+            }
         }
         @if !loaded.missing.is_empty() || ended_early(loaded).is_some() {
             aside.missing {
@@ -123,15 +129,17 @@ fn longest_gap(loaded: &Loaded) -> Option<String> {
 
 /// Every checker's judgement with its reasons, the worst first.
 pub(super) fn section(loaded: &Loaded) -> Markup {
-    let held = held_invariants(loaded);
+    let (held, shown) =
+        (held_invariants(loaded), crate::finding::Finding::of(loaded).map(|finding| finding.checker));
     html! {
         section #why {
             h2 { "Checkers" }
+            @if shown.is_some() { dl.figures { (figures(loaded)) } br; }
             @match &loaded.verdict {
                 None => p.absent { "This run was not judged." },
                 Some(verdict) => {
                     @for (name, judgement) in by_severity(verdict) {
-                        @if !held.contains(&name.as_str()) { (article(name, judgement)) }
+                        @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown == Some(name))) }
                     }
                     @if !held.is_empty() {
                         article.judgement.valid {
@@ -153,13 +161,20 @@ fn held_invariants(loaded: &Loaded) -> Vec<&str> {
 }
 
 /// One judgement.
-fn article(name: &str, judgement: &Judgement) -> Markup {
+fn article(loaded: &Loaded, name: &str, judgement: &Judgement, is_shown: bool) -> Markup {
     let (class, _) = appearance(Some(judgement.valid));
     html! {
         article.judgement.(class) {
             h3 { (name) " " (pill(judgement.valid)) }
             @for reason in &judgement.reasons { p.reason { (reason) } }
             (details::list(judgement))
+            @if judgement.valid == Verdict::Invalid {
+                p.note {
+                    @if is_shown { a href="#verdict" { "See the picture." } }
+                    @else if loaded.space_time { a href=(crate::spacetime::PAGE) { "See the space–time diagram." } }
+                    @else { a href="#nodes" { "See the nodes and their logs." } }
+                }
+            }
         }
     }
 }

@@ -6,14 +6,13 @@ use ordalia_history::Operation;
 use super::scrolling;
 use crate::format;
 use crate::load::Loaded;
-use crate::plots::Plot;
 use crate::violation::Violation;
 
 /// How many operations are listed from the end of the longest linearization.
 const LISTED: usize = 12;
 
 /// The section, if the history is not linearizable.
-pub(super) fn section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
+pub(super) fn section(loaded: &Loaded) -> Markup {
     let Some(violation) = Violation::of(loaded) else { return html! {} };
     html! {
         section #violation {
@@ -21,7 +20,7 @@ pub(super) fn section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
             dl.facts {
                 @if let Some(key) = &violation.key { (fact("Key", &html! { code { (format::value(key)) } })) }
                 @if let Some(failing) = violation.failing {
-                    (fact("Cannot be linearized", &describe(failing)))
+                    (fact("Cannot be linearized", &describe(loaded, failing)))
                 }
                 @if !violation.states.is_empty() {
                     (fact("State before it", &html! { code { (violation.states.join(" or ")) } }))
@@ -43,8 +42,7 @@ pub(super) fn section(loaded: &Loaded, plot: Option<&Plot>) -> Markup {
                     " is a minimal history with the same failure."
                 }
             }
-            @if let Some(plot) = plot { (plot.figure()) }
-            @if !violation.order.is_empty() { (order(&violation)) }
+            @if !violation.order.is_empty() { (order(loaded, &violation)) }
         }
     }
 }
@@ -55,15 +53,14 @@ fn fact(name: &str, text: &Markup) -> Markup {
 }
 
 /// An operation with its process, node, events and times.
-fn describe(operation: &Operation) -> Markup {
+fn describe(loaded: &Loaded, operation: &Operation) -> Markup {
     html! {
         strong.bad { (format::operation(operation)) }
-        " by process " (operation.process)
-        @if let Some(node) = &operation.node { " via " (node) }
+        " by " (loaded.actor(operation))
         ", events " (operation.invoke_index)
         @if let Some(index) = operation.complete_index { " to " (index) }
-        ", from " (format::time(operation.invoked_ns))
-        @if let Some(end) = operation.completed_ns { " to " (format::time(end)) }
+        ", from " (format::precise_time(operation.invoked_ns))
+        @if let Some(end) = operation.completed_ns { " to " (format::precise_time(end)) }
     }
 }
 
@@ -74,16 +71,21 @@ fn others(violation: &Violation<'_>) -> Option<String> {
         return None;
     }
     let shown: Vec<String> = violation.failing_keys.iter().map(format::value).collect();
-    Some(format!("{}: {}", format::count(count), shown.join(", ")))
+    Some(format!(
+        "{}: {}{}",
+        format::count(count),
+        shown.join(", "),
+        if count > shown.len() as u64 { ", …" } else { "" }
+    ))
 }
 
 /// The end of the longest linearization, as a table.
-fn order(violation: &Violation<'_>) -> Markup {
+fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
     let from = violation.order.len().saturating_sub(LISTED);
     let table = html! {
         table {
             thead { tr {
-                th.number { "position" } th { "operation" } th.number { "process" } th { "node" }
+                th.number { "position" } th { "operation" } th.number { "by" } th { "node" }
                 th.number { "invoked" } th.number { "completed" }
             } }
             tbody {
@@ -91,20 +93,20 @@ fn order(violation: &Violation<'_>) -> Markup {
                     tr {
                         td.number { @if let Some(place) = violation.place(operation) { (format::count(place)) } }
                         td { code { (format::operation(operation)) } }
-                        td.number { (operation.process) }
+                        td.number { (loaded.client(operation.process)) }
                         td { (operation.node.as_deref().unwrap_or("–")) }
-                        td.number { (format::time(operation.invoked_ns)) }
-                        td.number { (operation.completed_ns.map_or("never".to_owned(), format::time)) }
+                        td.number { (format::precise_time(operation.invoked_ns)) }
+                        td.number { (operation.completed_ns.map_or("never".to_owned(), format::precise_time)) }
                     }
                 }
                 @if let Some(failing) = violation.failing {
                     tr.bad {
                         td.number { "✕" }
                         td { code { (format::operation(failing)) } }
-                        td.number { (failing.process) }
+                        td.number { (loaded.client(failing.process)) }
                         td { (failing.node.as_deref().unwrap_or("–")) }
-                        td.number { (format::time(failing.invoked_ns)) }
-                        td.number { (failing.completed_ns.map_or("never".to_owned(), format::time)) }
+                        td.number { (format::precise_time(failing.invoked_ns)) }
+                        td.number { (failing.completed_ns.map_or("never".to_owned(), format::precise_time)) }
                     }
                 }
             }

@@ -17,16 +17,16 @@ use crate::format;
 use crate::palette::{self, Ink};
 use crate::quantiles::round_step;
 
-/// The width of every plot, in pixels.
-const WIDTH: f64 = 1080.0;
+/// The width of every plot, in pixels. A file has twice this size, so its text can be read at half size.
+const WIDTH: f64 = 840.0;
 /// The left edge of the plotting area. The labels of the vertical axis are to the left of it.
 pub const LEFT: f64 = 76.0;
 /// The right edge of the plotting area.
-pub const RIGHT: f64 = WIDTH - 14.0;
+pub const RIGHT: f64 = WIDTH - 30.0;
 /// The height of the labels of the time axis.
 const BOTTOM: f64 = 34.0;
 /// The height of the legend.
-const LEGEND: f64 = 26.0;
+const LEGEND: f64 = 36.0;
 /// The height of a row of fault labels: a text with a bar below.
 const ROW: f64 = 20.0;
 /// The font size of small text.
@@ -183,10 +183,11 @@ impl Frame {
     fn time_axis(&self) -> Axis {
         let fine = self.end_ns - self.start_ns < 1.5e9;
         let label: fn(f64) -> String = match fine {
+            true if self.end_ns - self.start_ns < 1e7 => |ns| format::precise_time(ns as u64),
             true => |ns| format!("{:.3} s", ns / 1e9),
             false => |ns| format!("{} s", (ns / 1e8).round() / 10.0),
         };
-        Axis::round(self.start_ns, self.end_ns, if fine { 8.0 } else { 11.0 }, label)
+        Axis::round(self.start_ns, self.end_ns, if fine { 6.0 } else { 11.0 }, label)
     }
 
     /// Draws the axes and what `draw` adds with plotters; returns the SVG elements without the root element.
@@ -251,18 +252,8 @@ impl Frame {
         above: &Markup,
     ) -> Result<String, ReportError> {
         let chart = self.chart(y, draw).map_err(|message| ReportError::Plot { plot, message })?;
-        let (width, height) = (WIDTH, self.bottom() + BOTTOM);
-        let drawing = html! {
-            svg xmlns="http://www.w3.org/2000/svg" width=(width) height=(height) font-family="sans-serif"
-                viewBox=(format!("0 0 {width} {height}")) role="img" {
-                rect width=(width) height=(height) fill=(palette::SURFACE.hex()) {}
-                (self.bands())
-                // plotters wrote this element, and it escapes all text.
-                (PreEscaped(chart))
-                (above)
-            }
-        };
-        Ok(drawing.into_string())
+        // plotters wrote the chart, and it escapes all text.
+        Ok(svg(self.bottom() + BOTTOM, &html! { (self.bands()) (PreEscaped(chart)) (above) }))
     }
 
     /// The bands of the faults, each with a label and a bar above the plot.
@@ -287,18 +278,21 @@ impl Frame {
     }
 }
 
-/// The legend, in the top row.
+/// The legend, in one or two rows at the top.
 pub fn legend(entries: &[(String, Ink, Mark)]) -> Markup {
-    let mut x = LEFT;
+    let (mut x, mut y) = (LEFT, 10.0);
     let mut placed = Vec::new();
     for (text, ink, mark) in entries {
-        placed.push((x, text, ink, *mark));
-        x += 16.0 + text_width(text, 12.0) + 16.0;
+        if x + 15.0 + text_width(text, 12.0) > WIDTH {
+            (x, y) = (LEFT, y + 16.0);
+        }
+        placed.push((x, y, text, ink, *mark));
+        x += 16.0 + text_width(text, 12.0) + 6.0;
     }
     html! {
-        @for (x, text, ink, mark) in placed {
-            (sign(mark, x + 5.0, 10.0, *ink))
-            text x=(px(x + 15.0)) y="14" font-size="12" fill=(palette::TEXT.hex()) { (text) }
+        @for (x, y, text, ink, mark) in placed {
+            (sign(mark, x + 5.0, y, *ink))
+            text x=(px(x + 15.0)) y=(y + 4.0) font-size="12" fill=(palette::TEXT.hex()) { (text) }
         }
     }
 }
@@ -335,4 +329,22 @@ pub fn triangle(x: f64, y: f64, r: f64) -> String {
 pub fn px(at: f64) -> String {
     let text = format!("{at:.1}");
     text.strip_suffix(".0").map_or(text.clone(), str::to_owned)
+}
+
+/// The root element of a plot.
+pub(crate) fn svg(height: f64, content: &Markup) -> String {
+    let drawing = html! {
+        svg xmlns="http://www.w3.org/2000/svg" width=(2.0 * WIDTH) height=(2.0 * height) font-family="sans-serif"
+            viewBox=(format!("0 0 {WIDTH} {height}")) role="img" {
+            rect width=(WIDTH) height=(height) fill=(palette::SURFACE.hex()) {}
+            (content)
+        }
+    };
+    drawing.into_string()
+}
+
+/// A drawing with a legend of those entries whose colours it has.
+pub fn with_legend(entries: &[(String, Ink, Mark)], drawing: &Markup) -> Markup {
+    let used: Vec<_> = entries.iter().filter(|(_, ink, _)| drawing.0.contains(&ink.hex())).cloned().collect();
+    html! { (legend(&used)) (drawing) }
 }

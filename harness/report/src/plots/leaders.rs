@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 
 use super::Plot;
-use super::frame::{Axis, Frame, LEFT, Mark, SMALL, legend, px};
+use super::frame::{Axis, Frame, LEFT, Mark, SMALL, px, with_legend};
 use crate::ReportError;
 use crate::bands::text_width;
 use crate::format;
@@ -23,7 +23,7 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     }
     let height = nodes.len() as f64 * ROW;
     let frame = Frame::new(0, loaded.end_ns, height, &loaded.windows);
-    let legend = legend(&[
+    let entries = [
         ("leader".to_owned(), palette::LEADER, Mark::Block),
         ("follower".to_owned(), palette::FOLLOWER, Mark::Block),
         ("candidate".to_owned(), palette::CANDIDATE, Mark::Block),
@@ -31,9 +31,8 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
         ("paused".to_owned(), palette::PAUSE, Mark::Block),
         ("killed".to_owned(), palette::KILL, Mark::Block),
         ("no answer".to_owned(), palette::SILENT, Mark::Block),
-    ]);
+    ];
     let above = html! {
-        (legend)
         @for (position, node) in nodes.iter().enumerate() {
             @let y = frame.top() + position as f64 * ROW;
             @let segments = segments(*node, &loaded.status, &outages, loaded.end_ns);
@@ -45,7 +44,9 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     let y = Axis::new(0.0, 1.0, Vec::new(), |_| String::new());
     let caption = "The role that each node reported, with the number of its term. Killed and paused come from the \
                    faults. Between two samples the first one counts.";
-    frame.plot("leaders.svg", "Roles by node", caption.to_owned(), y, &above).map(Some)
+    frame
+        .plot("leaders.svg", "Roles by node", caption.to_owned(), y, &with_legend(&entries, &above))
+        .map(Some)
 }
 
 /// A span of one state, with the term if there is room.

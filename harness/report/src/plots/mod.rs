@@ -6,9 +6,9 @@ pub(crate) mod curve;
 pub(crate) mod frame;
 mod latency_over_time;
 mod leaders;
+pub(crate) mod png;
 mod raw_latency;
 mod throughput_over_time;
-mod violation_timeline;
 
 use maud::{Markup, PreEscaped, html};
 
@@ -26,7 +26,7 @@ pub struct Plot {
     pub(crate) title: &'static str,
     /// Its caption, in one or two sentences.
     pub(crate) caption: String,
-    svg: String,
+    pub(crate) svg: String,
 }
 
 impl Plot {
@@ -52,7 +52,7 @@ impl Plot {
 /// All plots for which the run has data, in the order of the page.
 pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
     let plots = [
-        violation_timeline::draw(loaded)?,
+        crate::finding::Finding::of(loaded).as_ref().map(crate::finding::timeline::draw),
         raw_latency::draw(loaded)?,
         latency_over_time::draw(loaded, Basis::Invocation)?,
         latency_over_time::draw(loaded, Basis::Intended)?,

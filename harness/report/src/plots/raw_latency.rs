@@ -63,7 +63,12 @@ fn above(names: &[String], dots: &[Dot]) -> Markup {
     for (position, name) in names.iter().enumerate() {
         entries.push((format::shorten(name, 20), palette::operation(name, position), Mark::Block));
     }
-    for (text, mark) in [("ok", Mark::Dot), ("fail", Mark::Cross), ("info (unknown)", Mark::Triangle)] {
+    let shapes = [("ok", Mark::Dot), ("fail", Mark::Cross), ("info (unknown)", Mark::Triangle)]
+        .into_iter()
+        .enumerate();
+    for (_, (text, mark)) in
+        shapes.filter(|(outcome, _)| dots.iter().any(|dot| dot.series % OUTCOMES.len() == *outcome))
+    {
         entries.push((text.to_owned(), palette::MUTED, mark));
     }
     html! {

@@ -7,26 +7,6 @@ class Diagram extends Lanes {
     this.goFocus();
   }
 
-  draw() {
-    if (this.waiting || this.a === undefined) return;
-    this.waiting = true;
-    requestAnimationFrame(() => { this.waiting = false; this.paint(); });
-  }
-
-  context(canvas, height) {
-    const scale = window.devicePixelRatio || 1, width = canvas.parentElement.clientWidth;
-    canvas.style.height = `${height}px`;
-    if (canvas.width !== Math.round(width * scale) || canvas.height !== Math.round(height * scale)) {
-      canvas.width = Math.round(width * scale);
-      canvas.height = Math.round(height * scale);
-    }
-    const g = canvas.getContext("2d");
-    g.setTransform(scale, 0, 0, scale, 0, 0);
-    g.clearRect(0, 0, width, height);
-    g.textBaseline = "middle";
-    return [g, width];
-  }
-
   paint() {
     const [g, width] = this.context(this.canvas, this.height);
     this.g = g;
@@ -48,30 +28,6 @@ class Diagram extends Lanes {
     this.paintNames();
     this.paintOverview();
     $("range").textContent = [this.a, this.b].map((t) => time(t, (this.b - this.a) / 100, Math.abs(this.b))).join(" to ");
-  }
-
-  font(size, weight = 400) { this.g.font = `${weight} ${size}px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif`; }
-
-  measure(text) {
-    const name = `${this.g.font}|${text}`;
-    let width = this.widths.get(name);
-    if (width === undefined) {
-      if (this.widths.size > 20000) this.widths.clear();
-      this.widths.set(name, (width = this.g.measureText(text).width));
-    }
-    return width;
-  }
-
-  /** Draws a text, shortened to the room available. */
-  label(text, x, y, room, colour) {
-    const width = this.measure(text);
-    if (width > room) {
-      const fits = Math.floor((text.length * room) / width) - 1;
-      if (fits < 3) return;
-      text = `${text.slice(0, fits)}…`;
-    }
-    this.g.fillStyle = colour;
-    this.g.fillText(text, x, y);
   }
 
   paintGrid() {
@@ -100,7 +56,7 @@ class Diagram extends Lanes {
     this.data.faults.forEach((fault, i) => {
       const a = Math.max(GUTTER, this.x(fault.start)), b = Math.min(this.width, this.x(fault.end ?? this.data.end));
       if (b < GUTTER || a > this.width) return;
-      const colour = ink[fault.kind] ?? ink.other, y = 6 + this.faultRow[i] * 16;
+      const colour = ink[fault.colour], y = 6 + this.faultRow[i] * 16;
       g.fillStyle = colour;
       g.globalAlpha = 0.07;
       g.fillRect(a, y, Math.max(1, b - a), this.height - FOOT - y);
@@ -216,7 +172,8 @@ class Diagram extends Lanes {
         g.strokeRect(x1, y, x2 - x1, height);
       }
       const left = Math.max(x1, GUTTER) + 5;
-      this.label(this.callText(i), left, y + height / 2 + 0.5, Math.min(x2, this.width) - left - 2, i === stuck ? ink.surface : ink.text);
+      if (key && x2 - left < 60) this.label(this.callText(i), x2 + 5, y + height / 2 + 0.5, 200, i === stuck ? ink.bad : ink.text);
+      else this.label(this.callText(i), left, y + height / 2 + 0.5, Math.min(x2, this.width) - left - 2, i === stuck ? ink.surface : ink.text);
       g.globalAlpha = 1;
     }
   }
@@ -440,7 +397,7 @@ class Diagram extends Lanes {
     const most = bins.reduce((a, b) => Math.max(a, b), 1);
     for (const fault of this.data.faults) {
       const from = Math.max(GUTTER, x(fault.start)), to = Math.min(width - 6, x(fault.end ?? end));
-      g.fillStyle = ink[fault.kind] ?? ink.other;
+      g.fillStyle = ink[fault.colour];
       g.globalAlpha = 0.2;
       g.fillRect(from, 0, Math.max(1, to - from), OVERVIEW);
     }

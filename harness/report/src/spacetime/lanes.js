@@ -20,8 +20,9 @@ function distance(x, y, x1, y1, x2, y2) {
   return Math.hypot(x - x1 - along * dx, y - y1 - along * dy);
 }
 
-class Lanes {
+class Lanes extends Picture {
   constructor(data) {
+    super();
     const { events: m, arrows, calls } = data;
     this.data = data;
     this.lanes = data.lanes.length;
@@ -37,7 +38,6 @@ class Lanes {
     this.hover = null;
     this.canvas = $("diagram");
     this.overview = $("overview");
-    this.widths = new Map();
     this.readColours();
     this.arrange();
     this.flight = this.usualFlight();
@@ -88,14 +88,8 @@ class Lanes {
       rows[row] = this.endOf(i);
       return row;
     });
-    const taken = [];
-    this.faultRow = faults.map((fault) => {
-      let row = taken.findIndex((end) => end <= fault.start);
-      if (row < 0) row = Math.min(taken.length, 3);
-      taken[row] = fault.end ?? Infinity;
-      return row;
-    });
-    let y = 6 + taken.length * 16 + 24;
+    this.faultRow = faultRows(faults);
+    let y = 6 + new Set(this.faultRow).size * 16 + 24;
     this.laneY = [];
     for (let node = 0; node < nodes; node++) {
       this.laneY.push(y + BAND / 2);
@@ -121,16 +115,20 @@ class Lanes {
     this.draw();
   }
 
-  zoom(factor, around = (this.a + this.b) / 2) { this.look(around - (around - this.a) * factor, around + (this.b - around) * factor); }
-  pan(share) { const by = (this.b - this.a) * share; this.look(this.a + by, this.b + by); }
+  /** Shows the end of the failure: as much of it as can be read, and never an empty part. */
+  goFocus(most = 400) {
+    const { focus, stuck, calls } = this.data;
+    const b = stuck >= 0 && calls.length[stuck] >= 0 ? this.endOf(stuck) : focus[1];
+    const times = this.at.filter((_, event) => this.isShown(event));
+    const last = Math.max(first(times.length, (i) => times[i] > b), Math.min(times.length, 12)) - 1;
+    const before = (events) => times[Math.max(0, last - events)] ?? focus[0];
+    const a = Math.min(Math.max(focus[0], before(most)), before(6), stuck >= 0 ? this.invokedAt[stuck] : b);
+    this.around(a, Math.max(b, times[last] ?? b), 0.07);
+  }
 
-  /** Shows the failure; if it spans a long time, its end. */
-  goFocus() {
-    let [a, b] = this.data.focus;
-    const stuck = this.data.stuck;
-    if (stuck >= 0) b = Math.max(b, this.endOf(stuck));
-    a = Math.max(a, b - 1.5e9);
-    const margin = Math.max((b - a) * 0.07, 2e5);
+  /** Shows a span of time, with a margin that is a share of it. */
+  around(a, b, share) {
+    const margin = Math.max((b - a) * share, 1e4);
     this.look(a - margin, b + margin);
   }
 

@@ -14,7 +14,7 @@ mod shiviz;
 mod states;
 mod window;
 
-use ordalia_record::{RunFolder, TraceEvent};
+use ordalia_record::RunFolder;
 
 use crate::format::many;
 use crate::load::Loaded;
@@ -47,30 +47,34 @@ const MOST_FOR_SHIVIZ: usize = 3_000;
 
 /// Writes the diagram into the report's folder if the run has a trace, and returns whether it did. A trace that
 /// cannot be read is noted in `loaded.missing`.
-pub(crate) fn draw(run: &RunFolder, loaded: &mut Loaded) -> Result<bool, ReportError> {
+pub(crate) fn draw(
+    run: &RunFolder,
+    loaded: &mut Loaded,
+    reporter: &crate::Reporter<'_>,
+) -> Result<bool, ReportError> {
     let path = run.trace();
     if !path.exists() {
         return Ok(false);
     }
-    let trace: Vec<TraceEvent> = loaded.lines(&path, "an event of the trace");
-    if trace.is_empty() {
+    loaded.trace = loaded.lines(&path, "an event of the trace");
+    if loaded.trace.is_empty() {
         return Ok(false);
     }
-    let diagram = Diagram::of(&trace, &loaded.nodes(), load_start(loaded, &trace));
+    let diagram = Diagram::of(&loaded.trace, &loaded.nodes(), loaded.load_start());
     let (events, processes) = (diagram.events.len(), diagram.lanes.count());
     if events.saturating_mul(processes) > MOST_CLOCKS_OF_RUN {
         let size = format!("{} of {processes} nodes and clients", many(events, "event"));
         loaded.missing.push(format!("There is no space–time diagram, because the run is too large: {size}."));
         return Ok(false);
     }
-    let (page, log) = render(loaded, &diagram);
+    let (page, log) = render(loaded, reporter, &diagram);
     write(&run.report().join(PAGE), &page)?;
     write(&run.report().join(SHIVIZ), &log)?;
     Ok(true)
 }
 
 /// The page, and the file for ShiViz.
-fn render(loaded: &Loaded, diagram: &Diagram) -> (String, String) {
+fn render(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram) -> (String, String) {
     let clocks = Clocks::of(diagram.lanes.count(), &diagram.steps);
     let focus = focus(loaded);
     let times: Vec<i64> = diagram.events.iter().map(|event| event.at).collect();
@@ -83,16 +87,7 @@ fn render(loaded: &Loaded, diagram: &Diagram) -> (String, String) {
         }
         most /= 2;
     };
-    let page = page::render(loaded, diagram, &focus, &shown, &data).into_string();
+    let page = page::render(loaded, reporter, diagram, &focus, &shown, &data).into_string();
     let for_shiviz = cut(&times, focus.start, focus.end, MOST_FOR_SHIVIZ);
     (page, shiviz::log(diagram, for_shiviz))
-}
-
-/// When the load began, in nanoseconds since the start of the simulation. The first operation has a time on both
-/// clocks: in the history and in the trace. Without operations the load begins with the simulation.
-fn load_start(loaded: &Loaded, trace: &[TraceEvent]) -> u64 {
-    use ordalia_record::Happened::Asked;
-    let first = trace.iter().find(|event| matches!(event.what, Asked { .. }));
-    let invoked = loaded.operations.first().map_or(0, |operation| operation.invoked_ns);
-    first.map_or(0, |event| event.at.saturating_sub(invoked))
 }

@@ -9,6 +9,7 @@ use super::data::extent;
 use super::diagram::Diagram;
 use super::window::Focus;
 use super::{PAGE, SHIVIZ, shiviz};
+use crate::finding::{Finding, page::sentences};
 use crate::format::{self, many};
 use crate::load::Loaded;
 use crate::palette;
@@ -30,6 +31,7 @@ const SCRIPT: &str = concat!(
 /// The whole page. `packed` is what the script draws.
 pub(super) fn render(
     loaded: &Loaded,
+    reporter: &crate::Reporter<'_>,
     diagram: &Diagram,
     focus: &Focus,
     shown: &Range<usize>,
@@ -48,7 +50,7 @@ pub(super) fn render(
             }
             body {
                 main {
-                    (header(loaded, diagram, &title))
+                    (header(loaded, reporter, diagram, &title))
                     (picture(focus, diagram, shown))
                     (notes())
                 }
@@ -60,7 +62,7 @@ pub(super) fn render(
 }
 
 /// The heading, with the first reason of the verdict.
-fn header(loaded: &Loaded, diagram: &Diagram, title: &str) -> Markup {
+fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, title: &str) -> Markup {
     let valid = loaded.verdict.as_ref().map(|verdict| verdict.valid);
     let (class, sign, word) = match valid {
         Some(Verdict::Valid) => ("valid", "✓", "valid"),
@@ -84,7 +86,9 @@ fn header(loaded: &Loaded, diagram: &Diagram, title: &str) -> Markup {
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                 }
             }
-            @if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(reason, 600)) } }
+            @if let Some(finding) = Finding::of(loaded) {
+                div.because { (sentences(&finding, reporter)) }
+            } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(reason, 600)) } }
         }
     }
 }
@@ -114,7 +118,7 @@ pub(super) fn cut_sentence(diagram: &Diagram, shown: &Range<usize>) -> Option<St
 
 /// A time, which may be before the start of the load.
 fn seconds(ns: i64) -> String {
-    format!("{:.3} s", ns as f64 / 1e9)
+    format!("{:.6} s", ns as f64 / 1e9)
 }
 
 /// The canvas with its controls.
@@ -122,11 +126,11 @@ fn picture(focus: &Focus, diagram: &Diagram, shown: &Range<usize>) -> Markup {
     let button = |action: &str, label: &str, title: &str| {
         html! { button type="button" data-do=(action) title=(title) { (label) } }
     };
-    let first = if focus.stuck.is_some() { "Failure" } else { "Start" };
+    let first = if focus.is_failure { "Failure" } else { "Start" };
     html! {
         section #picture {
             @if let Some(cut) = cut_sentence(diagram, shown) { p #cut.note { (cut) } }
-            p.note { "Shown first: " (focus.what) ", from " (seconds(focus.start)) " to " (seconds(focus.end)) "." }
+            p.note { "Shown first: " (focus.what) "." }
             div.bar {
                 (button("failure", first, "go to this place and select the failing operation, if there is one (F)"))
                 (button("setter", "Missed operation", "select the operation whose effect the failing one should have seen (S)"))

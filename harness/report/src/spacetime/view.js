@@ -72,6 +72,7 @@ function showTip(diagram, thing, event) {
 /** Shows the selected event, its clocks, and the last event of each process in its causal past. */
 function showChosen(diagram) {
   const box = $("chosen"), { data, chosen } = diagram;
+  listColours(diagram);
   if (chosen < 0) {
     box.replaceChildren(element("p", "Click an event, a message or an operation to see its causal past and future.", { class: "absent" }));
     return;
@@ -127,7 +128,7 @@ function listFilters(diagram) {
   for (const [name, label] of Object.entries(others)) add(label, `show or hide ${label}`, diagram.ink.muted, () => !diagram.off.has(name), flip(diagram.off, name));
 }
 
-function listColours({ ink, data }) {
+function listColours({ ink, data, chosen }) {
   const box = $("legend");
   box.replaceChildren();
   const add = (text, colour, kind = "") => {
@@ -142,13 +143,14 @@ function listColours({ ink, data }) {
   add(roles.has("follower") ? "follower" : "up", ink.follower, "band");
   if (data.spans.condition.includes(2)) add("paused", ink.pause, "stripes");
   if (data.spans.condition.includes(0)) add("down", ink.fail, "dashes");
-  add("message", ink.teal, "line");
+  add("message: in the colour of its kind above", ink.muted, "line");
   if (data.arrows.delivery.includes(LOST)) add("lost", ink.bad, "crossed");
-  if (data.arrows.delivery.includes(DELAYED)) add("delivered late", ink.teal, "dashes");
-  add("operation: ok", ink.ok);
+  if (data.arrows.delivery.includes(DELAYED)) add("delivered late", ink.muted, "dashes");
+  if (data.calls.outcome.includes(0)) add("operation: ok", ink.ok);
   if (data.calls.outcome.includes(1)) add("failed", ink.fail);
   if (data.calls.outcome.includes(2)) add("unknown", ink.info);
   if (data.stuck >= 0) add("cannot be linearized", ink.bad);
+  if (chosen < 0) return;
   add("causal past", ink.blue, "band");
   add("causal future", ink.orange, "band");
 }
@@ -190,9 +192,9 @@ function listenToMouse(diagram) {
 
 /** Buttons and keys. */
 function listen(diagram) {
-  const { data } = diagram, chooseCall = (call) => { diagram.goFocus(); diagram.choose(eventOf(diagram, { call })); };
+  const { data } = diagram, chooseCall = (call) => { diagram.around(diagram.invokedAt[call], diagram.endOf(call), 1.5); diagram.choose(eventOf(diagram, { call })); };
   const actions = {
-    failure: () => (data.stuck >= 0 ? chooseCall(data.stuck) : diagram.goFocus()),
+    failure: () => (data.stuck >= 0 ? chooseCall(data.stuck) : diagram.goFocus(40)),
     setter: () => chooseCall(data.setter),
     all: () => diagram.look(data.start, data.end), clear: () => diagram.choose(-1),
     in: () => diagram.zoom(0.6), out: () => diagram.zoom(1 / 0.6), left: () => diagram.pan(-0.2), right: () => diagram.pan(0.2),

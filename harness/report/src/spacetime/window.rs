@@ -14,6 +14,7 @@ pub(super) struct Focus {
     pub end: i64,
     /// What happens there. It follows the words "shown first: ".
     pub what: String,
+    pub is_failure: bool,
     /// The operation that cannot be linearized and the one that set the state before it, as positions in the history.
     pub stuck: Option<usize>,
     pub setter: Option<usize>,
@@ -29,7 +30,11 @@ const CALM_NS: i64 = 400_000_000;
 /// before a node exited unexpectedly or before an invalid run ended. Of a valid run: its first fault, or the start of
 /// the load.
 pub(super) fn focus(loaded: &Loaded) -> Focus {
-    linearizability(loaded).or_else(|| death(loaded)).or_else(|| end(loaded)).unwrap_or_else(|| calm(loaded))
+    linearizability(loaded)
+        .or_else(|| death(loaded))
+        .or_else(|| finding(loaded))
+        .or_else(|| end(loaded))
+        .unwrap_or_else(|| calm(loaded))
 }
 
 fn time(ns: u64) -> i64 {
@@ -53,7 +58,17 @@ fn linearizability(loaded: &Loaded) -> Option<Focus> {
     let set = setter.and_then(|at| loaded.operations.get(at)).map_or(start, |setter| setter.invoked_ns);
     let start = time(start.min(set).min(operation.invoked_ns));
     let what = "the operations that contradict each other".to_owned();
-    Some(Focus { start, end: time(end), what, stuck: key.stuck, setter })
+    Some(Focus { start, end: time(end), what, is_failure: true, stuck: key.stuck, setter })
+}
+
+fn finding(loaded: &Loaded) -> Option<Focus> {
+    let finding = crate::finding::Finding::of(loaded).filter(|finding| finding.is_timed)?;
+    let focus = before(time(finding.end_ns), format!("the violation of {}", finding.checker));
+    Some(if finding.start_ns < finding.end_ns {
+        Focus { start: time(finding.start_ns), ..focus }
+    } else {
+        focus
+    })
 }
 
 fn death(loaded: &Loaded) -> Option<Focus> {
@@ -77,11 +92,11 @@ fn calm(loaded: &Loaded) -> Focus {
     let start = fault.map_or(0, |fault| time(fault.start_ns).saturating_sub(CALM_NS / 4));
     let what =
         fault.map_or("the beginning of the load".to_owned(), |fault| format!("the fault {}", fault.label));
-    Focus { start, end: start.saturating_add(CALM_NS), what, stuck: None, setter: None }
+    Focus { start, end: start.saturating_add(CALM_NS), what, is_failure: false, stuck: None, setter: None }
 }
 
 fn before(end: i64, what: String) -> Focus {
-    Focus { start: end.saturating_sub(LEAD_NS), end, what, stuck: None, setter: None }
+    Focus { start: end.saturating_sub(LEAD_NS), end, what, is_failure: true, stuck: None, setter: None }
 }
 
 /// Chooses at most `most` events from their sorted times: those from `start` to `end`, and around them three before for

@@ -4,6 +4,7 @@
 //! and ends. Faults may overlap: a node that two faults have killed is restarted when the second one ends, and the
 //! changes of a link add up.
 
+mod agenda;
 mod liars;
 mod links;
 mod packets;
@@ -17,11 +18,12 @@ use futures_util::future::join_all;
 use ordalia_history::FaultPhase;
 use ordalia_node::byzantine::Order;
 use ordalia_record::FaultRecord;
-use ordalia_schedule::{Injection, Schedule, TimedFault};
+use ordalia_schedule::{Injection, TimedFault};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
+pub(crate) use agenda::Agenda;
 use links::Links;
 use packets::{Change, Filter};
 use processes::Processes;
@@ -35,7 +37,7 @@ const SIMULATED: &str =
 
 /// The result of beginning or ending a fault.
 #[derive(Clone, Debug, Default)]
-struct Effect {
+pub(crate) struct Effect {
     /// Whether the fault was effective, if that is known.
     effective: Option<bool>,
     evidence: Value,
@@ -64,8 +66,9 @@ impl Effect {
 
 /// Executes one schedule.
 pub(crate) struct Nemesis<'a> {
-    world: &'a World<'a>,
-    journal: &'a Journal,
+    pub world: &'a World<'a>,
+    pub journal: &'a Journal,
+    pub agenda: Agenda<'a>,
     start: Instant,
     stop: watch::Receiver<bool>,
     processes: Processes<'a>,
@@ -78,6 +81,7 @@ impl<'a> Nemesis<'a> {
     pub(crate) fn new(
         world: &'a World<'a>,
         journal: &'a Journal,
+        agenda: Agenda<'a>,
         start: std::time::Instant,
         stop: watch::Receiver<bool>,
     ) -> Self {
@@ -86,6 +90,7 @@ impl<'a> Nemesis<'a> {
         Self {
             world,
             journal,
+            agenda,
             start: start.into(),
             stop,
             processes,
@@ -95,8 +100,8 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Executes all faults. Each is healed at its end, or when the nemesis is stopped.
-    pub(crate) async fn run(&self, schedule: &Schedule) -> io::Result<()> {
-        let faults = schedule.faults.iter().map(|fault| self.run_fault(fault));
+    pub(crate) async fn run(&self) -> io::Result<()> {
+        let faults = self.agenda.planned.faults.iter().map(|fault| self.run_fault(fault));
         join_all(faults).await.into_iter().collect()
     }
 
@@ -107,21 +112,50 @@ impl<'a> Nemesis<'a> {
         if self.stopped_before(begin).await {
             return Ok(());
         }
+        let fault = &self.agenda.due(fault);
         let Some(injection) = self.wait_until_due(fault, end).await else {
             return self.skip(fault);
         };
         let label = fault.label(Some(&injection));
-        self.note(fault, FaultPhase::Start, &label, Some(&injection), Effect::default())?;
-        let effect = self.begin(fault.id, &injection).await;
-        self.note(fault, FaultPhase::Started, &label, None, effect)?;
-        let (left, mut effects) = self.end_in_steps(fault, injection, end).await;
-        self.note(fault, FaultPhase::Heal, &label, None, Effect::default())?;
-        let mut effect = self.end(fault.id, &left).await;
+        self.inject(fault, &injection).await?;
+        let (left, effects) = self.end_in_steps(fault, injection, end).await;
+        self.lift(fault, &label, &left, effects).await.map(drop)
+    }
+
+    /// Milliseconds since the start of the load.
+    pub(crate) fn now_ms(&self) -> u64 {
+        ordalia_plan::span::in_ms(self.start.elapsed())
+    }
+
+    /// Begins a fault and records that. Returns what went wrong with it.
+    pub(crate) async fn inject(
+        &self,
+        fault: &TimedFault,
+        injection: &Injection,
+    ) -> io::Result<Option<String>> {
+        let label = fault.label(Some(injection));
+        self.note(fault, FaultPhase::Start, &label, Some(injection), Effect::default())?;
+        let effect = self.begin(fault.id, injection).await;
+        let problem = effect.error.clone();
+        self.note(fault, FaultPhase::Started, &label, None, effect).map(|()| problem)
+    }
+
+    /// Ends what is left of a fault, and records that with the effects of earlier steps. Returns what went wrong with it.
+    pub(crate) async fn lift(
+        &self,
+        fault: &TimedFault,
+        label: &str,
+        left: &Injection,
+        mut effects: Vec<Effect>,
+    ) -> io::Result<Option<String>> {
+        self.note(fault, FaultPhase::Heal, label, None, Effect::default())?;
+        let mut effect = self.end(fault.id, left).await;
         if !effects.is_empty() {
             effects.push(effect);
             effect = Effect::gather(effects);
         }
-        self.note(fault, FaultPhase::Healed, &label, None, effect)
+        let problem = effect.error.clone();
+        self.note(fault, FaultPhase::Healed, label, None, effect).map(|()| problem)
     }
 
     /// Waits until the end of a fault. If it ends for one node after the other, all nodes but the last are healed by

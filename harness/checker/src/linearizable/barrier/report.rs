@@ -179,7 +179,13 @@ impl Report<'_> {
             judgement.detail("failing_keys", names);
             self.describe(first, judgement);
             if !others.is_empty() {
-                judgement.because(Verdict::Invalid, format!("{} more keys fail", others.len()));
+                judgement.because(
+                    Verdict::Invalid,
+                    format!(
+                        "also not linearizable: {}",
+                        ordalia_verdict::text::many(others.len(), "other key")
+                    ),
+                );
             }
         }
     }

@@ -18,9 +18,9 @@ use crate::args::{BenchArgs, processors};
 use crate::commands::table::table;
 use crate::exit::{Failure, Outcome};
 use crate::mutants::{Mutant, ROUND, run_seed};
-use crate::progress::Counter;
 use crate::streams::stdout;
 use crate::test::{Searched, SimTests};
+use crate::view::{Tally, View};
 
 /// One search: for a planted bug, until it is found or the events are used up, or for states if there is none.
 struct Search<'a> {
@@ -80,14 +80,14 @@ fn run_all(
     run: impl Fn(&Search<'_>) -> Result<Total, Failure> + Sync,
 ) -> Result<[Total; 2], Failure> {
     let all = searches.len() as u64;
-    let counter = Counter::new(false, all);
+    let view = View::new("bench", true);
     let (mut totals, mut done, mut broken) = ([Total::default(); 2], 0, None);
     let run = |at: u64| run(&searches[at as usize]);
     sweep(0..all, processors(), &AtomicBool::new(false), run, |at, result| match result {
         Ok(found) => {
             totals[usize::from(searches[at as usize].vary)].add(&found);
             done += 1;
-            counter.update(done, "searches");
+            view.count(Tally::of(done, all, "round"));
             Go::On
         }
         Err(failure) => {

@@ -1,19 +1,15 @@
 //! The progress of a campaign.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, ProgressStyle};
 use ordalia_campaign::{Cell, Job, JobResult, Limits, Watcher};
 use ordalia_checker::Verdict;
 use ordalia_plan::{Mode, span};
-use ordalia_verdict::text::{one_line, printable};
 
-use crate::streams::{is_live, note};
-
-/// The time between two plain lines of progress.
-const PLAIN_PERIOD: Duration = Duration::from_secs(5);
+use crate::streams::{lock, note};
+use crate::view::{Tally, View};
 
 /// The estimated time of a real test beyond its load, until the first test is done: start, heal, final phase, report.
 const REAL_EXTRA_MS: u64 = 5_000;
@@ -21,10 +17,9 @@ const REAL_EXTRA_MS: u64 = 5_000;
 /// How many running jobs a line names.
 const NAMED: usize = 2;
 
-/// A live progress line, or plain lines without a terminal or with `--plain`. Findings are printed at once. Everything
-/// goes to the standard error.
+/// Shows the progress. Findings are only counted, because the summary describes them.
 pub struct Display {
-    bar: Option<ProgressBar>,
+    view: View,
     state: Mutex<State>,
 }
 
@@ -38,7 +33,7 @@ struct State {
     sim: Estimate,
     real: Estimate,
     deadline: Option<Instant>,
-    last_printed: Option<Instant>,
+    findings: BTreeMap<String, u64>,
 }
 
 /// Estimates the remaining time of the simulated tests, or of the real ones.
@@ -74,49 +69,17 @@ impl Estimate {
 impl Display {
     /// The display for a campaign that is about to start.
     pub fn new(plain: bool) -> Self {
-        let bar = is_live(plain).then(|| {
-            let bar = ProgressBar::new(0);
-            if let Ok(style) = ProgressStyle::with_template("{bar:24} {wide_msg}") {
-                bar.set_style(style);
-            }
-            bar
-        });
-        Self { bar, state: Mutex::default() }
+        Self { view: View::new("campaign", plain), state: Mutex::default() }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn show(&self, state: &mut State) {
-        match &self.bar {
-            Some(bar) => {
-                bar.set_position(state.done);
-                bar.set_message(one_line(&state.line()));
-            }
-            None if state.last_printed.is_none_or(|last| last.elapsed() >= PLAIN_PERIOD) => {
-                state.last_printed = Some(Instant::now());
-                note!("{}", state.line());
-            }
-            None => {}
-        }
-    }
-}
-
-impl Drop for Display {
-    fn drop(&mut self) {
-        if let Some(bar) = &self.bar {
-            bar.finish_and_clear();
-        }
+        lock(&self.state)
     }
 }
 
 impl Watcher for Display {
     fn note(&self, text: &str) {
-        match &self.bar {
-            Some(bar) => bar.println(printable(text)),
-            None => note!("{text}"),
-        }
+        note!("{text}");
     }
 
     fn starts(&self, jobs: usize, left: &[&Cell], limits: Limits) {
@@ -127,17 +90,17 @@ impl Watcher for Display {
             sim: Estimate::new(Mode::Sim, left, limits.jobs),
             real: Estimate::new(Mode::Real, left, limits.real_jobs),
             deadline: limits.deadline,
-            last_printed: Some(Instant::now()),
+
             ..State::default()
         };
-        self.bar.iter().for_each(|bar| bar.set_length(jobs as u64));
-        self.show(&mut state);
+
+        self.view.count(state.tally());
     }
 
     fn begun(&self, cell: &Cell, job: Job) {
         let mut state = self.state();
         state.running.insert(job, format!("{} · seed {}", cell.name, job.seed));
-        self.show(&mut state);
+        self.view.count(state.tally());
     }
 
     fn done(&self, cell: &Cell, job: Job, result: &JobResult) {
@@ -157,10 +120,9 @@ impl Watcher for Display {
             Verdict::Invalid => state.invalid += 1,
         }
         if let Some(worst) = result.complaints.first() {
-            let why = format!("{}: {}", worst.checker, worst.why);
-            self.note(&format!("{} · seed {} is {}: {why}", cell.name, job.seed, result.verdict));
+            *state.findings.entry(format!("{} in {}", worst.checker, cell.name)).or_default() += 1;
         }
-        self.show(&mut state);
+        self.view.count(state.tally());
     }
 
     fn interrupted(&self, _: &Cell, job: Job) {
@@ -169,15 +131,11 @@ impl Watcher for Display {
 }
 
 impl State {
-    /// `97/220 · 1 invalid, 0 unknown · 2m10s left · sim kv · register · seed 7`.
-    fn line(&self) -> String {
+    fn tally(&self) -> Tally {
         let left = self.sim.left_ms().zip(self.real.left_ms()).map(|(sim, real)| sim.saturating_add(real));
         let most =
             self.deadline.map(|deadline| span::in_ms(deadline.saturating_duration_since(Instant::now())));
-        let left = left.map_or(String::new(), |ms| {
-            let ms = ms.min(most.unwrap_or(u64::MAX));
-            format!(" · {} left", span::text(Duration::from_secs(ms.div_ceil(1000))))
-        });
+        let left = left.map(|ms| Duration::from_millis(ms.min(most.unwrap_or(u64::MAX))));
         let mut now: Vec<&str> = self.running.values().take(NAMED).map(String::as_str).collect();
         let more = format!("{} more", self.running.len().saturating_sub(NAMED));
         if self.running.len() > NAMED {
@@ -185,6 +143,11 @@ impl State {
         }
         let now = if now.is_empty() { String::new() } else { format!(" · {}", now.join(", ")) };
         let Self { done, total, invalid, unknown, .. } = self;
-        format!("{done}/{total} · {invalid} invalid, {unknown} unknown{left}{now}")
+        Tally {
+            left,
+            findings: self.findings.clone(),
+            now: format!("{invalid} invalid, {unknown} unknown{now}"),
+            ..Tally::of(*done, *total, "run")
+        }
     }
 }

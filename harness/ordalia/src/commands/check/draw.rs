@@ -31,6 +31,7 @@ pub fn draw(
         visualization: &visualization,
         operations: &history.operations,
         faults: &fault_windows(&history.events),
+        clients: None,
         back: None,
     };
     std::fs::write(path, page.render()).with_context(|| format!("cannot write {}", path.display()))

@@ -24,6 +24,7 @@ use crate::commands::proof::CheckedHistory;
 use crate::commands::verdict::print_json;
 use crate::exit::{Failure, Outcome};
 use crate::streams::note;
+use crate::view::waiting;
 
 pub(super) use choice::model;
 use input::Input;
@@ -38,10 +39,13 @@ pub fn check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
         args.model.iter().try_for_each(|model| make(model, initial.as_ref(), &args.algorithm).map(drop))?;
     }
     properties::named(catalog, args, initial.as_ref())?;
-    let mut recorded = match input::read(&args.file, &import, as_transactions, initial.as_ref())? {
-        Input::Transactions(history, format) => return transactions::check(args, &history, format),
-        Input::Events(recorded) => recorded,
-    };
+    let mut recorded =
+        match waiting("reading", || input::read(&args.file, &import, as_transactions, initial.as_ref()))? {
+            Input::Transactions(history, format) => {
+                return waiting("checking", || transactions::check(args, &history, format));
+            }
+            Input::Events(recorded) => recorded,
+        };
     if args.model.is_none() && args.checkers.is_empty() {
         args.checkers.extend(choice::checker(&recorded.events));
         properties::check_files(args)?;

@@ -259,7 +259,7 @@ mod tests {
     fn a_violation_is_printed_with_its_details() {
         let found = judgement(
             Verdict::Invalid,
-            &["key x: read returned 3, but \u{1b}[2J", "1 more key fails: y"],
+            &["key x: read returned 3, but \u{1b}[2J", "also not linearizable: key y"],
             json!({
                 "model": "register", "operations": 40, "crashed": 1, "keys_checked": 2, "seconds": 0.5,
                 "decided_by": {"wgl": 2}, "key": "x", "shown": "read 3", "legal": ["read 5"], "states": ["5"],
@@ -279,7 +279,7 @@ mod tests {
              \x20 state        5, since write 5 by process 2 (events 1–2)\n\
              \x20 concurrent   write 4 by process 1 (event 4, never completed); and 2 more\n\
              \x20 linearized   2 operations before it have a legal order (20 completed on this key)\n\n\
-             \x20 1 more key fails: y\n\
+             \x20 also not linearizable: key y\n\
              checked in 0.500 s, 0.1 k operations/s, algorithm: wgl (2 keys)\n\
              try this\n"
         );

@@ -51,6 +51,7 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
         }
         found = compare(&summary, &again, &baseline, here.as_deref());
     }
+    found.results = args.results_url.clone().unwrap_or_else(|| args.results.display().to_string());
     outputs::print(&found, args)?;
     // An interrupted gate never passes.
     let is_interrupted = summary.interrupted || again.iter().any(|round| round.interrupted);

@@ -10,11 +10,11 @@ use crate::args::{ResultsArgs, ResultsCommand};
 use crate::exit::Outcome;
 
 /// Executes a subcommand of `results`.
-pub fn results(args: &ResultsArgs) -> Outcome {
+pub fn results(catalog: &crate::Catalog, args: &ResultsArgs) -> Outcome {
     let results = &args.results;
     match &args.what {
         ResultsCommand::List(args) => list::list(results, args),
-        ResultsCommand::Show(args) => show::show(results, args),
+        ResultsCommand::Show(args) => show::show(catalog, results, args),
         ResultsCommand::Rm(args) => rm::rm(results, args),
         ResultsCommand::Gc(args) => gc::gc(results, args),
         ResultsCommand::Diff(args) => diff::diff(results, args),

@@ -15,7 +15,7 @@ use crate::streams::stdout;
 use crate::test::info_of;
 
 /// Shows one run.
-pub fn show(results: &Path, args: &ShowArgs) -> Outcome {
+pub fn show(catalog: &crate::Catalog, results: &Path, args: &ShowArgs) -> Outcome {
     let run = named(results, &args.run)?;
     let folder = RunFolder::open(&run.root)?;
     let info = info_of(&folder)?;
@@ -28,7 +28,7 @@ pub fn show(results: &Path, args: &ShowArgs) -> Outcome {
         writeln!(out)?;
         return Ok(None);
     }
-    write!(out, "{}", ordalia_report::summary(&folder)?)?;
+    write!(out, "{}", catalog.reporter(&folder).summary(&folder))?;
     writeln!(out, "folder: {} ({})", folder.root().display(), bytes(bytes_of(folder.root())))?;
     writeln!(out, "started: {}", one_line(&info.started))?;
     if let Some(by) = references(results)?.get(&run.name) {

@@ -65,7 +65,10 @@ fn single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Outcome {
     let kept = record(catalog, test, args)?;
     show(catalog, &kept.folder, &kept.verdict, args.output.display.json)?;
     if let Some(worst) = complaints(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
-        repeat(catalog, &kept.folder, &worst.checker, args)?;
+        match args.shrink {
+            true => sweeping::shrink_and_store(catalog, test, &worst.checker, args)?,
+            false => repeat(catalog, &kept.folder, &worst.checker, args)?,
+        }
     }
     Ok(Some(kept.verdict.valid))
 }
@@ -73,7 +76,9 @@ fn single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Outcome {
 /// Runs, stores and checks a test.
 fn record(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<Kept, Failure> {
     let recording = |root: &std::path::Path| note!("recording to {}", root.display());
-    keep(catalog, test, &args.output.results, &args.plan().budget(), &recording)
+    crate::view::waiting("simulating", || {
+        keep(catalog, test, &args.output.results, &args.plan().budget(), &recording)
+    })
 }
 
 /// Prints the commands that repeat a failing test, in the simulator and with real processes. With `--real`, it also

@@ -16,10 +16,10 @@ use crate::Catalog;
 use crate::args::SimArgs;
 use crate::commands::interrupt;
 use crate::exit::{Failure, Outcome};
-use crate::progress::Counter;
 use crate::streams::{note, stdout};
 use crate::sweep::{DETERMINISM, Sweep, Swept};
 use crate::test::{SimTest, SimTests, fault_lines, shrink};
+use crate::view::{Tally, View, waiting};
 
 /// How many failing seeds are listed for each checker.
 const LISTED: usize = 3;
@@ -34,12 +34,18 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
     // With a time limit, the seconds are counted.
     let total = args.time.map_or(seeds.end - seeds.start, |time| time.as_secs());
     let done = |so_far: &Swept| if args.time.is_some() { so_far.wall_s as u64 } else { so_far.ran };
-    let counter = Counter::new(args.output.display.plain, total);
+    let unit = if args.time.is_some() { "second" } else { "seed" };
+    let tally = |so_far: &Swept| Tally {
+        findings: so_far.by_checker.clone(),
+        now: line(so_far),
+        ..Tally::of(done(so_far), total, unit)
+    };
+    let view = View::new(&format!("sim {}", args.plan().target_words()), args.output.display.plain);
     let (jobs, fail_fast, check_determinism) = (args.jobs.or(None), args.fail_fast, args.check_determinism);
     let (time, demands_points) = (args.time, args.demand_points);
     let sweep = Sweep { tests, seeds, jobs, time, fail_fast, check_determinism, demands_points };
-    let swept = sweep.run(&stop, &|so_far| counter.update(done(so_far), &line(so_far)))?;
-    drop(counter);
+    let swept = sweep.run(&stop, &|so_far| view.count(tally(so_far)))?;
+    drop(view);
     print(tests, &swept, args.output.display.json)?;
     if let Some((seed, checker, _)) = swept.failures.first().filter(|(_, checker, _)| checker != DETERMINISM)
     {
@@ -50,10 +56,15 @@ pub fn sweep(catalog: &Catalog, tests: &SimTests, seeds: Range<u64>, args: &SimA
 }
 
 /// Shrinks a test as long as the same checker fails, and stores it.
-fn shrink_and_store(catalog: &Catalog, test: &SimTest, checker: &str, args: &SimArgs) -> Result<(), Failure> {
-    let shrunk = shrink(test, &[checker], &args.plan().budget(), args.shrink_time)?;
+pub(super) fn shrink_and_store(
+    catalog: &Catalog,
+    test: &SimTest,
+    checker: &str,
+    args: &SimArgs,
+) -> Result<(), Failure> {
+    let shrunk = waiting("shrinking", || shrink(test, &[checker], &args.plan().budget(), args.shrink_time))?;
     let kept = record(catalog, &test.with(&shrunk.settings), args)?;
-    ordalia_report::draw(&kept.folder, catalog.sections())?;
+    catalog.draw(&kept.folder)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons.clone());
     reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));

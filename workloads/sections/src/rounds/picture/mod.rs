@@ -85,7 +85,6 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
     let frame = Frame::new(view.start_ns, view.end_ns, layout.height, run.faults);
     let titled = scene.shapes() <= MOST_TITLED;
     let above = html! {
-        (strips::legend_row())
         (strips::marked_rounds(&frame, &layout, rounds, view))
         (strips::release_lines(&frame, &layout, rounds, &scene))
         (lanes::draw(&frame, &layout, rounds, &scene, titled))
@@ -98,7 +97,7 @@ fn picture(run: &Run<'_>, rounds: &Rounds, view: &View, style: &Style) -> Result
         || Axis::new(0.0, 1.0, Vec::new(), |_| String::new()),
         |panel| panel.axis(layout.height),
     );
-    frame.plot(style.file, style.title, caption(view, &scene, titled), axis, &above)
+    frame.plot(style.file, style.title, caption(view, &scene, titled), axis, &strips::with_key(&above))
 }
 
 /// How to read the plot, and what it omits.

@@ -1,7 +1,7 @@
 //! The parts above and across the lanes: the leaders, the releases, and the rounds with violations.
 
 use maud::{Markup, html};
-use ordalia_report::drawing::{Frame, LEFT, Mark, RIGHT, SMALL, legend, px, text_width};
+use ordalia_report::drawing::{Frame, LEFT, Mark, RIGHT, SMALL, px, text_width, with_legend};
 use ordalia_report::format;
 use ordalia_report::palette;
 
@@ -15,8 +15,8 @@ pub(super) const RELEASED_ROW: f64 = 17.0;
 /// The most rows of leaders.
 const MOST_ROWS: usize = 4;
 
-/// The legend of the lanes.
-pub(super) fn legend_row() -> Markup {
+/// The lanes with their legend.
+pub(super) fn with_key(lanes: &Markup) -> Markup {
     let entries = [
         ("measuring", palette::TEAL, Mark::Block),
         ("waiting", palette::BLUE, Mark::Block),
@@ -27,7 +27,7 @@ pub(super) fn legend_row() -> Markup {
         ("session expired", palette::ORANGE, Mark::Dot),
         ("violation", palette::BAD, Mark::Block),
     ];
-    legend(&entries.map(|(text, ink, mark)| (text.to_owned(), ink, mark)))
+    with_legend(&entries.map(|(text, ink, mark)| (text.to_owned(), ink, mark)), lanes)
 }
 
 /// The row of each leadership: the first that is free.

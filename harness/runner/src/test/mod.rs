@@ -1,5 +1,7 @@
 //! Runs the phases of one test.
 
+mod under_faults;
+
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,17 +13,14 @@ use ordalia_record::{
 use ordalia_target::Target;
 use ordalia_workload::{Interpreter, Routing, Workload, WorkloadSettings, generators, unsupported};
 use tokio::sync::watch;
-use tokio::time::interval;
 
 use crate::clients::Clients;
 use crate::counts::Counts;
 use crate::external::{Server, ServiceEvents};
 use crate::heal::heal;
-use crate::journal::Journal;
 use crate::load::Load;
-use crate::monitor::{SharedView, watch};
-use crate::nemesis::Nemesis;
-use crate::observer::{Observer, Progress};
+use crate::monitor::{SharedView, mark_logs, watch};
+use crate::observer::Observer;
 use crate::stamp::{binary_checksum, time_stamp, time_text};
 use crate::wires::has_router;
 use crate::world::World;
@@ -29,9 +28,6 @@ use crate::{Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
-
-/// The time between two progress reports.
-const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
 /// One test.
 struct Test<'a> {
@@ -140,7 +136,9 @@ impl Test<'_> {
         let view = SharedView::default();
         let path = self.folder.status();
         let watching = watch(world, &view, recorder, &path);
+        let folder = self.folder.clone();
         tokio::select! {
+            Err(error) = mark_logs(world, recorder, &folder) => Err(recording(folder.root())(error)),
             error = watching => Err(recording(&path)(error)),
             outcome = world.complaint() => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),
@@ -189,34 +187,6 @@ impl Test<'_> {
         outcome.map_err(recording(&self.folder.history()))
     }
 
-    /// Runs the load and the faults concurrently until the time limit, and reports the progress.
-    async fn load_under_faults(
-        &mut self,
-        world: &World<'_>,
-        load: &mut Load<'_>,
-        view: &SharedView,
-    ) -> Result<(), RunError> {
-        let (recorder, counts) = (Arc::clone(load.recorder), load.counts);
-        let (history, faults) = (self.folder.history(), self.folder.faults());
-        let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
-        let (stop, stopped) = watch::channel(false);
-        let nemesis = Nemesis::new(world, &journal, recorder.start(), stopped);
-        let mut interrupt = self.interrupt.clone();
-        let generator = self.workload.load();
-        let loading = async {
-            let outcome = load.run(generator, self.settings.plan.time_limit(), &mut interrupt).await;
-            stop.send_replace(true);
-            outcome.map_err(recording(&history))
-        };
-        let faulting = async { nemesis.run(&self.settings.schedule).await.map_err(recording(&faults)) };
-        let both = async { tokio::try_join!(loading, faulting) };
-        tokio::select! {
-            outcome = both => outcome.map(|_| ())?,
-            () = self.report_progress(&recorder, counts, &journal, view) => {}
-        }
-        journal.sync().map_err(recording(&faults))
-    }
-
     /// Heals all faults, and reports what did not recover.
     async fn heal(&self, world: &World<'_>) -> Result<HealInfo, RunError> {
         let healed = heal(world, self.settings.heal_limit()).await?;
@@ -226,50 +196,9 @@ impl Test<'_> {
         Ok(healed)
     }
 
-    /// Reports the progress until the future is dropped.
-    async fn report_progress(
-        &self,
-        recorder: &Recorder,
-        counts: &Counts,
-        journal: &Journal,
-        view: &SharedView,
-    ) {
-        let mut ticks = interval(PROGRESS_PERIOD);
-        let mut window = std::collections::VecDeque::new();
-        loop {
-            ticks.tick().await;
-            let (ok, fail, info) = counts.totals();
-            let elapsed = Duration::from_nanos(recorder.now_ns());
-            window.push_back((elapsed, ok + fail + info));
-            if window.len() > 5 {
-                window.pop_front();
-            }
-            self.observer.progress(&Progress {
-                elapsed,
-                total: self.settings.plan.time_limit(),
-                ok,
-                fail,
-                info,
-                ops_per_s: rate(&window),
-                faults: journal.in_force(),
-                leader: view.leader(),
-            });
-        }
-    }
-
     fn end_phase(&mut self, name: &str, start_ns: u64, recorder: &Recorder) {
         let end_ns = recorder.now_ns();
         self.info.phases.push(Phase { name: name.to_owned(), start_ns, end_ns });
-    }
-}
-
-/// The rate in operations per second over some readings.
-fn rate(window: &std::collections::VecDeque<(Duration, u64)>) -> f64 {
-    match (window.front(), window.back()) {
-        (Some((first, fewer)), Some((last, more))) if last > first => {
-            (more - fewer) as f64 / (*last - *first).as_secs_f64()
-        }
-        _ => 0.0,
     }
 }
 

@@ -1,0 +1,38 @@
+//! `up` and `ctl`. The tutorial has the usual path; see `documents.rs`.
+
+use crate::start;
+use crate::support::{assert_same_verdict_again, expect_in, has, processes_of, results};
+
+#[test]
+fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
+    let folder = results();
+    let expect = |command: &str, status, text: &str| expect_in(folder.path(), command, status, text);
+    expect("ctl status", 254, "no cluster");
+    let (mut up, _) = start(folder.path(), "up raft-kv -n 3");
+    expect("up raft-kv", 254, "already");
+    expect("ctl kill n9", 254, "n1, n2, n3");
+    expect("ctl kill leder", 254, "did you mean");
+    expect("ctl cut n1 n2 n3", 254, "at least one link");
+    expect("ctl resume n1", 254, "no pause");
+    expect("ctl kill n1", 0, "kill n1");
+    expect("ctl pause n1", 254, "killed");
+    expect("ctl get x --node n1", 1, "n1 is down");
+    expect("ctl status", 0, "killed");
+    expect("ctl put x 1", 0, "ok");
+    expect("ctl cas x 5 6", 1, "precondition");
+    expect("ctl get x", 0, "1");
+    expect("ctl pause n2", 0, "pause n2");
+    expect("ctl down", 0, "down");
+    assert_eq!(up.0.wait().unwrap().code(), Some(0));
+    assert!(processes_of(folder.path()).is_empty());
+    assert_same_verdict_again(&folder.path().join("results/latest"));
+}
+
+#[test]
+fn a_fault_that_the_target_does_not_support_is_refused() {
+    if has(&["redis-server"]) {
+        let folder = results();
+        let _up = start(folder.path(), "up redis");
+        expect_in(folder.path(), "ctl delay n1", 254, "does not support");
+    }
+}

@@ -1,0 +1,124 @@
+//! Runs the commands in the documents.
+//!
+//! The `sh` blocks of a page are one script. Each command must succeed, unless its comment begins with `invalid` or
+//! `keeps running`. Fixed ports are replaced by free ones.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use crate::support::{ROOT, expect_in, has, results};
+
+const PRELUDE: &str = r#"set -ex
+trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
+export BROWSER=true HOME=$PWD PYTHONDONTWRITEBYTECODE=1
+invalid() { "$@" && return 1; [ $? = 1 ]; }
+keep() { "$@" > kept & until grep -q http: kept; do kill -0 $!; sleep 0.1; done; }
+url() { grep "n$1$" kept | grep -o 'http://[0-9.:]*'; }
+"#;
+
+fn read(page: &str) -> String {
+    fs::read_to_string(Path::new(ROOT).join(page)).unwrap()
+}
+
+fn commands(text: &str) -> impl Iterator<Item = &str> {
+    text.split("```sh\n").skip(1).flat_map(|block| block.split("```").next().unwrap().lines())
+}
+
+/// Returns the folder in which the commands ran.
+pub fn run_page(page: &str) -> TempDir {
+    let line = |line: &str| match line.split_once(" # ").unwrap_or((line, "")) {
+        (command, _) if command.starts_with("cargo ") => {
+            assert!(read(".ci/run").contains(command.trim()), "only .ci/run can run {command}");
+            String::new()
+        }
+        (command, about) if about.starts_with("invalid") => format!("invalid {command}\n"),
+        (command, about) if about.starts_with("keeps running") => {
+            format!("keep {command} --{}port 0\n", if command.contains("--http") { "http-" } else { "" })
+        }
+        _ => (1..=5).fold(format!("{line}\n"), |line, node| {
+            line.replace(&format!("localhost:500{node}"), &format!("--fail --noproxy '*' $(url {node})"))
+        }),
+    };
+    let (folder, script) = (results(), commands(&read(page)).map(line).collect::<String>());
+    ["harness", "targets"].into_iter().for_each(|name| {
+        std::os::unix::fs::symlink(Path::new(ROOT).join(name), folder.path().join(name)).unwrap()
+    });
+    let path = format!(
+        "{}:{}",
+        Path::new(env!("CARGO_BIN_EXE_ordalia")).parent().unwrap().display(),
+        std::env::var("PATH").unwrap()
+    );
+    let output = Command::new("bash")
+        .args(["-c", &format!("exec 2>&1\n{PRELUDE}{script}")])
+        .env("PATH", path)
+        .current_dir(&folder)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{page}: {}", String::from_utf8_lossy(&output.stdout));
+    folder
+}
+
+#[test]
+fn the_commands_of_the_guide_do_what_it_says() {
+    if has(&["python3", "curl"]) {
+        fs::read_dir(format!("{ROOT}/harness/docs/guide"))
+            .unwrap()
+            .for_each(|page| drop(run_page(page.unwrap().path().to_str().unwrap())));
+    }
+}
+
+#[test]
+fn so_do_those_of_the_readme_and_the_other_introductions() {
+    // PNG needs a font.
+    if has(&["curl", "fc-list"]) {
+        for page in [
+            "README.md",
+            "harness/docs/by-hand.md",
+            "harness/docs/how-to.md",
+            "harness/docs/migration.md",
+            "harness/docs/verdicts.md",
+        ] {
+            run_page(page);
+        }
+    }
+}
+
+/// The other pages have measurements that take hours, and files of the reader.
+#[test]
+fn the_flags_on_all_other_pages_exist() {
+    let entries =
+        |folder| fs::read_dir(Path::new(ROOT).join(folder)).unwrap().map(|entry| entry.unwrap().path());
+    let pages = entries("harness/docs").chain(entries("targets").map(|target| target.join("README.md")));
+    for text in pages.filter_map(|page| fs::read_to_string(page).ok()).map(|text| text.replace("\\\n", "")) {
+        for command in commands(&text)
+            .filter_map(|line| line.strip_prefix("ordalia ")?.split(['#', '>', '|']).next())
+            .filter(|line| !line.contains(".toml") && !line.contains('$'))
+        {
+            expect_in(Path::new(ROOT), &format!("{command} --help"), 0, "Examples:");
+        }
+    }
+}
+
+#[test]
+fn the_reference_is_that_of_the_program() {
+    let reference = expect_in(Path::new(ROOT), "man --markdown", 0, "");
+    if std::env::var_os("UPDATE_GOLDEN").is_some() {
+        fs::write(format!("{ROOT}/harness/docs/reference.md"), &reference).unwrap();
+    }
+    assert!(reference == read("harness/docs/reference.md"), "UPDATE_GOLDEN=1 writes it again");
+    reference.split("\n### ").skip(1).for_each(|help| assert!(help.contains("Examples:"), "{help}"));
+    assert!(!reference.contains("--reads <"));
+    assert_eq!(
+        expect_in(Path::new(ROOT), "run raft-kv --help", 0, "Options of raft-kv")
+            .matches("--reads <")
+            .count(),
+        1
+    );
+    for wrong in ["raft-vk", "--faults kil", "--bug stale-raed", "-w regster", "--reads locl"] {
+        expect_in(Path::new(ROOT), &format!("run {wrong}"), 254, "did you mean");
+    }
+    expect_in(Path::new(ROOT), "run raft-kv --raeds local", 254, "'--reads'");
+}

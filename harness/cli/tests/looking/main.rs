@@ -1,0 +1,31 @@
+//! What people look at: the terminal, a cluster by hand, the pages in a browser, and the documents.
+
+#![allow(clippy::unwrap_used)]
+
+mod by_hand;
+mod documents;
+mod pages;
+mod serve;
+#[path = "../support/mod.rs"]
+mod support;
+mod terminal;
+
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::Stdio;
+
+use support::Background;
+
+/// Starts a command that keeps running, and waits for its first line.
+fn start(folder: &Path, command: &str) -> (Background, String) {
+    let mut started = Background(
+        support::ordalia()
+            .current_dir(folder)
+            .args(command.split(' '))
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap(),
+    );
+    let line = BufReader::new(started.0.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    (started, line)
+}

@@ -1,0 +1,112 @@
+//! `POST /client_request` and `GET /status` of a node. The controller answers them, so each request is in the history.
+
+use std::sync::Arc;
+
+use axum::Router;
+use axum::body::Bytes;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{get, post};
+use ordalia_history::EventType;
+use ordalia_node::NodeId;
+use ordalia_runner::{Done, Order};
+use ordalia_workload::Op;
+use serde_json::{Value, json};
+
+use super::operator::{Operator, typed};
+
+const FORMS: &str = r#"expected {"op": "put", "key": "x", "value": 1}, "get" with a key, "cas" with "from" and "to", or {"command": "SET x 1"}"#;
+
+type Node = State<(Arc<Operator>, NodeId)>;
+
+pub fn router(operator: &Arc<Operator>, node: NodeId) -> Router {
+    Router::new()
+        .route("/client_request", post(client_request))
+        .route("/status", get(status))
+        .fallback(async || refusal(StatusCode::NOT_FOUND, "expected POST /client_request or GET /status"))
+        .with_state((Arc::clone(operator), node))
+}
+
+fn answer(status: StatusCode, body: &Value) -> Response {
+    (status, [(header::CONTENT_TYPE, "application/json")], format!("{body}\n")).into_response()
+}
+
+fn refusal(status: StatusCode, why: &str) -> Response {
+    answer(status, &json!({"success": false, "error": why}))
+}
+
+async fn status(State((operator, node)): Node) -> Response {
+    let state = operator.states().await.unwrap_or_default().into_iter().find(|state| state.node == node);
+    let Some(status) = state.and_then(|state| state.status) else {
+        return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} does not answer"));
+    };
+    answer(
+        StatusCode::OK,
+        &json!({"node_id": node, "state": status.role, "term": status.term, "leader": status.leader, "fields": status.fields}),
+    )
+}
+
+async fn client_request(State((operator, node)): Node, headers: HeaderMap, body: Bytes) -> Response {
+    if headers.contains_key(header::ORIGIN) {
+        return refusal(StatusCode::FORBIDDEN, "web pages may not send requests");
+    }
+    let Some(op) = serde_json::from_slice(&body).ok().and_then(|body| operation(&body)) else {
+        return refusal(StatusCode::BAD_REQUEST, FORMS);
+    };
+    let event = match operator.remote.ask(Order::Call(node, op)).await {
+        Ok(Done::Completed(event)) => event,
+        other => return refusal(StatusCode::BAD_REQUEST, &other.err().unwrap_or_default()),
+    };
+    let why = event.error.map(|error| error.to_string()).unwrap_or_default();
+    match event.kind {
+        EventType::Ok => {
+            answer(StatusCode::OK, &json!({"success": true, "key": event.key, "value": event.value}))
+        }
+        EventType::Fail if why.starts_with("precondition") || why.starts_with("key-") => {
+            refusal(StatusCode::CONFLICT, &why)
+        }
+        EventType::Fail => refusal(StatusCode::SERVICE_UNAVAILABLE, &why),
+        _ => refusal(StatusCode::GATEWAY_TIMEOUT, &format!("it may or may not take effect: {why}")),
+    }
+}
+
+fn operation(body: &Value) -> Option<Op> {
+    let named = ["op", "operation", "command", "type", "action"].into_iter().find_map(|name| body.get(name));
+    if let Some(inner) = named.filter(|inner| inner.is_object()) {
+        return operation(inner);
+    }
+    let implied = if body.get("value").is_some() { "put" } else { "get" };
+    let mut words = named.map_or(Some(implied), Value::as_str)?.trim().splitn(3, [' ', '=']);
+    let (verb, key) = (words.next()?.to_lowercase(), words.next().or(body["key"].as_str())?);
+    let (f, value) = match (verb.as_str(), words.next()) {
+        ("get" | "read", None) => ("read", Value::Null),
+        ("put" | "set" | "write", rest) => ("write", rest.map(typed).or(body.get("value").cloned())?),
+        ("cas", Some(rest)) => {
+            ("cas", rest.split_once(' ').map(|(from, to)| json!([typed(from), typed(to)]))?)
+        }
+        ("cas", None) => ("cas", json!([body.get("from")?, body.get("to")?])),
+        _ => return None,
+    };
+    Some(Op { f, key: Some(key.into()), value })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_has_several_forms() {
+        let write = json!({"operation": "PUT", "key": "x", "value": 1});
+        for body in
+            [json!({"command": write}), write, json!({"command": "SET x 1"}), json!({"key": "x", "value": 1})]
+        {
+            assert_eq!(
+                operation(&body),
+                Some(Op { f: "write", key: Some("x".into()), value: 1.into() }),
+                "{body}"
+            );
+        }
+        assert_eq!(operation(&json!({"op": "put", "key": "x"})), None);
+    }
+}

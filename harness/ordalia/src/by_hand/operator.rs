@@ -1,0 +1,180 @@
+//! Turns what a person asks into orders for the test.
+
+use std::path::PathBuf;
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
+
+use ordalia_history::{Event, Value};
+use ordalia_node::NodeId;
+use ordalia_plan::{span, unknown};
+use ordalia_runner::{Done, Health, NodeState, Order, Remote};
+use ordalia_schedule::{ClusterView, Fault, FaultKind};
+use ordalia_workload::Op;
+use serde::{Deserialize, Serialize};
+
+use crate::args::{Action, At};
+use crate::streams::lock;
+
+/// The longest wait for an election.
+const ELECTION: Duration = Duration::from_secs(10);
+
+/// The answer to an [`Action`].
+#[derive(Serialize, Deserialize)]
+pub enum Reply {
+    Text(String),
+    Completed(Event),
+    /// A row for each node, and the faults in force.
+    Status(Vec<[String; 5]>, Vec<String>),
+    /// The file that has the answer.
+    File(PathBuf),
+}
+
+pub struct Operator {
+    pub remote: Remote,
+    pub nodes: u16,
+    /// The nodes that serve clients, and those that elect a leader.
+    pub serving: Vec<NodeId>,
+    pub electing: Vec<NodeId>,
+    /// The absolute path of the run.
+    pub folder: OnceLock<PathBuf>,
+    /// The nodes that are cut off, and the one with the latest fault.
+    pub cut_off: Mutex<Vec<NodeId>>,
+    pub faulty: Mutex<Option<NodeId>>,
+}
+
+/// A value as it is typed: JSON, or else a text.
+pub(super) fn typed(text: &str) -> Value {
+    serde_json::from_str(text).unwrap_or_else(|_| text.into())
+}
+
+impl Operator {
+    pub async fn act(&self, action: &Action) -> Result<Reply, String> {
+        let order = match action {
+            Action::Status => Order::Status,
+            Action::Kill(who) => Order::Inject(Fault::kill(self.victim(&who.node).await?)),
+            Action::Pause(who) => Order::Inject(Fault::pause(self.victim(&who.node).await?)),
+            Action::Delay { who, time } => {
+                Order::Inject(Fault::delay(self.victim(&who.node).await?, self.nodes, span::in_ms(*time)))
+            }
+            Action::Cut { nodes } => return self.cut(nodes).await,
+            Action::Resume(who) => Order::Heal(Some((FaultKind::Pause, self.node(&who.node).await?))),
+            Action::Restart(who) => self.restart(self.victim(&who.node).await?).await?,
+            Action::Heal => {
+                lock(&self.cut_off).clear();
+                Order::Heal(None)
+            }
+            Action::Put { at, value } => self.call(at, "write", typed(value)).await?,
+            Action::Get(at) => self.call(at, "read", Value::Null).await?,
+            Action::Cas { at, from, to } => self.call(at, "cas", vec![typed(from), typed(to)].into()).await?,
+            Action::Logs { who, .. } => {
+                return self.file(&format!("nodes/{}/log", self.node(&who.node).await?)).await;
+            }
+            Action::History | Action::Check => return self.file("history.jsonl").await,
+            Action::Down => Order::End,
+        };
+        self.ask(order).await
+    }
+
+    async fn ask(&self, order: Order) -> Result<Reply, String> {
+        Ok(match self.remote.ask(order).await? {
+            Done::Text(text) => Reply::Text(text),
+            Done::Completed(event) => Reply::Completed(event),
+            Done::Status(nodes, faults) => {
+                Reply::Status(nodes.iter().map(NodeState::cells).collect(), faults)
+            }
+        })
+    }
+
+    pub(super) async fn states(&self) -> Result<Vec<NodeState>, String> {
+        Ok(if let Done::Status(nodes, _) = self.remote.ask(Order::Status).await? {
+            nodes
+        } else {
+            Vec::new()
+        })
+    }
+
+    async fn file(&self, name: &str) -> Result<Reply, String> {
+        // The files exist when the test answers.
+        self.states().await?;
+        Ok(Reply::File(self.folder.get().ok_or("the run has no folder")?.join(name)))
+    }
+
+    async fn restart(&self, node: NodeId) -> Result<Order, String> {
+        // It may not be paused.
+        let _ = self.ask(Order::Heal(Some((FaultKind::Pause, node)))).await;
+        if self.states().await?.iter().any(|state| state.node == node && state.health != Health::Killed) {
+            self.ask(Order::Inject(Fault::kill(node))).await?;
+        }
+        Ok(Order::Heal(Some((FaultKind::Kill, node))))
+    }
+
+    async fn cut(&self, names: &[String]) -> Result<Reply, String> {
+        let mut side = Vec::new();
+        for name in names {
+            side.push(self.victim(name).await?);
+        }
+        let reply = self.ask(Order::Inject(Fault::cut(&side, self.nodes))).await?;
+        let is_minority = 2 * side.len() <= usize::from(self.nodes);
+        lock(&self.cut_off)
+            .extend(NodeId::all(self.nodes).into_iter().filter(|node| side.contains(node) == is_minority));
+        Ok(reply)
+    }
+
+    async fn call(&self, at: &At, f: &'static str, value: Value) -> Result<Order, String> {
+        let node = match &at.node {
+            Some(name) => self.node(name).await?,
+            None => {
+                let (leader, others) = self.roles().await?;
+                leader
+                    .into_iter()
+                    .chain(others)
+                    .find(|node| self.serving.contains(node))
+                    .ok_or("no node is up and connected; --node asks one anyway")?
+            }
+        };
+        Ok(Order::Call(node, Op { f, key: Some(at.key.as_str().into()), value }))
+    }
+
+    async fn victim(&self, name: &str) -> Result<NodeId, String> {
+        let node = self.node(name).await?;
+        Ok(*lock(&self.faulty).insert(node))
+    }
+
+    async fn node(&self, name: &str) -> Result<NodeId, String> {
+        let found = match name {
+            "leader" => self.roles().await?.0,
+            "follower" => self.roles().await?.1.first().copied(),
+            "faulty" => *lock(&self.faulty),
+            _ => {
+                let names: Vec<String> = NodeId::all(self.nodes).iter().map(NodeId::to_string).collect();
+                let known = names.iter().map(String::as_str).chain(["leader", "follower", "faulty"]);
+                return name
+                    .parse()
+                    .ok()
+                    .filter(|node: &NodeId| node.number() <= self.nodes)
+                    .ok_or_else(|| unknown("node", name, known));
+            }
+        };
+        found.ok_or_else(|| format!("no node is {name} now; see `ctl status`"))
+    }
+
+    /// The leader and the others among the nodes that are up and not cut off. Waits for an election if they are a majority.
+    async fn roles(&self) -> Result<(Option<NodeId>, Vec<NodeId>), String> {
+        let begun = Instant::now();
+        loop {
+            let (mut states, mut view) = (self.states().await?, ClusterView::default());
+            states.retain(|state| state.health == Health::Up && !lock(&self.cut_off).contains(&state.node));
+            let voters: Vec<&NodeState> =
+                states.iter().filter(|state| self.electing.contains(&state.node)).collect();
+            voters.iter().for_each(|state| view.update(state.node, state.status.clone()));
+            let leader = view.leader().map(|(node, _)| node);
+            if view.settled() || 2 * voters.len() <= self.electing.len() || begun.elapsed() > ELECTION {
+                return Ok((
+                    leader,
+                    states.iter().map(|state| state.node).filter(|node| Some(*node) != leader).collect(),
+                ));
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    }
+}

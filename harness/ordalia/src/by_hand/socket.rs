@@ -1,0 +1,80 @@
+//! How `ctl` reaches `up`: one action and one reply as JSON, over a Unix socket in the folder of results.
+
+use std::fs::{self, File, Permissions};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::PermissionsExt;
+use std::os::unix::net::UnixStream;
+use std::path::Path;
+use std::sync::Arc;
+
+use anyhow::Context;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::UnixListener;
+
+use super::{Operator, Reply};
+use crate::args::Action;
+use crate::exit::Failure;
+
+const MOST_BYTES: u64 = 1 << 20;
+
+/// The path of a socket has at most 107 bytes, so it is given through the open folder.
+fn path_in(folder: &File) -> String {
+    format!("/proc/self/fd/{}/up.sock", folder.as_raw_fd())
+}
+
+/// The socket of a cluster. It is removed when this is dropped.
+pub struct Socket(File);
+
+impl Socket {
+    /// Begins to answer, in the current runtime.
+    pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Failure> {
+        let name = || results.display().to_string();
+        let folder = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
+        if folder.try_lock().is_err() {
+            return Err(Failure::usage(format!(
+                "a cluster is up in {} already; stop it with `ctl down`, or use another --results",
+                name()
+            )));
+        }
+        // A killed cluster leaves its socket.
+        let _ = fs::remove_file(path_in(&folder));
+        let listener = UnixListener::bind(path_in(&folder)).with_context(name)?;
+        fs::set_permissions(path_in(&folder), Permissions::from_mode(0o600)).with_context(name)?;
+        tokio::spawn(async move {
+            while let Ok((stream, _)) = listener.accept().await {
+                tokio::spawn(answer(stream, Arc::clone(&operator)));
+            }
+        });
+        Ok(Self(folder))
+    }
+}
+
+impl Drop for Socket {
+    fn drop(&mut self) {
+        let _ = fs::remove_file(path_in(&self.0));
+    }
+}
+
+async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> anyhow::Result<()> {
+    let mut request = Vec::new();
+    (&mut stream).take(MOST_BYTES).read_to_end(&mut request).await?;
+    let action = serde_json::from_slice(&request)?;
+    stream.write_all(&serde_json::to_vec(&operator.act(&action).await)?).await?;
+    if matches!(action, Action::Down) {
+        // The connection ends with the process, so `ctl down` returns when the report is written.
+        std::future::pending::<()>().await;
+    }
+    Ok(())
+}
+
+/// Asks the cluster of this folder.
+pub fn ask(results: &Path, action: &Action) -> Result<Reply, Failure> {
+    let stream = File::open(results).and_then(|folder| UnixStream::connect(path_in(&folder))).map_err(|_| {
+        Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same folder", results.display()))
+    })?;
+    serde_json::to_writer(&stream, action)?;
+    stream.shutdown(std::net::Shutdown::Write)?;
+    let reply: Result<Reply, String> = serde_json::from_reader(std::io::BufReader::new(stream))
+        .context("the cluster ended before it answered")?;
+    reply.map_err(Failure::usage)
+}

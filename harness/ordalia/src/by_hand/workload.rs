@@ -1,0 +1,72 @@
+//! Reads, writes and cas that a person makes.
+
+use ordalia_checker::{Checker, linearizability_checker};
+use ordalia_history::Value;
+use ordalia_node::Key;
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_workload::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};
+
+/// The workload of `up`. It invokes nothing by itself.
+pub struct ByHand;
+
+impl ByHand {
+    pub const NAME: &str = "by-hand";
+    pub const MODEL: &str = "cas-register";
+}
+
+impl Generator for ByHand {
+    fn next(&mut self, _: &Context<'_>) -> Next {
+        Next::Pending { until: None }
+    }
+}
+
+impl Workload for ByHand {
+    fn name(&self) -> &'static str {
+        Self::NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        &[]
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        Box::new(Self)
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::ops(std::iter::empty()))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let (key, value) =
+            (Key(op.key.as_ref().and_then(Value::as_str).unwrap_or_default().into()), op.value.clone());
+        Body::of(&match op.f {
+            "write" => KvRequest::Write { key, value },
+            "cas" => KvRequest::Cas {
+                key,
+                from: value[0].clone(),
+                to: value[1].clone(),
+                create_if_not_exists: false,
+            },
+            _ => KvRequest::Read { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match reply.answer() {
+            Some(KvAnswer::ReadOk { value }) => Completion::ok(value),
+            Some(_) => Completion::ok(op.value.clone()),
+            None if op.f != "read" => Completion::unanswered(op, reply),
+            None if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
+            None => Completion::unread(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        linearizability_checker(Self::MODEL, None, "auto")
+            .into_iter()
+            .map(|checker| checker as Box<dyn Checker>)
+            .collect()
+    }
+}

@@ -1,0 +1,64 @@
+//! What the catalog adds to a report: its sections, what each checker promises, and the commands for a finding.
+
+use std::path::PathBuf;
+
+use ordalia_plan::{Command, Mode, TestPlan};
+use ordalia_record::RunFolder;
+use ordalia_report::{ReportError, Reporter};
+
+use super::Catalog;
+use crate::test::{info_of, repeat_command, repeated};
+
+impl Catalog {
+    /// Writes the report of a run, and returns the path of its page.
+    pub(crate) fn draw(&self, run: &RunFolder) -> Result<PathBuf, ReportError> {
+        self.reporter(run).draw(run)
+    }
+
+    pub(crate) fn reporter(&self, run: &RunFolder) -> Reporter<'_> {
+        let info = info_of(run).ok();
+        let own = info
+            .as_ref()
+            .filter(|info| info.target_file.is_none())
+            .and_then(|info| self.find_target(&info.target.name).ok());
+        let invariants =
+            own.iter().flat_map(|target| (target.topology.invariants)()).map(|info| (info.name, info.about));
+        let checkers = self.checkers().map(|info| (info.name, info.about));
+        let promises = checkers
+            .chain(ordalia_checker::CHECKERS)
+            .chain(ordalia_record::JUDGEMENTS)
+            .chain(invariants)
+            .collect();
+        let mut commands = Vec::new();
+        if info.is_some_and(|info| info.simulated) {
+            let repeat = repeat_command(self, run.root());
+            commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
+        } else if let Ok(plan) = repeated(run.root()) {
+            let path = run.root().display().to_string();
+            commands.push(("repeat", Command::new([self.program(), "run", "--repeat", &path]).to_string()));
+            commands.extend(own.and_then(|_| self.in_simulator(plan)).map(|command| ("shrink", command)));
+        }
+        let share =
+            Command::new(["tar", "czf", "finding.tgz", "--exclude=data", &run.root().display().to_string()]);
+        commands.push(("share", share.to_string()));
+        Reporter { sections: &self.sections, promises, commands }
+    }
+
+    /// Only the simulator can shrink. This command looks for the same finding there, under the same faults.
+    fn in_simulator(&self, real: TestPlan) -> Option<String> {
+        let TestPlan { target, options, bugs, workload, schedule, time_limit, beyond_assumptions, .. } = real;
+        let plan = TestPlan {
+            mode: Mode::Sim,
+            target,
+            options,
+            bugs,
+            workload,
+            schedule,
+            time_limit,
+            beyond_assumptions,
+            ..TestPlan::default()
+        };
+        crate::test::resolve(self, &plan).ok()?;
+        Some(format!("{} --fail-fast", plan.command(self.program())))
+    }
+}

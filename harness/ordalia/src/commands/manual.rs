@@ -1,0 +1,75 @@
+//! `ordalia completions` and `ordalia man`: both are made from the definition of the command line.
+
+use std::io::Write;
+use std::path::Path;
+
+use anyhow::Context;
+use clap::Command;
+use clap_complete::Shell;
+
+use super::list;
+use crate::Catalog;
+use crate::args::parser;
+use crate::exit::Outcome;
+use crate::streams::stdout;
+
+/// Prints the script for a shell. It knows the names in the catalog.
+pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
+    let with_names = |arg: clap::Arg| {
+        let names: Vec<&'static str> = match arg.get_id().as_str() {
+            "target" => catalog.infos().map(|info| info.name).collect(),
+            "workload" => catalog.workloads().iter().map(|info| info.name).collect(),
+            "bugs" => catalog.infos().flat_map(|info| info.bugs).map(|bug| bug.name).collect(),
+            "faults" => ordalia_schedule::FaultKind::ALL
+                .iter()
+                .map(|kind| kind.name())
+                .chain(["all", "none"])
+                .collect(),
+            _ => return arg,
+        };
+        arg.value_parser(names)
+    };
+    let mut parser = parser(catalog, None)?.mut_subcommands(|command| command.mut_args(with_names));
+    clap_complete::generate(shell, &mut parser, catalog.program(), &mut stdout());
+    Ok(None)
+}
+
+/// Writes a page for each command, or prints the main page, or the whole reference as Markdown.
+pub fn man(catalog: &Catalog, folder: Option<&Path>, markdown: bool) -> Outcome {
+    let parser = parser(catalog, None)?;
+    match folder {
+        Some(folder) => std::fs::create_dir_all(folder)
+            .and_then(|()| clap_mangen::generate_to(parser, folder))
+            .with_context(|| folder.display().to_string())?,
+        None if markdown => write!(stdout(), "{}", reference(catalog, parser))?,
+        None => clap_mangen::Man::new(parser).render(&mut stdout())?,
+    }
+    Ok(None)
+}
+
+fn reference(catalog: &Catalog, parser: Command) -> String {
+    let mut parser = parser.term_width(120).disable_help_subcommand(true);
+    parser.build();
+    let mut text = format!(
+        "# Reference\n\n`{} man --markdown` prints this page.\n\n## Commands\n{}",
+        catalog.program(),
+        helps(&mut parser)
+    );
+    for rows in list::described(catalog).chunk_by(|one, next| one.0 == next.0) {
+        text += &format!("\n## {}s\n\n| name | |\n|---|---|\n", rows[0].0);
+        text.extend(
+            rows.iter().map(|(_, name, about)| format!("| `{name}` | {} |\n", about.replace('|', "\\|"))),
+        );
+    }
+    text
+}
+
+fn helps(command: &mut Command) -> String {
+    let help = command.render_help().to_string();
+    let own =
+        format!("\n### {}\n\n```text\n{help}```\n", command.get_bin_name().unwrap_or(command.get_name()));
+    command
+        .get_subcommands_mut()
+        .filter(|inner| !inner.is_hide_set())
+        .fold(own, |text, inner| text + &helps(inner))
+}

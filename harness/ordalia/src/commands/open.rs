@@ -1,0 +1,39 @@
+//! `ordalia open`: shows a report in the browser.
+
+use std::io::Write;
+use std::process::{Command, Stdio};
+
+use ordalia_record::RunFolder;
+
+use crate::args::OpenArgs;
+use crate::exit::Outcome;
+use crate::streams::{note, stdout};
+use crate::{Catalog, store};
+
+/// Prints the path of the page, and starts `$BROWSER` or the desktop's browser with it.
+pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {
+    let folder = store::resolve(&args.results, &args.run)?;
+    let page = match ["report/index.html", "index.html"]
+        .into_iter()
+        .map(|name| folder.join(name))
+        .find(|page| page.is_file())
+    {
+        Some(page) => page,
+        None => catalog.draw(&RunFolder::open(&folder)?.locked()?)?,
+    };
+    writeln!(stdout(), "{}", page.display())?;
+    let browser = std::env::var_os("BROWSER").unwrap_or_else(|| "xdg-open".into());
+    if let Err(error) = Command::new(&browser)
+        .arg(&page)
+        .stdin(Stdio::null())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+    {
+        note!(
+            "ordalia: {} cannot be started ({error}); open the file yourself, set BROWSER, or use `serve`",
+            browser.display()
+        );
+    }
+    Ok(None)
+}

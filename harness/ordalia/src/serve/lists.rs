@@ -1,0 +1,125 @@
+//! The lists of runs, campaigns and comparisons. Only the files of the rows on one page are read.
+
+use maud::{Markup, html};
+use ordalia_record::{FolderLock, folders, read_json};
+use ordalia_verdict::Verdict;
+use ordalia_verdict::text::{many, shorten};
+use serde::Deserialize;
+
+use super::layout::{encoded, frame, pages, pill, table};
+use super::run::{STATES, state};
+use super::{Asked, Page, Site};
+use crate::store::{self, StoredRun};
+
+const ROWS: usize = 50;
+
+/// The items of the page, and the links to the others.
+fn paged<T>(asked: &Asked, from: usize, all: impl Iterator<Item = T>) -> (Vec<T>, Markup) {
+    let mut all = all.skip(from);
+    let shown = all.by_ref().take(ROWS).collect();
+    (shown, pages(asked, (from > 0).then(|| from.saturating_sub(ROWS)), all.next().map(|_| from + ROWS)))
+}
+
+pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
+    let (all, [words, verdict, mode]) =
+        (store::runs(&site.results)?, ["q", "verdict", "mode"].map(|name| asked.text(name)));
+    let row_of = |run: &StoredRun| site.is_safe(&run.root).then(|| run.row()).flatten();
+    let fitting = all
+        .iter()
+        .filter(|run| mode.is_empty() || run.test.ends_with(".sim") == (mode == "simulated"))
+        .filter(|run| {
+            words.split_whitespace().all(|word| {
+                run.name.contains(word) || row_of(run).is_some_and(|row| row.target.contains(word))
+            })
+        })
+        .filter(|run| verdict.is_empty() || state(site, run) == verdict);
+    let (shown, links) = paged(asked, asked.from()?, fitting);
+    let rows = shown.into_iter().map(|run| row(run, state(site, run), row_of(run)));
+    let content = html! {
+        form.filters role="search" {
+            label { "Target, workload or bug " input type="search" name="q" value=(words); }
+            (choice("Verdict", "verdict", verdict, &STATES))
+            (choice("Mode", "mode", mode, &["real", "simulated"]))
+            button { "Filter" }
+        }
+        form #live action="/side-by-side" {
+            p.links { span.quiet { (many(all.len(), "run")) " in all" } button { "Show A and B side by side" } }
+            (table("runs", &["verdict", "run", "seed", "started (UTC)", "A", "B"], rows))
+            (links)
+        }
+    };
+    Ok(frame("Runs", &content))
+}
+
+fn choice(label: &str, name: &str, chosen: &str, values: &[&str]) -> Markup {
+    html! {
+        label { (label) " " select name=(name) {
+            option value="" { "all" }
+            @for value in values { option selected[*value == chosen] { (value) } }
+        } }
+    }
+}
+
+fn row(run: &StoredRun, state: &str, row: Option<store::Row>) -> Markup {
+    let link = |text: &str| html! { a href={ "/run?name=" (encoded(&run.name)) } { (shorten(text, 90)) } };
+    html! {
+        td { (pill(state)) }
+        @if let Some(row) = row {
+            td {
+                (link(&row.target))
+                div.quiet { (row.workload) ", " (many(row.nodes, "node")) @if row.simulated { ", simulated" } }
+            }
+            td { (row.seed) }
+            td { (row.started.replace(['T', 'Z'], " ")) }
+        } @else {
+            td colspan="3" { (link(&run.name)) div.quiet { "Its settings cannot be read." } }
+        }
+        @for side in ["a", "b"] {
+            td { input type="radio" required name=(side) value=(run.name) aria-label={ (run.name) " as " (side) }; }
+        }
+    }
+}
+
+pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {
+    let names = folders(&site.results.join("campaigns"))?.into_iter().map(|name| format!("campaigns/{name}"));
+    groups(site, asked, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
+}
+
+pub(super) fn comparisons(site: &Site, asked: &Asked) -> Page {
+    groups(site, asked, "Comparisons", &["comparisons".to_owned()], "compare.json")
+}
+
+/// What the summaries of campaigns and of comparisons have in common.
+#[derive(Deserialize)]
+struct Summary {
+    verdict: Verdict,
+    #[serde(alias = "command")]
+    name: String,
+}
+
+fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: &str) -> Page {
+    let mut all = Vec::new();
+    for (parent, path) in parents.iter().filter_map(|parent| Some((parent, site.inside(parent)?))) {
+        all.extend(folders(&path)?.into_iter().map(|stamp| (stamp, parent)));
+    }
+    all.sort_unstable();
+    let (shown, links) = paged(asked, asked.from()?, all.into_iter().rev());
+    let rows = shown.into_iter().map(|(stamp, parent)| {
+        let (folder, page) = (format!("{parent}/{stamp}"), format!("{parent}/{stamp}/index.html"));
+        let (state, name) = match site.inside(format!("{folder}/{summary}")).map(|file| read_json(&file, "a summary")) {
+            _ if FolderLock::is_held(&site.results.join(&folder)) => ("running".to_owned(), folder),
+            Some(Ok(Summary { verdict, name })) => (verdict.to_string(), shorten(&name, 160)),
+            Some(Err(_)) => ("damaged".to_owned(), folder),
+            None => ("unfinished".to_owned(), folder),
+        };
+        html! {
+            td { (pill(&state)) }
+            td { @if site.inside(&page).is_some() { a href={ "/files/" (encoded(&page)) } { (name) } } @else { (name) } }
+            td { (stamp) }
+        }
+    });
+    Ok(frame(
+        title,
+        &html! { div #live { (table(&title.to_lowercase(), &["verdict", "name", "started (UTC)"], rows)) (links) } },
+    ))
+}

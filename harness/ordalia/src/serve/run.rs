@@ -1,0 +1,116 @@
+//! One run, also one that is not over. Only the ends of its files are read.
+
+use std::collections::BTreeMap;
+
+use maud::{Markup, html};
+use ordalia_history::FaultPhase;
+use ordalia_record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
+use ordalia_verdict::text::{shorten, time};
+use ordalia_verdict::{TestVerdict, Verdict};
+use serde::de::DeserializeOwned;
+
+use super::layout::{encoded, frame, pill, table};
+use super::{Asked, Page, Problem, Site, history};
+use crate::store::StoredRun;
+use crate::test::info_of;
+
+pub(super) const STATES: [&str; 6] = ["invalid", "unknown", "valid", "running", "unfinished", "damaged"];
+
+/// One of the [`STATES`].
+pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
+    if !site.is_safe(&run.root) {
+        return "damaged";
+    }
+    match run.verdict() {
+        Some(Verdict::Invalid) => "invalid",
+        Some(Verdict::Unknown) => "unknown",
+        Some(Verdict::Valid) => "valid",
+        None if FolderLock::is_held(&run.root) => "running",
+        None if run.root.join("verdict.json").exists() => "damaged",
+        None => "unfinished",
+    }
+}
+
+pub(super) fn page(site: &Site, asked: &Asked) -> Page {
+    let run = site.run(asked.text("name"))?;
+    let events = last_lines(&run.root.join("history.jsonl"), u64::MAX, 10).unwrap_or_default();
+    let content = html! {
+        div id=(if FolderLock::is_held(&run.root) { "live" } else { "ended" }) {
+            (head(site, &run))
+            h2 { "Nodes" }
+            (nodes(site, &run))
+            h2 { "Last faults" }
+            (faults(&run))
+            @if !events.is_empty() { h2 { "Last events" } (history::rows(&events)) }
+        }
+    };
+    Ok(frame(&run.name, &content))
+}
+
+/// The verdict with its reasons or what is wrong with the run, and the links to its pages.
+pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
+    let info = RunFolder::open(&run.root).map_err(Problem::from).and_then(|folder| Ok(info_of(&folder)?));
+    let (state, verdict) =
+        (state(site, run), read_json::<TestVerdict>(&run.root.join("verdict.json"), "a verdict"));
+    let pages = [("index", "Report"), ("linearization", "Timeline"), ("space-time", "Space–time diagram")];
+    html! {
+        p.links {
+            (pill(state))
+            @for (file, title) in pages { (link(site, run, &format!("report/{file}.html"), title)) }
+            a href={ "/history?name=" (encoded(&run.name)) } { "History" }
+        }
+        @match (verdict, state) {
+            (Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
+                @if let Some(reason) = judgement.reasons.first() { p.reason { b { (name) } ": " (shorten(reason, 500)) } }
+            },
+            (_, "running") => p.quiet { "This page follows the run." },
+            (_, "unfinished") => p.missing { "The run ended without a verdict. The command " code { "report" } " checks what was recorded." },
+            (Err(error), _) => p.missing { (error) },
+        }
+        @match info {
+            Ok(info) => {
+                @if info.version != env!("CARGO_PKG_VERSION") { p.missing { "Version " (info.version) " has made this run." } }
+                pre { (info.command) }
+            },
+            Err(Problem(_, why)) => p.missing { (why) },
+        }
+    }
+}
+
+/// Nothing if there is no such file.
+fn link(site: &Site, run: &StoredRun, file: &str, title: &str) -> Markup {
+    html! { @if site.inside(run.root.join(file)).is_some() { a href={ "/files/" (encoded(&run.name)) "/" (file) } { (title) } } }
+}
+
+/// The last line may be half written.
+fn last<T: DeserializeOwned>(run: &StoredRun, file: &str, lines: usize) -> Vec<T> {
+    last_lines(&run.root.join(file), u64::MAX, lines)
+        .unwrap_or_default()
+        .iter()
+        .filter_map(|line| serde_json::from_str(line).ok())
+        .collect()
+}
+
+fn nodes(site: &Site, run: &StoredRun) -> Markup {
+    let newest: BTreeMap<_, _> = last::<StatusSample>(run, "status.jsonl", 200)
+        .into_iter()
+        .map(|sample| (sample.node, sample))
+        .collect();
+    let rows = newest.into_values().map(|StatusSample { time: at, node, status }| {
+        html! {
+            th scope="row" { (node) }
+            td { (status.as_ref().map_or("no answer", |status| &status.role)) }
+            td { @if let Some(term) = status.and_then(|status| status.term) { (term) } }
+            td { (time(at)) }
+            td { (link(site, run, &format!("nodes/{node}/log"), &format!("log of {node}"))) }
+        }
+    });
+    table("nodes", &["node", "role", "term", "at", "log"], rows)
+}
+
+fn faults(run: &StoredRun) -> Markup {
+    let mut records = last::<FaultRecord>(run, "faults.jsonl", 12);
+    records.retain(|record| matches!(record.phase, FaultPhase::Started | FaultPhase::Healed));
+    let row = |record: &FaultRecord| html! { td { (time(record.time)) } td { @if record.phase == FaultPhase::Healed { "healed: " } (record.label) } };
+    table("faults", &["time", "fault"], records.iter().map(row))
+}

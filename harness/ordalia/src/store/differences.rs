@@ -1,0 +1,146 @@
+//! How two runs differ.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use ordalia_checker::TestVerdict;
+use ordalia_measure::figures_of;
+use ordalia_record::{RunFolder, read_json};
+use ordalia_verdict::text::one_line;
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use crate::exit::Failure;
+use crate::store::named;
+use crate::test::info_of;
+
+/// The settings that differ between any two runs.
+const ALWAYS_DIFFERENT: [&str; 10] = [
+    "assertions",
+    "invariants",
+    "command",
+    "started",
+    "phases",
+    "heal",
+    "deaths",
+    "findings",
+    "after",
+    "ended_early",
+];
+
+/// A value of both runs.
+#[derive(Debug, Serialize)]
+struct Difference {
+    what: String,
+    first: Value,
+    second: Value,
+}
+
+/// How two runs differ.
+#[derive(Debug, Serialize)]
+pub(crate) struct Differences {
+    pub runs: [String; 2],
+    settings: Vec<Difference>,
+    verdicts: Vec<Difference>,
+    figures: Vec<Difference>,
+}
+
+impl Differences {
+    pub fn of(results: &Path, first: &Path, second: &Path) -> Result<Self, Failure> {
+        let (first, second) = (side(results, first)?, side(results, second)?);
+        Ok(Self {
+            settings: differences(&first.settings, &second.settings, false),
+            verdicts: differences(&first.verdicts, &second.verdicts, true),
+            figures: differences(&first.figures, &second.figures, true),
+            runs: [first.name, second.name],
+        })
+    }
+
+    /// Each part with its title. A row has a name and both values.
+    pub fn tables(&self) -> [(&'static str, Vec<[String; 3]>); 3] {
+        let rows = |list: &[Difference]| {
+            list.iter().map(|one| [one.what.clone(), text(&one.first), text(&one.second)]).collect()
+        };
+        [
+            ("settings that differ", rows(&self.settings)),
+            ("verdicts", rows(&self.verdicts)),
+            ("figures", rows(&self.figures)),
+        ]
+    }
+}
+
+/// One run, with everything that is compared.
+struct Side {
+    name: String,
+    settings: Map<String, Value>,
+    verdicts: Map<String, Value>,
+    figures: Map<String, Value>,
+}
+
+fn side(results: &Path, name: &Path) -> Result<Side, Failure> {
+    let run = named(results, name)?;
+    let folder = RunFolder::open(&run.root)?;
+    let info = info_of(&folder)?;
+    let mut verdicts = Map::new();
+    if let Ok(verdict) = read_json::<TestVerdict>(&folder.verdict(), "a verdict") {
+        verdicts.insert("verdict".to_owned(), verdict.valid.to_string().into());
+        let checkers = verdict.checkers.into_iter();
+        verdicts.extend(checkers.map(|(name, judged)| (name, judged.valid.to_string().into())));
+    }
+    let mut settings = flat(&serde_json::to_value(info)?);
+    let schedule: Option<Value> = read_json(&folder.schedule(), "a fault schedule").ok();
+    let faults = schedule.map_or(Value::Null, |schedule| {
+        serde_json::to_vec(&schedule)
+            .map_or(Value::Null, |text| format!("{:08x}", crc32fast::hash(&text)).into())
+    });
+    settings.insert("schedule (checksum)".to_owned(), faults);
+    let figures = figures_of(&folder).map(serde_json::to_value);
+    let figures = figures.unwrap_or(Ok(Value::Null))?;
+    Ok(Side { name: run.name, settings, verdicts, figures: flat(&figures) })
+}
+
+/// All values in an object by their path, without those that always differ.
+fn flat(value: &Value) -> Map<String, Value> {
+    let mut all = Map::new();
+    let mut waiting: Vec<(String, &Value)> = vec![(String::new(), value)];
+    while let Some((path, value)) = waiting.pop() {
+        match value {
+            Value::Object(members) => {
+                let kept = members.iter().filter(|(name, _)| !ALWAYS_DIFFERENT.contains(&name.as_str()));
+                waiting.extend(kept.map(|(name, value)| {
+                    let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+                    (path, value)
+                }));
+            }
+            value if !path.is_empty() => {
+                all.insert(path, value.clone());
+            }
+            _ => {}
+        }
+    }
+    all
+}
+
+/// The values of both runs for each name: all of them, or only those that differ.
+fn differences(first: &Map<String, Value>, second: &Map<String, Value>, all: bool) -> Vec<Difference> {
+    let names: BTreeSet<&String> = first.keys().chain(second.keys()).collect();
+    let value = |side: &Map<String, Value>, name: &String| side.get(name).cloned().unwrap_or(Value::Null);
+    let both = names.into_iter().map(|name| Difference {
+        what: name.clone(),
+        first: value(first, name),
+        second: value(second, name),
+    });
+    both.filter(|one| all || one.first != one.second).collect()
+}
+
+/// A value as text.
+fn text(value: &Value) -> String {
+    match value {
+        Value::Null => "–".to_owned(),
+        Value::String(text) => one_line(text),
+        Value::Number(number) if number.is_f64() => {
+            number.as_f64().map_or(String::new(), |number| format!("{number:.2}"))
+        }
+        other => other.to_string(),
+    }
+}

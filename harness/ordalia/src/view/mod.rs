@@ -1,0 +1,128 @@
+//! Shows tests while they run: on the whole terminal, or as plain lines. All of it goes to the standard error.
+
+mod board;
+mod draw;
+mod keys;
+mod screen;
+mod terminal;
+mod waiting;
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+
+use ordalia_runner::{Observer, Orders, Progress, Remote};
+use ordalia_schedule::Schedule;
+use ordalia_verdict::Verdict;
+
+use crate::streams::{lock, note};
+use board::Board;
+pub use board::{Tally, changes};
+use screen::Screen;
+pub use terminal::restore;
+pub use waiting::waiting;
+
+/// The time between two plain lines.
+const PLAIN_PERIOD: Duration = Duration::from_secs(2);
+
+/// The display of one command. Dropping it gives the terminal back.
+pub struct View {
+    board: Arc<Mutex<Board>>,
+    screen: Option<Screen>,
+    orders: Mutex<Option<Orders>>,
+    begun: Instant,
+    printed: Mutex<Instant>,
+}
+
+impl View {
+    /// A view that only shows.
+    pub fn new(title: &str, plain: bool) -> Self {
+        let board = Arc::new(Mutex::new(Board { title: title.to_owned(), ..Board::default() }));
+        let screen = (!plain).then(|| Screen::open(Arc::clone(&board))).flatten();
+        Self {
+            board,
+            screen,
+            orders: Mutex::default(),
+            begun: Instant::now(),
+            printed: Mutex::new(Instant::now()),
+        }
+    }
+
+    /// Lets keys inject faults.
+    #[must_use]
+    pub fn with_keys(self) -> Self {
+        if self.screen.is_some() {
+            let (remote, orders) = Remote::new();
+            (lock(&self.board).remote, *lock(&self.orders)) = (Some(remote), Some(orders));
+        }
+        self
+    }
+
+    /// Shows how far many tests are. Without an estimate of its own, all tests are taken to be equally long.
+    pub fn count(&self, mut tally: Tally) {
+        let share = tally.total.saturating_sub(tally.done) as f64 / tally.done as f64;
+        tally.left =
+            tally.left.or(Duration::try_from_secs_f64(self.begun.elapsed().as_secs_f64() * share).ok());
+        self.print(|| format!("{} · {}", tally.line(), tally.now));
+        lock(&self.board).tally = Some(tally);
+    }
+
+    fn print(&self, line: impl FnOnce() -> String) {
+        let mut printed = lock(&self.printed);
+        if self.screen.is_none() && printed.elapsed() >= PLAIN_PERIOD {
+            *printed = Instant::now();
+            note!("{}", line());
+        }
+    }
+}
+
+impl Observer for View {
+    fn folder(&self, root: &Path) {
+        note!("recording to {}", root.display());
+        lock(&self.board).begin_run();
+    }
+
+    fn phase(&self, name: &str) {
+        if self.screen.is_none() {
+            note!("{name}");
+        }
+        name.clone_into(&mut lock(&self.board).phase);
+    }
+
+    fn progress(&self, progress: &Progress) {
+        self.print(|| line(progress));
+        lock(&self.board).advance(progress);
+    }
+
+    fn note(&self, text: &str) {
+        note!("{text}");
+    }
+
+    fn schedule(&self, schedule: &Schedule) {
+        lock(&self.board).schedule =
+            schedule.faults.iter().map(|timed| (timed.at_ms..timed.end_ms(), timed.fault.kind())).collect();
+    }
+
+    fn tested(&self, name: &str, verdict: Verdict, done: u64, total: u64) {
+        let mut findings = lock(&self.board).tally.take().map_or_else(BTreeMap::new, |tally| tally.findings);
+        if verdict != Verdict::Valid {
+            *findings.entry(format!("{name} ({verdict})")).or_default() += 1;
+        }
+        self.count(Tally { findings, ..Tally::of(done, total, "run") });
+    }
+
+    fn orders(&self) -> Option<Orders> {
+        lock(&self.orders).take()
+    }
+}
+
+/// `12.3s of 20s · 998 ops/s · ok 12034 fail 311 info 4 · leader n2 (term 7) · kill n3`
+fn line(progress: &Progress) -> String {
+    let Progress { elapsed, total, ops_per_s, ok, fail, info, faults, .. } = progress;
+    let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(", ") };
+    let (elapsed, total, leader) = (elapsed.as_secs_f64(), total.as_secs(), board::leader(progress));
+    format!(
+        "{elapsed:4.1}s of {total}s · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info} · {leader} · {faults}"
+    )
+}

@@ -1,0 +1,22 @@
+//! A sign of life during work whose length is not known.
+
+use std::sync::mpsc::{RecvTimeoutError, channel};
+use std::time::{Duration, Instant};
+
+use crate::streams::{is_live, note};
+
+/// Does the work. On a terminal, says what it is after two seconds, and then less and less often.
+pub fn waiting<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
+    let ((_working, ended), begun) = (channel::<()>(), Instant::now());
+    if is_live(false) {
+        // Without a thread there is only no sign.
+        let _ = std::thread::Builder::new().spawn(move || {
+            while ended.recv_timeout((begun.elapsed() / 2).max(Duration::from_secs(2)))
+                == Err(RecvTimeoutError::Timeout)
+            {
+                note!("{what} ({} s so far)", begun.elapsed().as_secs());
+            }
+        });
+    }
+    work()
+}

@@ -1,0 +1,94 @@
+//! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
+
+use ordalia_history::FaultWindow;
+use ordalia_schedule::Injection;
+use serde::Deserialize;
+
+use super::{Finding, end};
+use crate::format;
+
+const MOST_FAULTS: usize = 3;
+
+impl<'a> Finding<'a> {
+    /// All faults that began before it was evident. A skipped fault has no duration.
+    fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
+        self.loaded
+            .windows
+            .iter()
+            .filter(|fault| fault.start_ns <= self.end_ns && fault.end_ns != Some(fault.start_ns))
+            .collect()
+    }
+
+    /// All earlier faults if they are few. Otherwise those that overlap it, or the last one before it.
+    pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
+        let mut faults = self.earlier_faults();
+        let healed = |fault: &FaultWindow| fault.end_ns.unwrap_or(u64::MAX);
+        let since = faults.iter().map(|fault| healed(fault)).max().unwrap_or(0).min(self.start_ns);
+        if faults.len() > MOST_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
+            faults.retain(|fault| healed(fault) >= since);
+        }
+        faults.truncate(MOST_FAULTS);
+        faults
+    }
+
+    /// `n1–n5 were killed between the write and the read.`
+    pub fn cause(&self) -> String {
+        let faults = self.faults();
+        if faults.is_empty() {
+            let later = |fault: &FaultWindow| {
+                format!(
+                    "None until then. The first came at {}: {}.",
+                    format::time(fault.start_ns),
+                    self.clause(fault)
+                )
+            };
+            return self
+                .loaded
+                .windows
+                .iter()
+                .find(|fault| fault.start_ns > self.end_ns)
+                .map_or("None: it happens without any fault.".to_owned(), later);
+        }
+        let clauses: Vec<String> =
+            faults.iter().map(|fault| format!("{} {}", self.clause(fault), self.when(fault))).collect();
+        let mut text = format::sentence(&clauses.join("; "));
+        if let others @ 1.. = self.earlier_faults().len() - faults.len() {
+            text += &format!(" The run had {} until then.", format::many(others, "other fault"));
+        }
+        if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
+            text += " The target does not claim to tolerate this, so the finding is expected.";
+        }
+        format::one_line(&text)
+    }
+
+    pub(super) fn clause(&self, fault: &FaultWindow) -> String {
+        let mut records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
+        let clause = records
+            .find_map(|record| Injection::deserialize(&record.resolved).ok())
+            .map(|injection| injection.clause());
+        let clause = clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label));
+        let is_of_leader = |leader: &String| clause.starts_with(&format!("{leader} was "));
+        let leader = self.leader_at(fault.start_ns).map(|(node, _)| node.to_string()).filter(is_of_leader);
+        format::shorten(&format!("{}{clause}", if leader.is_some() { "the leader " } else { "" }), 110)
+    }
+
+    fn when(&self, fault: &FaultWindow) -> String {
+        let (start, healed) = (fault.start_ns, fault.end_ns.unwrap_or(u64::MAX));
+        let before = self.core.iter().filter(|one| end(one) <= start).max_by_key(|one| end(one));
+        let is_during = |one: &&&ordalia_history::Operation| end(one) > start && one.invoked_ns < healed;
+        let during = self.failing().iter().chain(self.core.iter().rev()).find(is_during).copied();
+        match (before, during, self.core.iter().find(|one| one.invoked_ns >= start)) {
+            _ if !self.is_timed => format!("at {}", format::time(start)),
+            _ if healed < self.start_ns => {
+                format!(
+                    "earlier, and that was healed {} before this",
+                    format::duration(self.start_ns - healed)
+                )
+            }
+            _ if start <= self.start_ns && healed >= self.end_ns => "while this happened".to_owned(),
+            (_, Some(one), _) => format!("during the {} by {}", one.f, self.loaded.actor(one)),
+            (Some(before), None, Some(after)) => format!("between the {} and the {}", before.f, after.f),
+            _ => format!("at {}", format::time(start)),
+        }
+    }
+}

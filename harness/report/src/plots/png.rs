@@ -1,0 +1,40 @@
+//! Plots as PNG, for places that take no SVG.
+
+use std::io;
+use std::path::Path;
+
+use resvg::tiny_skia::{Pixmap, Transform};
+use resvg::usvg::{Options, Tree};
+
+use super::Plot;
+use crate::ReportError;
+
+/// Common fonts, the best first.
+const FONTS: [&str; 4] = ["DejaVu Sans", "Liberation Sans", "Noto Sans", "Arial"];
+
+/// Writes each plot beside its SVG file.
+pub(crate) fn write<'a>(plots: impl Iterator<Item = &'a Plot>, folder: &Path) -> Result<(), ReportError> {
+    let mut options = Options::default();
+    let fonts = options.fontdb_mut();
+    fonts.load_system_fonts();
+    let families = fonts.faces().flat_map(|face| &face.families).map(|(name, _)| name.clone());
+    let best = families.min_by_key(|name| FONTS.iter().position(|font| font == name).unwrap_or(usize::MAX));
+    let message = "no font is installed; on Debian: apt-get install fonts-dejavu-core".to_owned();
+    fonts.set_sans_serif_family(best.ok_or(ReportError::Plot { plot: "as PNG", message })?);
+    for plot in plots {
+        let path = folder.join(plot.file).with_extension("png");
+        render(&plot.svg, &options)
+            .and_then(|png| std::fs::write(&path, png))
+            .map_err(|source| ReportError::Write { path, source })?;
+    }
+    Ok(())
+}
+
+fn render(svg: &str, options: &Options<'_>) -> io::Result<Vec<u8>> {
+    let tree = Tree::from_str(svg, options).map_err(io::Error::other)?;
+    let size = tree.size().to_int_size();
+    let mut pixels =
+        Pixmap::new(size.width(), size.height()).ok_or_else(|| io::Error::other("the plot is too large"))?;
+    resvg::render(&tree, Transform::identity(), &mut pixels.as_mut());
+    pixels.encode_png().map_err(io::Error::other)
+}

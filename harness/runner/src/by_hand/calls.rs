@@ -1,0 +1,68 @@
+//! Operations on request. They are recorded like those of a load.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ordalia_history::{Event, EventType, Process};
+use ordalia_node::NodeId;
+use ordalia_workload::{Completion, Op, Workload};
+
+use crate::Recorder;
+use crate::world::World;
+
+pub(crate) struct Calls<'a> {
+    pub world: &'a World<'a>,
+    pub workload: &'a dyn Workload,
+    pub recorder: &'a Recorder,
+    pub timeout: Duration,
+    /// The processes with an operation that is open, or whose outcome is unknown.
+    pub busy: RefCell<BTreeSet<u64>>,
+}
+
+impl Calls<'_> {
+    /// Returns the completion.
+    pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, String> {
+        let (World { target, addresses, for_clients, .. }, request) = (self.world, self.workload.request(op));
+        // Other objects have a request `read` too.
+        if let Some(kind) =
+            [request.kind(), "write"].into_iter().find(|kind| !target.supports().contains(kind))
+        {
+            return Err(format!(
+                "{} has no request {kind}; it has: {}",
+                target.settings().name,
+                target.supports().join(", ")
+            ));
+        }
+        let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {
+            let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();
+            format!("{node} serves no clients; ask one of {}", serving.join(", "))
+        })?;
+        let process =
+            (0..u64::MAX).find(|process| self.busy.borrow_mut().insert(*process)).unwrap_or_default();
+        let record = |Completion { kind, value, error }, node: NodeId| {
+            let (process, node) = (Process::Client(process), Some(node.to_string().into()));
+            let event = Event {
+                index: 0,
+                time: 0,
+                process,
+                kind,
+                f: op.f.into(),
+                key: op.key.clone(),
+                value,
+                error,
+                node,
+                intended: None,
+            };
+            let recorded = self.recorder.record(event.clone()).and_then(|_| self.recorder.flush());
+            recorded.map(|()| event).map_err(|error| format!("the history cannot be written: {error}"))
+        };
+        record(Completion { kind: EventType::Invoke, value: op.value.clone(), error: None }, node)?;
+        let mut client = target.client(node, *address, &format!("c{process}"));
+        let completion = self.workload.complete(op, &request, client.call(&request, self.timeout).await);
+        if completion.kind != EventType::Info {
+            self.busy.borrow_mut().remove(&process);
+        }
+        record(completion, client.redirected_to().unwrap_or(node))
+    }
+}

@@ -1,0 +1,113 @@
+//! What a person asks of a running test: faults, operations, the state of the nodes, or its end.
+
+mod calls;
+mod faults;
+
+use futures_util::{StreamExt, stream};
+use ordalia_history::Event;
+use ordalia_node::NodeId;
+use ordalia_schedule::{Fault, FaultKind};
+use ordalia_workload::Op;
+use tokio::sync::{Mutex, mpsc, oneshot, watch};
+
+use crate::NodeState;
+use crate::monitor::{STATUS_TIMEOUT, ask_all};
+pub(crate) use calls::Calls;
+pub(crate) use faults::Faults;
+
+/// A request to a running test.
+#[derive(Clone, Debug)]
+pub enum Order {
+    /// Begins a fault. It lasts until it is healed, and is recorded in the schedule.
+    Inject(Fault),
+    /// Ends the faults that were injected by hand: all, or those of one kind on one node.
+    Heal(Option<(FaultKind, NodeId)>),
+    /// Runs an operation of the workload on a node, and records it. The workload must have no load of its own.
+    Call(NodeId, Op),
+    /// Asks all nodes for their status.
+    Status,
+    /// Ends the load as if its time were over, so the test gets a verdict.
+    End,
+}
+
+/// The result of an [`Order`].
+#[derive(Debug)]
+pub enum Done {
+    /// What was done, in words.
+    Text(String),
+    /// The completion of an operation.
+    Completed(Event),
+    /// The nodes, and the labels of the current faults.
+    Status(Vec<NodeState>, Vec<String>),
+}
+
+/// An order, and where its result or the reason for its refusal goes.
+type Posted = (Order, oneshot::Sender<Result<Done, String>>);
+
+/// Sends orders to a test.
+#[derive(Clone, Debug)]
+pub struct Remote(mpsc::UnboundedSender<Posted>);
+
+/// The other end of a [`Remote`]. See [`Observer::orders`](crate::Observer::orders).
+#[derive(Debug)]
+pub struct Orders(mpsc::UnboundedReceiver<Posted>);
+
+impl Remote {
+    /// Both ends. Orders wait until the load has begun.
+    pub fn new() -> (Self, Orders) {
+        let (sender, receiver) = mpsc::unbounded_channel();
+        (Self(sender), Orders(receiver))
+    }
+
+    /// Sends an order without waiting. If the load is over, no result arrives.
+    pub fn post(&self, order: Order) -> oneshot::Receiver<Result<Done, String>> {
+        let (sender, result) = oneshot::channel();
+        let _ = self.0.send((order, sender));
+        result
+    }
+
+    /// Sends an order, and waits until it is carried out.
+    ///
+    /// # Errors
+    /// Why it is not possible.
+    pub async fn ask(&self, order: Order) -> Result<Done, String> {
+        self.post(order).await.map_err(|_| "the cluster is being stopped".to_owned())?
+    }
+}
+
+impl Orders {
+    /// Carries out orders until one ends the load, or `stopped` is true. Then heals their faults.
+    pub(crate) async fn obey(
+        mut self,
+        faults: Faults<'_>,
+        calls: Calls<'_>,
+        mut stopped: watch::Receiver<bool>,
+        end: impl Fn(),
+    ) -> Result<(), String> {
+        let (nemesis, faults) = (faults.nemesis, Mutex::new(faults));
+        let carry_out = async |order| match order {
+            Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),
+            Order::Heal(which) => faults.lock().await.heal(which).await.map(Done::Text),
+            Order::Call(node, op) => calls.call(node, &op).await.map(Done::Completed),
+            Order::Status => {
+                let reports = ask_all(nemesis.world.target, &nemesis.world.addresses, STATUS_TIMEOUT).await;
+                let statuses =
+                    reports.into_iter().map(|(node, report)| (node, report.map(|report| report.status)));
+                Ok(Done::Status(
+                    NodeState::all(statuses, &nemesis.journal.injections()),
+                    nemesis.journal.in_force(),
+                ))
+            }
+            Order::End => {
+                end();
+                Ok(Done::Text("ending".to_owned()))
+            }
+        };
+        let over = async { drop(stopped.wait_for(|stop| *stop).await) };
+        let orders = stream::poll_fn(|context| self.0.poll_recv(context)).take_until(over);
+        orders
+            .for_each_concurrent(None, |(order, result)| async { drop(result.send(carry_out(order).await)) })
+            .await;
+        faults.into_inner().heal(None).await.map(drop)
+    }
+}

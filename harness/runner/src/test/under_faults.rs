@@ -1,0 +1,146 @@
+//! The main phase of a test: the load, the faults, and what is asked by hand, all at once.
+
+use std::cell::Cell;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+
+use ordalia_plan::{Command, span};
+use ordalia_record::write_json;
+use ordalia_schedule::Schedule;
+use tokio::sync::watch;
+use tokio::time::interval;
+
+use super::{Test, recording};
+use crate::by_hand::{Calls, Faults};
+use crate::counts::Counts;
+use crate::journal::Journal;
+use crate::load::Load;
+use crate::monitor::SharedView;
+use crate::nemesis::{Agenda, Nemesis};
+use crate::world::World;
+use crate::{NodeState, Progress, Recorder, RunError};
+
+/// The time between two progress reports.
+const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
+
+impl Test<'_> {
+    /// Runs the load and the faults concurrently until the time limit, and reports the progress.
+    pub(super) async fn load_under_faults(
+        &mut self,
+        world: &World<'_>,
+        load: &mut Load<'_>,
+        view: &SharedView,
+    ) -> Result<(), RunError> {
+        let (recorder, counts, plan) = (Arc::clone(load.recorder), load.counts, &self.settings.plan);
+        let (history, faults) = (self.folder.history(), self.folder.faults());
+        let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
+        let ((stop, stopped), (end, mut ended), ended_ms) =
+            (watch::channel(false), watch::channel(false), Cell::new(None));
+        let agenda = Agenda::new(&self.settings.schedule, span::in_ms(plan.time_limit()));
+        let nemesis = Nemesis::new(world, &journal, agenda, recorder.start(), stopped.clone());
+        self.observer.schedule(&self.settings.schedule);
+        let loading = async {
+            let outcome = load.run(self.workload.load(), plan.time_limit(), &mut ended).await;
+            stop.send_replace(true);
+            outcome.map_err(recording(&history))
+        };
+        let faulting = async { nemesis.run().await.map_err(recording(&faults)) };
+        let obeying = async {
+            let Some(orders) = self.observer.orders() else { return Ok(()) };
+            let changed = |schedule: &Schedule| {
+                self.observer.schedule(schedule);
+                write_json(&self.folder.schedule(), schedule).map_err(|error| error.to_string())
+            };
+            let calls = Calls {
+                world,
+                workload: self.workload,
+                recorder: &recorder,
+                timeout: plan.real_client_timeout(),
+                busy: Default::default(),
+            };
+            let end_now = || {
+                ended_ms.set(ended_ms.get().or(Some(nemesis.now_ms())));
+                end.send_replace(true);
+                stop.send_replace(true);
+            };
+            let obeyed = orders.obey(
+                Faults { nemesis: &nemesis, changed: &changed, active: Vec::new() },
+                calls,
+                stopped,
+                end_now,
+            );
+            Box::pin(obeyed).await.map_err(std::io::Error::other).map_err(recording(&faults))
+        };
+        let interrupting = async {
+            if self.interrupt.clone().wait_for(|is| *is).await.is_ok() {
+                end.send_replace(true);
+            }
+        };
+        tokio::select! {
+            outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome.map(|_| ())?,
+            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &journal, view)) } => {}
+        }
+        journal.sync().map_err(recording(&faults))?;
+        self.record_changes(nemesis.agenda.schedule(), ended_ms.get())
+    }
+
+    /// Records the test as it really was, so that it can be judged and repeated.
+    fn record_changes(&mut self, mut schedule: Schedule, ended_ms: Option<u64>) -> Result<(), RunError> {
+        if let Some(ended_ms) = ended_ms {
+            self.info.time_limit_ms = ended_ms + 1;
+            schedule.faults.retain(|fault| fault.at_ms <= ended_ms);
+        } else if schedule.faults.len() == self.settings.schedule.faults.len() {
+            return Ok(());
+        }
+        let mut command = Command::new([self.settings.command.split(' ').next().unwrap_or_default(), "run"]);
+        command.flag("--repeat", self.folder.root().display());
+        (self.info.command, self.info.faults) = (command.to_string(), vec!["schedule".to_owned()]);
+        let beyond = schedule.beyond(&self.target.fault_model().assumes);
+        self.info.beyond_assumptions = beyond.into_iter().map(|kind| kind.name().to_owned()).collect();
+        Ok(write_json(&self.folder.schedule(), &schedule)?)
+    }
+
+    /// Reports the progress until the future is dropped.
+    async fn report_progress(
+        &self,
+        recorder: &Recorder,
+        counts: &Counts,
+        journal: &Journal,
+        view: &SharedView,
+    ) {
+        let (mut ticks, mut window) = (interval(PROGRESS_PERIOD), VecDeque::new());
+        loop {
+            ticks.tick().await;
+            let ((ok, fail, info), injections) = (counts.totals(), journal.injections());
+            let elapsed = Duration::from_nanos(recorder.now_ns());
+            window.push_back((elapsed, ok + fail + info));
+            if window.len() > 5 {
+                window.pop_front();
+            }
+            self.observer.progress(&Progress {
+                elapsed,
+                total: self.settings.plan.time_limit(),
+                ok,
+                fail,
+                info,
+                ops_per_s: rate(&window),
+                slowest: Duration::from_nanos(counts.take_slowest_ns()),
+                faults: journal.in_force(),
+                leader: view.leader(),
+                nodes: NodeState::all(view.statuses(), &injections),
+                injections,
+            });
+        }
+    }
+}
+
+/// The rate in operations per second over some readings.
+fn rate(window: &VecDeque<(Duration, u64)>) -> f64 {
+    match (window.front(), window.back()) {
+        (Some((first, fewer)), Some((last, more))) if last > first => {
+            (more - fewer) as f64 / (*last - *first).as_secs_f64()
+        }
+        _ => 0.0,
+    }
+}

@@ -1,0 +1,36 @@
+//! Faults around nodes that a person names.
+
+use ordalia_node::NodeId;
+
+use crate::links::both_ways;
+use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Targets};
+
+/// The links between some nodes and the rest of a cluster of this size.
+fn around(side: &[NodeId], nodes: u16) -> Vec<Link> {
+    let mut others = NodeId::all(nodes);
+    others.retain(|node| !side.contains(node));
+    both_ways(side, &others)
+}
+
+impl Fault {
+    /// Kills a node.
+    pub fn kill(node: NodeId) -> Self {
+        Kill { targets: Targets::Nodes(vec![node]) }.into()
+    }
+
+    /// Pauses a node.
+    pub fn pause(node: NodeId) -> Self {
+        Pause { targets: Targets::Nodes(vec![node]) }.into()
+    }
+
+    /// Cuts some nodes off from the rest of a cluster of this size.
+    pub fn cut(side: &[NodeId], nodes: u16) -> Self {
+        let shape = if side.len() == 1 { PartitionShape::One } else { PartitionShape::Halves };
+        Partition { shape, links: around(side, nodes), mode: CutMode::Drop }.into()
+    }
+
+    /// Delays all messages from and to a node in a cluster of this size.
+    pub fn delay(node: NodeId, nodes: u16, delay_ms: u64) -> Self {
+        Delay { links: around(&[node], nodes), delay_ms, jitter_ms: 0 }.into()
+    }
+}

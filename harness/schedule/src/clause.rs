@@ -1,0 +1,81 @@
+//! A fault in plain words, as a part of a sentence.
+
+use std::collections::BTreeSet;
+
+use ordalia_node::NodeId;
+
+use crate::label::{links_label, percent, sides};
+use crate::{Injection, Link, LinkChange};
+
+/// `n2`, `n1 and n3`, `n1–n5`
+fn named(nodes: &[NodeId]) -> String {
+    let nodes = Vec::from_iter(BTreeSet::from_iter(nodes));
+    match nodes[..] {
+        [] => "no node".to_owned(),
+        [one] => one.to_string(),
+        [first, _, .., last] if usize::from(last.number() - first.number()) + 1 == nodes.len() => {
+            format!("{first}–{last}")
+        }
+        [first, ..] if nodes.len() > 8 => format!("{first} and {} other nodes", nodes.len() - 1),
+        [ref others @ .., last] => {
+            format!("{} and {last}", others.iter().map(ToString::to_string).collect::<Vec<_>>().join(", "))
+        }
+    }
+}
+
+fn were(nodes: &[NodeId], what: &str) -> String {
+    format!("{} {} {what}", named(nodes), if nodes.len() == 1 { "was" } else { "were" })
+}
+
+fn of_links(links: &[Link], change: LinkChange) -> String {
+    let what = match (change, sides(links)) {
+        (LinkChange::Cut(_), Some((mut sides, true))) => {
+            sides.sort_by_key(Vec::len);
+            return were(&sides[0], &format!("cut off from {}", named(&sides[1])));
+        }
+        (LinkChange::Cut(_), Some(([from, to], false))) => {
+            return format!("messages from {} did not reach {}", named(&from), named(&to));
+        }
+        (LinkChange::Cut(_), None) => "links were cut".to_owned(),
+        (LinkChange::Delay { delay_ms, .. }, _) => format!("messages were delayed by {delay_ms} ms"),
+        (LinkChange::Loss(share), _) => format!("{} of the messages were lost", percent(share)),
+        (LinkChange::Duplicate(_), _) => "messages were duplicated".to_owned(),
+        (LinkChange::Reorder(_), _) => "messages were reordered".to_owned(),
+        (LinkChange::Bandwidth(_) | LinkChange::Jam { .. }, _) => "links were slow".to_owned(),
+        (LinkChange::Hold(_), _) => "messages of one type were held back".to_owned(),
+        (LinkChange::Replay(_), _) => "old messages were delivered again".to_owned(),
+    };
+    format!("{what} ({})", links_label(links))
+}
+
+impl Injection {
+    /// What it did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
+    pub fn clause(&self) -> String {
+        match self {
+            Injection::Kill(nodes) => were(nodes, "killed"),
+            Injection::Pause(nodes) => were(nodes, "paused"),
+            Injection::CutClients(nodes) => were(nodes, "cut off from the clients"),
+            Injection::Crash { nodes, .. } => were(nodes, "killed in the middle of a step"),
+            Injection::Lie { nodes, strategy } => {
+                format!("{} lied ({strategy:?})", named(nodes)).to_lowercase()
+            }
+            Injection::Clock { nodes, .. } => format!("{} had a wrong clock", named(nodes)),
+            Injection::Disk { nodes, .. } => format!("{} had a faulty disk", named(nodes)),
+            Injection::Links { links, change } => of_links(links, *change),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Fault, Roles};
+
+    #[test]
+    fn a_clause_names_the_nodes() {
+        let all = NodeId::all(5);
+        assert_eq!(Injection::Kill(all.clone()).clause(), "n1–n5 were killed");
+        let cut = Fault::cut(&all[2..3], 5).resolve(&Roles::default(), &all).unwrap();
+        assert_eq!(cut.clause(), "n3 was cut off from n1, n2, n4 and n5");
+    }
+}
