@@ -230,7 +230,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused("[matrix\n", &["toml:1", "expected TOML"]);
     assert!(!folder.path().join("campaigns").exists(), "a campaign was started");
     let missing = ordalia_with(&["campaign", "/no/such.toml"]);
-    assert_eq!(status(&missing), 255);
+    assert_eq!(status(&missing), 254);
     let wrong = ordalia_with(&["campaign", "x.toml", "--stop-early", "invald"]);
     assert!(status(&wrong) == 254 && stderr_of(&wrong).contains("did you mean"), "{}", stderr_of(&wrong));
 }

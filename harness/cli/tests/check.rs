@@ -111,11 +111,15 @@ fn the_list_of_checkers_says_which_ones_check_accepts() {
     let listed = String::from_utf8(ordalia_with(&["list", "checkers"]).stdout).unwrap();
     assert!(listed.starts_with("linearizable ") && listed.contains("\nstats "), "{listed}");
     for line in listed.lines() {
-        // Names are checked before the file is read, which fails with another status.
+        // Names are checked before the file is read, which fails with another message.
         let name = line.split(' ').next().unwrap();
         let output = ordalia_with(&["check", "/no/such/file", "--checker", name]);
-        let expected = if line.contains("  only in ") { 254 } else { 255 };
-        assert_eq!(status(&output), expected, "{line}: {}", stderr_of(&output));
+        assert_eq!(
+            stderr_of(&output).contains("No such file"),
+            !line.contains("  only in "),
+            "{line}: {}",
+            stderr_of(&output)
+        );
     }
     assert!(!listed.contains("former"), "{listed}");
 }
@@ -217,5 +221,5 @@ fn the_page_is_written_or_an_error_is_reported() {
     let html = fs::read_to_string(&page).unwrap();
     assert!(html.contains("had been overwritten by write 2") && html.contains("id=\"timeline\""));
     let (status, _, stderr) = check(&path, &["--html", "/no/such/folder/x.html"]);
-    assert!(status == 255 && stderr.contains("cannot write /no/such/folder/x.html"), "{status}: {stderr}");
+    assert!(status == 254 && stderr.contains("cannot write /no/such/folder/x.html"), "{status}: {stderr}");
 }

@@ -60,7 +60,7 @@ fn an_unknown_output_format_is_reported_before_anything_is_written() {
     assert_eq!(status(&output), 254, "{}", stderr_of(&output));
     assert!(stderr_of(&output).contains("a name that ends in .jsonl or .edn"));
     let output = ordalia_with(&["convert", "/no/such/file", path.to_str().unwrap(), "--to", "edn"]);
-    assert_eq!(status(&output), 255, "{}", stderr_of(&output));
+    assert_eq!(status(&output), 254, "{}", stderr_of(&output));
     assert!(stderr_of(&output).contains("/no/such/file"));
     assert!(!path.exists());
 }

@@ -305,11 +305,11 @@ fn syntax_errors_name_the_file_and_the_line() {
         ("\n{:process 0 :type :invoke :f", "edn", "history:2: expected } to close the {"),
         ("INFO  jepsen.util - 0 :invoke :pop nil", "porcupine", "history:1: expected the operation :read"),
         ("\nnonsense", "porcupine", "history:2: expected a line such as"),
-        ("\nnonsense", "auto", "history:2: expected a history as JSON Lines"),
         ("{:process 0}\n{:process 1}\n", "jsonl", "history:1: expected an event"),
     ] {
         let (status, stderr) = checked(text, &["--format", format]);
         assert!(status == 255 && stderr.contains(words), "{text}: {status}: {stderr}");
     }
+    assert_eq!(checked("nonsense", &[]).0, 254);
     assert_eq!(checked("", &["--format", "xml"]).0, 254);
 }

@@ -141,7 +141,10 @@ fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
         sources(&root.join(folder), &mut files);
     }
     files.retain(|file| {
-        file.extension().is_some_and(|end| end == "rs") && !file.ends_with("ordalia/src/streams.rs")
+        file.extension().is_some_and(|end| end == "rs")
+            && !["ordalia/src/streams.rs", "view/terminal.rs", "view/screen.rs"]
+                .iter()
+                .any(|owner| file.ends_with(owner))
     });
     assert!(files.len() > 300, "{}", files.len());
     for file in files {

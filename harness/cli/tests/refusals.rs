@@ -135,7 +135,7 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
     run(&file, 254, &["schedule.json:1", "unknown field `nodes`"]);
     let file = schedule(results.path(), r#"{"version":1,"nodes":5,"faults":[]}"#);
     run(&file, 254, &["5", "3"]);
-    run("/no/such/schedule.json", 255, &["/no/such/schedule.json"]);
+    run("/no/such/schedule.json", 254, &["/no/such/schedule.json"]);
     let link = r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"loss","links":[["n1","n2"]],"probability":0.5}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{link}]}}"));
     refused(&["run", "-n", "3", "--direct", "--schedule", &file, "--results", folder], 254, &["proxies"]);
@@ -213,9 +213,9 @@ fn errors_in_histories_name_the_file_and_the_line() {
     refused(&["check", file], 255, &["history.jsonl:2", "expected an event"]);
     fs::write(&path, line.replace("invoke", "ok") + "\n").unwrap();
     refused(&["check", file], 255, &["history.jsonl:1", "expected an invocation"]);
-    refused(&["check", "/no/such/file"], 255, &["/no/such/file"]);
+    refused(&["check", "/no/such/file"], 254, &["/no/such/file"]);
     refused(&["check", file, "--initial", "{"], 254, &["expected JSON"]);
-    refused(&["report", folder.path().to_str().unwrap()], 255, &["holds no run", "run.json"]);
+    refused(&["report", folder.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
 }
 
 #[test]

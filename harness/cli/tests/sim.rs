@@ -206,7 +206,7 @@ fn wrong_arguments_are_wrong_usage() {
             stderr_of(&output)
         );
     }
-    assert_eq!(status(&sim(folder.path(), &["--repeat", "/no/such/run"])), 255);
+    assert_eq!(status(&sim(folder.path(), &["--repeat", "/no/such/run"])), 254);
 }
 
 #[test]

@@ -145,6 +145,6 @@ fn wrong_certificates_are_errors() {
     }
     fs::remove_file(&files.certificate).unwrap();
     let (status, text) = verified(&files);
-    assert!(status == 255 && text.contains("certificate.json"), "{text}");
+    assert!(status == 254 && text.contains("certificate.json"), "{text}");
     assert_eq!(support::status(&ordalia_with(&["verify"])), 254);
 }

@@ -89,9 +89,10 @@ fn is_under_way(error: &anyhow::Error) -> bool {
 
 /// Whether a file or a folder does not exist.
 fn is_missing_file(error: &anyhow::Error) -> bool {
-    error.chain().any(|cause| {
-        cause.downcast_ref::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
-    })
+    matches!(error.downcast_ref(), Some(RecordError::NoRun { .. }))
+        || error.chain().any(|cause| {
+            cause.downcast_ref::<std::io::Error>().is_some_and(|cause| cause.kind() == ErrorKind::NotFound)
+        })
 }
 
 /// An error with its causes. A cause that the text already contains is not repeated.

@@ -126,8 +126,8 @@ mod tests {
 
     #[test]
     fn colours_in_attributes_become_variables_and_text_stays() {
-        let svg = r##"<text fill="#D1242F">#D1242F</text>"##;
-        assert_eq!(with_variables(svg), r##"<text fill="var(--bad)">#D1242F</text>"##);
+        let svg = r##"<text fill="#CE232B">#CE232B</text>"##;
+        assert_eq!(with_variables(svg), r##"<text fill="var(--bad)">#CE232B</text>"##);
     }
 
     /// The matrices are those of Machado, Oliveira and Fernandes (2009), for eyes without red, green or blue cones.

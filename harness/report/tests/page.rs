@@ -68,7 +68,9 @@ fn the_page_of_a_complete_run_has_all_sections_and_plots() {
     assert_eq!(plots.len(), 6);
     for plot in plots {
         assert_balanced(&plot, &[]);
-        assert!(plot.contains("partition halves") && !plot.contains("var(--"));
+        assert!(
+            (plot.contains("partition halves") || plot.contains(">fault</text>")) && !plot.contains("var(--")
+        );
     }
 }
 

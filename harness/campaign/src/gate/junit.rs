@@ -90,9 +90,12 @@ mod tests {
         found.concerns.push(new_violation("a & b", "linearizable", "1 < 2\u{1}"));
         found.concerns.push(Concern::NotRun { cell: "late".into() });
         let xml = junit(&found);
-        assert!(xml.contains("<testsuites tests=\"3\" failures=\"1\" skipped=\"1\">"), "{xml}");
-        assert!(xml.contains("<testcase classname=\"ordalia\" name=\"good\"/>"), "{xml}");
-        assert!(xml.contains("name=\"a &amp; b\">\n      <failure message=\"linearizable found a violation\">1 &lt; 2 (seed 7"), "{xml}");
+        assert!(
+            xml.contains("<testsuites tests=\"3\" failures=\"1\" skipped=\"1\" time=\"0.000\">"),
+            "{xml}"
+        );
+        assert!(xml.contains("<testcase classname=\"ordalia\" name=\"good\" time=\"0.000\"/>"), "{xml}");
+        assert!(xml.contains("name=\"a &amp; b\" time=\"0.000\">\n      <failure message=\"linearizable found a violation\">1 &lt; 2 (seed 7"), "{xml}");
         assert!(xml.contains("<skipped message=\"no run was completed within the time limit\"/>"), "{xml}");
     }
 }

@@ -94,7 +94,7 @@ fn the_flags_on_all_other_pages_exist() {
     let pages = entries("harness/docs").chain(entries("targets").map(|target| target.join("README.md")));
     for text in pages.filter_map(|page| fs::read_to_string(page).ok()).map(|text| text.replace("\\\n", "")) {
         for command in commands(&text)
-            .filter_map(|line| line.strip_prefix("ordalia ")?.split(['#', '>', '|']).next())
+            .filter_map(|line| line.strip_prefix("ordalia ")?.split(['#', '>', '|', '&']).next())
             .filter(|line| !line.contains(".toml") && !line.contains('$'))
         {
             expect_in(Path::new(ROOT), &format!("{command} --help"), 0, "Examples:");

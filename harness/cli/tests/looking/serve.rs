@@ -31,9 +31,12 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     let at = |path: &str| folder.path().join(path);
     expect_in(folder.path(), "sim raft-kv -w register --seed 1 -t 1s -r 300 --faults none", 0, "VALID");
     fs::write(at("secret"), "top secret").unwrap();
-    for (run, file, text) in
-        [("1-1", "verdict.json", "{"), ("2-2", "run.json", r#"{"version":"0.0.1"}"#), ("3-3", "run.json", "")]
-    {
+    for (run, file, text) in [
+        ("1-1", "verdict.json", "{"),
+        ("2-2", "run.json", r#"{"version":"0.0.1"}"#),
+        ("2-2", "history.jsonl", ""),
+        ("3-3", "run.json", ""),
+    ] {
         fs::create_dir_all(at(&format!("results/a.b/{run}"))).unwrap();
         fs::write(at(&format!("results/a.b/{run}/{file}")), text).unwrap();
     }

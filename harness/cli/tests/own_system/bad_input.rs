@@ -47,7 +47,7 @@ fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
 
 #[test]
 fn a_node_that_does_not_come_up_is_explained() {
-    refused(("python3", "./absent"), 255, "absent: No such file");
+    refused(("python3", "./absent"), 254, "absent: No such file");
     refused(
         ("python3", "sh -c 'echo no licence; exit 3'"),
         255,

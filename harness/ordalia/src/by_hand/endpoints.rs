@@ -76,9 +76,14 @@ fn operation(body: &Value) -> Option<Op> {
     if let Some(inner) = named.filter(|inner| inner.is_object()) {
         return operation(inner);
     }
-    let implied = if body.get("value").is_some() { "put" } else { "get" };
-    let mut words = named.map_or(Some(implied), Value::as_str)?.trim().splitn(3, [' ', '=']);
-    let (verb, key) = (words.next()?.to_lowercase(), words.next().or(body["key"].as_str())?);
+    let implied = if body.as_object()?.len() > 1 { "put" } else { "get" };
+    let line = named.map_or(Some(implied), Value::as_str)?.trim();
+    let (verb, rest) = line.split_once(' ').map_or((line, ""), |(verb, rest)| (verb, rest.trim_start()));
+    let mut words = rest
+        .splitn(2, [' ', '='])
+        .map(|word| word.trim_start_matches([' ', '=']))
+        .filter(|word| !word.is_empty());
+    let (verb, key) = (verb.to_lowercase(), words.next().or(body["key"].as_str())?);
     let (f, value) = match (verb.as_str(), words.next()) {
         ("get" | "read", None) => ("read", Value::Null),
         ("put" | "set" | "write", rest) => ("write", rest.map(typed).or(body.get("value").cloned())?),

@@ -27,7 +27,8 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
         shrink: args.shrink,
         keep: args.keep.clone(),
     };
-    super::interrupt::on_interrupt("no result", super::interrupt::exit)?;
+    // Without threads there is no live view to close.
+    let _ = super::interrupt::on_interrupt("no result", super::interrupt::exit);
     let (view, total) = (View::new("mutants", args.display.plain), mutants.len() as u64 * args.rounds);
     let mut rows: Vec<Row> = Vec::new();
     for mutant in mutants {

@@ -90,7 +90,11 @@ fn tally(frame: &mut Frame<'_>, area: Rect, tally: &Tally) {
 
 fn run(frame: &mut Frame<'_>, area: Rect, board: &Board, now: &Progress) {
     let [time, table, links, load] = Layout::vertical([Length(3), Fill(1), Length(3), Length(4)]).areas(area);
-    let title = format!("schedule: {:.1} s of {}", now.elapsed.as_secs_f64(), span::text(now.total));
+    let title = format!(
+        "schedule: {:.1} s of {} (k kill, p pause, c cut, d delay)",
+        now.elapsed.as_secs_f64(),
+        span::text(now.total)
+    );
     frame.render_widget(Paragraph::new(timeline(board, now, time.width.into())).block(part(&title)), time);
     let mut state = TableState::new().with_selected(board.remote.as_ref().map(|_| board.selected));
     frame.render_stateful_widget(nodes(now, table.width.into()), table, &mut state);
@@ -124,7 +128,7 @@ fn run(frame: &mut Frame<'_>, area: Rect, board: &Board, now: &Progress) {
     }
 }
 
-/// A line with each fault as a bar that has its name, and one with the cursor.
+/// A line with each fault as a bar of its letter, and one with the cursor.
 fn timeline(board: &Board, now: &Progress, width: usize) -> Vec<Line<'static>> {
     let column =
         |ms: u64| ((ms as f64 / span::in_ms(now.total) as f64 * width as f64) as usize).min(width - 1);
@@ -135,10 +139,8 @@ fn timeline(board: &Board, now: &Progress, width: usize) -> Vec<Line<'static>> {
             _ if kind.is_of_links() => Color::LightBlue,
             _ => Color::Red,
         };
-        let letters = kind.name().chars().chain(std::iter::repeat(' '));
-        for (cell, letter) in cells[column(times.start)..=column(times.end)].iter_mut().zip(letters) {
-            *cell = Span::from(letter.to_string()).fg(colour).reversed();
-        }
+        let letter = if *kind == FaultKind::Partition { "c" } else { &kind.name()[..1] };
+        cells[column(times.start)..=column(times.end)].fill(Span::from(letter).fg(colour).reversed());
     }
     vec![cells.into(), Line::from(" ".repeat(column(span::in_ms(now.elapsed))) + "▲").cyan()]
 }

@@ -27,7 +27,12 @@ impl<'a> Finding<'a> {
         if faults.len() > MOST_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
             faults.retain(|fault| healed(fault) >= since);
         }
+        // Slow links are the least likely cause.
+        faults.sort_by_key(|fault| {
+            ["delay", "bandwidth", "reorder", "duplicate"].contains(&fault.kind.as_str())
+        });
         faults.truncate(MOST_FAULTS);
+        faults.sort_by_key(|fault| fault.start_ns);
         faults
     }
 
@@ -49,10 +54,11 @@ impl<'a> Finding<'a> {
                 .find(|fault| fault.start_ns > self.end_ns)
                 .map_or("None: it happens without any fault.".to_owned(), later);
         }
-        let clauses: Vec<String> =
+        let mut clauses: Vec<String> =
             faults.iter().map(|fault| format!("{} {}", self.clause(fault), self.when(fault))).collect();
+        clauses.dedup();
         let mut text = format::sentence(&clauses.join("; "));
-        if let others @ 1.. = self.earlier_faults().len() - faults.len() {
+        if let others @ 1.. = self.earlier_faults().len() - clauses.len() {
             text += &format!(" The run had {} until then.", format::many(others, "other fault"));
         }
         if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
@@ -87,6 +93,9 @@ impl<'a> Finding<'a> {
             }
             _ if start <= self.start_ns && healed >= self.end_ns => "while this happened".to_owned(),
             (_, Some(one), _) => format!("during the {} by {}", one.f, self.loaded.actor(one)),
+            (Some(before), None, Some(after)) if before.f == after.f => {
+                format!("between one {} and the other", before.f)
+            }
             (Some(before), None, Some(after)) => format!("between the {} and the {}", before.f, after.f),
             _ => format!("at {}", format::time(start)),
         }

@@ -88,6 +88,10 @@ impl<'a> Finding<'a> {
             .chain(inside(checker))
             .chain(death)
             .collect();
+        // A write alone shows nothing. It was missed later.
+        if checker != violation::CHECKER && matches!(core[..], [only] if only.f == "write") {
+            times.insert(loaded.end_ns);
+        }
         if times.is_empty() {
             times.extend(named);
         }

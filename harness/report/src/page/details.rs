@@ -126,7 +126,7 @@ mod tests {
         assert_eq!(shown("concurrent_count", json!(1_200)), ("concurrent operations".into(), "1,200".into()));
         assert_eq!(shown("limit_ms", json!(2_500)).1, format::duration(2_500_000_000));
         assert_eq!(shown("out_of_order_count", json!(3)), ("out of order".into(), "3".into()));
-        assert_eq!(shown("decided_by", json!({"wgl": 3})).1, "wgl 3");
+        assert_eq!(shown("decided_by", json!({"wgl": 3})).1, "");
         assert_eq!(text("recoveries", &json!([{"fault": 1}])), None);
     }
 

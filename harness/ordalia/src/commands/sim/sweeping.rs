@@ -68,6 +68,14 @@ pub(super) fn shrink_and_store(
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons.clone());
     reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));
+    // The finding is the second paragraph of the summary.
+    catalog
+        .reporter(&kept.folder)
+        .summary(&kept.folder)
+        .split("\n\n")
+        .nth(1)
+        .iter()
+        .for_each(|finding| note!("{finding}"));
     note!("report: {}", kept.folder.report().join("index.html").display());
     repeat(catalog, &kept.folder, checker, args)
 }

@@ -78,7 +78,8 @@ fn labels(frame: &Frame, changes: &[&Change], y: f64) -> Markup {
             (false, _) => format!("{} = {} refused", change.name, change.value),
         };
         let width = text_width(&text, SMALL);
-        let x = x.min(RIGHT - width);
+        // A label gives way to the one before it, but stays near its mark.
+        let x = x.max(f64::min(taken, x + width / 2.0)).min(RIGHT - width);
         if x >= taken {
             taken = x + width + 10.0;
             placed.push((x, text, change.accepted));
