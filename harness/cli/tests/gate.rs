@@ -112,7 +112,7 @@ fn wrong_baselines_and_flags_are_errors() {
     refusal(&["--accept", "why"], "--update");
     fs::write(&baseline, empty.replace("ci.toml", "none.toml")).unwrap();
     let nowhere = gate(&baseline, &[]);
-    assert_eq!(status(&nowhere), 255);
+    assert_eq!(status(&nowhere), 254);
     assert!(stderr_of(&nowhere).contains("none.toml"), "{}", stderr_of(&nowhere));
 }
 
