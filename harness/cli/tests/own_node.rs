@@ -32,6 +32,8 @@ fn build(folder: &Path) -> PathBuf {
     let cargo = Command::new(env!("CARGO"))
         .args(["build", "--offline", "--quiet", "--target-dir"])
         .arg(&target)
+        // With them, this build takes gigabytes.
+        .envs([("CARGO_PROFILE_DEV_DEBUG", "false"), ("CARGO_INCREMENTAL", "0")])
         .current_dir(folder)
         .output()
         .unwrap();
