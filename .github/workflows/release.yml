@@ -13,6 +13,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - run: rustup update stable
+      # Alone, the library gets no features from the other crates of the workspace.
+      - run: cargo check --locked -p own-node
       - run: .ci/package dist
       - uses: actions/upload-artifact@v4
         with:

@@ -132,7 +132,7 @@ impl<'a> Fates<'a> {
     }
 }
 
-/// The node of a write, and the fault that is nearest in time: `n1 during kill n2`.
+/// The node of a write, and the fault that is nearest in time.
 fn occasion(write: &Operation, faults: &[FaultWindow]) -> String {
     let at = write.invoked_ns;
     let distance = |fault: &&FaultWindow| {
@@ -146,7 +146,7 @@ fn occasion(write: &Operation, faults: &[FaultWindow]) -> String {
         } else {
             "after"
         };
-        format!("{relation} fault {}, {}", fault.fault, fault.label)
+        format!("{relation} the fault “{}” at {}", fault.label, time(fault.start_ns))
     });
     format!(
         "{} {}",

@@ -137,13 +137,17 @@ fn change(events: &mut [Event], fs: &[&str], round: u64, with: impl Fn(&mut Valu
 
 #[test]
 fn a_pass_before_the_release_is_found() {
-    expect_violation("barrier-safety", &["round 4: n2 passed at", "before it was released"], |events| {
-        let release = find(events, "release", EventType::Invoke, 4, None);
-        let pass = find(events, "wait", EventType::Ok, 4, Some("n2"));
-        let waits = find(events, "wait", EventType::Invoke, 4, Some("n2"));
-        events[pass].time = (events[release].time - 1).max(events[waits].time + 1);
-        events[release].time = events[release].time.max(events[pass].time + 1);
-    });
+    expect_violation(
+        "barrier-safety",
+        &["round 4: n2 passed the barrier at", "before it was released"],
+        |events| {
+            let release = find(events, "release", EventType::Invoke, 4, None);
+            let pass = find(events, "wait", EventType::Ok, 4, Some("n2"));
+            let waits = find(events, "wait", EventType::Invoke, 4, Some("n2"));
+            events[pass].time = (events[release].time - 1).max(events[waits].time + 1);
+            events[release].time = events[release].time.max(events[pass].time + 1);
+        },
+    );
 }
 
 #[test]

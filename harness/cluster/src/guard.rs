@@ -27,8 +27,8 @@ use nix::unistd::{self, ForkResult, Pid};
 const MOST_FILES: i32 = 1 << 16;
 
 /// Lets the command start a guard, which then starts the program. So the child of [`Command::spawn`] is the guard. The
-/// process of the program writes its id to `told`, in the byte order of the machine.
-pub(crate) fn put_before(command: &mut Command, mut told: PipeWriter) {
+/// process of the program writes its id to `pid_pipe`, in the byte order of the machine.
+pub(crate) fn put_before(command: &mut Command, mut pid_pipe: PipeWriter) {
     let controller = unistd::getpid();
     let set_up = move || -> io::Result<()> {
         begin_session(controller, Signal::SIGTERM)?;
@@ -38,7 +38,7 @@ pub(crate) fn put_before(command: &mut Command, mut told: PipeWriter) {
         match unsafe { unistd::fork() }? {
             ForkResult::Parent { child } => watch(child, controller),
             ForkResult::Child => {
-                told.write_all(&unistd::getpid().as_raw().to_ne_bytes())?;
+                pid_pipe.write_all(&unistd::getpid().as_raw().to_ne_bytes())?;
                 begin_session(guard, Signal::SIGKILL)
             }
         }

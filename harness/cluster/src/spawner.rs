@@ -60,8 +60,8 @@ impl Drop for Spawner {
 }
 
 fn spawn(mut command: Command) -> io::Result<Running> {
-    let (mut pid, told) = io::pipe()?;
-    guard::put_before(&mut command, told);
+    let (mut pid, pid_pipe) = io::pipe()?;
+    guard::put_before(&mut command, pid_pipe);
     let guard = command.spawn();
     // This closes the controller's own end of the pipe.
     drop(command);

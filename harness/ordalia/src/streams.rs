@@ -64,6 +64,21 @@ pub fn stdout() -> Output {
     Output::default()
 }
 
+/// On a terminal, breaks the long lines of a summary between words, and indents what continues them.
+pub fn wrapped(summary: &str) -> String {
+    let size = io::stdout().is_terminal().then(ratatui::crossterm::terminal::size);
+    let Some(Ok((columns @ 40.., _))) = size else { return summary.to_owned() };
+    let whole_words = textwrap::Options::new(usize::from(columns.min(120)))
+        .break_words(false)
+        .word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let wrap = |line: &str| match line.split_whitespace().count() {
+        // A path stays beside its name.
+        ..=2 => line.to_owned(),
+        _ => textwrap::fill(line, whole_words.clone().subsequent_indent("            ")),
+    };
+    summary.lines().map(|line| wrap(line) + "\n").collect()
+}
+
 /// Whether a part of the results was lost. A closed pipe does not count, because its reader wanted no more.
 pub fn is_cut_off() -> bool {
     BROKEN.get().is_some_and(|kind| *kind != ErrorKind::BrokenPipe)

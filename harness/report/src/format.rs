@@ -10,8 +10,15 @@ pub fn value(value: &Value) -> String {
         Value::Null => "nil".to_owned(),
         Value::String(text) => unpadded(text),
         Value::Array(items) => {
-            let items: Vec<String> = items.iter().map(self::value).collect();
-            format!("[{}]", items.join(" "))
+            let follows = |one: &Value, next: &Value| {
+                one.as_u64().and_then(|one| one.checked_add(1)).is_some_and(|after| *next == after)
+            };
+            // With ranges, the gap in a long list can be seen.
+            let parts = items.chunk_by(follows).flat_map(|run| match run {
+                [first, _, _, _, .., last] => vec![format!("{first}–{last}")],
+                _ => run.iter().map(self::value).collect(),
+            });
+            format!("[{}]", parts.collect::<Vec<_>>().join(" "))
         }
         Value::Object(members) => format!(
             "({})",
@@ -80,13 +87,13 @@ pub(crate) fn sentence(text: &str) -> String {
     text
 }
 
-/// Workloads make values longer with dashes, which say nothing.
+/// Workloads make values longer with dashes at their ends, which say nothing.
 pub(crate) fn unpadded(text: &str) -> String {
-    let mut parts = text.split("-----");
-    let first = parts.next().unwrap_or_default().to_owned();
-    parts.fold(first, |all, part| {
-        format!("{}…{}", all.trim_end_matches('…'), part.trim_start_matches(['-', '…']))
-    })
+    let parts = text.split('"').map(|part| match part.trim_end_matches(['-', '…']) {
+        rest if !rest.is_empty() && part[rest.len()..].starts_with("-----") => rest,
+        _ => part,
+    });
+    parts.collect::<Vec<_>>().join("\"")
 }
 
 /// A duration in a table, where 0 has no unit.

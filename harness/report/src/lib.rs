@@ -22,6 +22,7 @@ pub mod format;
 mod isolation;
 mod linearization;
 mod load;
+mod names;
 mod packing;
 mod page;
 pub mod palette;
@@ -46,6 +47,7 @@ use thiserror::Error;
 
 pub use campaign::draw_campaign;
 pub use comparison::{draw as draw_comparison, draw_curves};
+pub use finding::Story;
 pub use isolation::isolation_page;
 pub use linearization::LinearizationPage;
 pub use plots::Plot;
@@ -115,6 +117,12 @@ impl Reporter<'_> {
                 back: Some("index.html"),
             };
             write(&folder.join(LINEARIZATION), &page.render())?;
+        }
+        let story = run.root().join(Story::FILE);
+        match finding::Finding::of(&loaded) {
+            Some(finding) => write(&story, &format!("{:#}\n", serde_json::json!(Story::of(&finding, self))))?,
+            // An earlier check, with other limits, may have left one.
+            None => drop(fs::remove_file(story)),
         }
         let index = folder.join("index.html");
         write(&index, &page::render(&loaded, self, &plots, &sections).into_string())?;

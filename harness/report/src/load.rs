@@ -1,6 +1,6 @@
 //! Reads the files of a run, and notes which are missing or damaged.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
@@ -13,6 +13,8 @@ use ordalia_verdict::TestVerdict;
 use ordalia_verdict::Visualization;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+
+use crate::names::Names;
 
 /// The data of a run.
 #[derive(Debug, Default)]
@@ -87,24 +89,14 @@ impl Loaded {
         nodes.into_iter().collect()
     }
 
-    /// `client 3`. A client goes on as a new process after each operation of unknown outcome.
-    pub(crate) fn client(&self, process: Process) -> String {
-        match (process, &self.info) {
-            (Process::Client(number), Some(info)) => {
-                format!("client {}", number % info.concurrency.max(1) as u64)
-            }
-            (Process::Service(_), _) => "the service".to_owned(),
-            _ => format!("process {process}"),
-        }
+    pub(crate) fn names(&self) -> Names<'_> {
+        Names { operations: &self.operations, clients: self.info.as_ref().map(|info| info.concurrency) }
     }
 
-    /// Who made an operation: `client 3 at n2`, or a node itself.
-    pub(crate) fn actor(&self, operation: &Operation) -> String {
-        match (operation.process, &operation.node) {
-            (Process::Node(_), Some(node)) => node.to_string(),
-            (process @ Process::Client(_), Some(node)) => format!("{} at {node}", self.client(process)),
-            (process, _) => self.client(process),
-        }
+    /// How many clients have invoked something.
+    pub(crate) fn active_clients(&self) -> usize {
+        let processes: HashSet<Process> = self.clients().iter().map(|one| one.process).collect();
+        processes.into_iter().map(|process| self.names().client(process)).collect::<HashSet<_>>().len()
     }
 
     /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time on both.

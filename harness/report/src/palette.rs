@@ -38,7 +38,7 @@ inks! {
     VIOLET "violet" 0x8349D7 0xC0ABFF;
     TEAL "teal" 0x0E8C86 0x46CFC5;
     PINK "pink" 0xBF3B84 0xFF8CC3;
-    KILL "kill" 0xC8394F 0xFF7086;
+    KILL "kill" 0x33262B 0xFAF0E2;
     PAUSE "pause" 0x9665CC 0xC0ADF3;
     PARTITION "partition" 0x3796A4 0x6596D8;
     DELAY "delay" 0xB58310 0xE0B64A;

@@ -97,9 +97,10 @@ class Picture {
     if (this.measure(text) > room) {
       const fits = Math.floor((text.length * room) / this.measure(text)) - 2;
       if (fits < 3) return;
-      // Long values often differ only at their ends, so keep the end too.
+      // Words stay whole. Long values often differ only at their ends, so keep the end too.
       const tail = fits > 16 ? Math.floor(fits / 3) : 0;
-      text = `${text.slice(0, fits - tail)}…${tail ? text.slice(-tail) : ""}`;
+      const space = text.lastIndexOf(" ", fits - 1);
+      text = space > fits / 2 ? `${text.slice(0, space)} …` : `${text.slice(0, fits - tail)}…${tail ? text.slice(-tail) : ""}`;
     }
     const left = x - share * this.measure(text), right = left + this.measure(text);
     if (right > this.width || (share < 1 && left < GUTTER)) return;

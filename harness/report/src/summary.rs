@@ -1,5 +1,6 @@
 //! The summary that the command line prints after a run.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use ordalia_verdict::TestVerdict;
@@ -13,7 +14,7 @@ use crate::statistics;
 /// The whole text.
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Path) -> String {
     let mut lines = Vec::new();
-    verdict(loaded.verdict.as_ref(), &mut lines);
+    verdict(loaded, &mut lines);
     lines.extend(isolation(loaded));
     let counts = statistics::counts(loaded.clients());
     lines.push(format!(
@@ -23,6 +24,9 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
         format::count(counts.fail),
         format::count(counts.info)
     ));
+    if 4 * counts.ok < counts.total() {
+        lines.extend(commonest_error(loaded));
+    }
     latency(loaded, Basis::Invocation, "latency     ", &mut lines);
     latency(loaded, Basis::Intended, "  intended  ", &mut lines);
     if let Some(line) = loaded.verdict.as_ref().and_then(recovery) {
@@ -43,8 +47,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = crate::finding::Finding::of(loaded) {
-        lines.push(format!("\npromised    {}", one_line(&finding.promise(reporter))));
-        lines.push(format!("happened    {}\nfault       {}\n", finding.happened(), finding.cause()));
+        lines.push(format!("\n{}", crate::Story::of(&finding, reporter)));
     }
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));
@@ -54,16 +57,42 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
 }
 
 /// The verdict, then the reasons of every checker, the worst first.
-fn verdict(verdict: Option<&TestVerdict>, lines: &mut Vec<String>) {
-    let Some(verdict) = verdict else {
+fn verdict(loaded: &Loaded, lines: &mut Vec<String>) {
+    let Some(verdict) = &loaded.verdict else {
         lines.push("verdict     none: the run was not judged".to_owned());
         return;
     };
     lines.push(format!("verdict     {}", verdict.valid.to_string().to_uppercase()));
     for (name, judgement) in by_severity(verdict) {
-        let reasons = judgement.reasons.iter();
-        lines.extend(reasons.map(|reason| format!("  {name} ({}): {}", judgement.valid, one_line(reason))));
+        // Each node reports the same invariant, with the same long explanation.
+        let is_invariant =
+            loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);
+        let shown = if is_invariant { 1 } else { judgement.reasons.len() };
+        for reason in judgement.reasons.iter().take(shown) {
+            let reason = format::unpadded(&loaded.names().reason(reason));
+            lines.push(format!("  {name} ({}): {}", judgement.valid, one_line(&reason)));
+        }
+        if judgement.reasons.len() > shown {
+            lines.push(format!(
+                "    … and {} more of this kind in the report",
+                judgement.reasons.len() - shown
+            ));
+        }
     }
+}
+
+/// If few operations succeed, this usually says why.
+fn commonest_error(loaded: &Loaded) -> Option<String> {
+    let mut counts = BTreeMap::<String, u64>::new();
+    for error in loaded.clients().iter().filter_map(|one| one.error.as_ref()) {
+        *counts.entry(error.to_string()).or_default() += 1;
+    }
+    let (error, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+    Some(format!(
+        "  errors    most often ({}): {}",
+        format::many(count, "time"),
+        format::shorten(&error, 200)
+    ))
 }
 
 /// The judgements, the worst first.

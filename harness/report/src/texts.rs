@@ -33,6 +33,6 @@ impl<'a> Texts<'a> {
         let total = |length: usize| -> usize { self.all.iter().map(|text| text.len().min(length)).sum() };
         let length = LENGTHS.into_iter().find(|length| total(*length) <= MAX_BYTES);
         let length = length.unwrap_or(LENGTHS[LENGTHS.len() - 1]);
-        self.all.iter().map(|text| crate::format::abridge(text, length)).collect()
+        self.all.iter().map(|text| crate::format::abridge(&crate::format::unpadded(text), length)).collect()
     }
 }

@@ -3,8 +3,8 @@
 use ordalia_node::{NodeId, Status};
 use ordalia_schedule::Injection;
 
-/// Whether a node works.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// Whether a node works. Of several faults, the first in this order is shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
     /// It answers.
     Up,
@@ -39,7 +39,7 @@ impl NodeState {
     ) -> Vec<Self> {
         let state = |(node, status): (NodeId, Option<Status>)| {
             let hit = injections.iter().filter(|one| one.nodes().is_some_and(|nodes| nodes.contains(&node)));
-            let by_fault = hit.rev().find_map(|injection| match injection {
+            let by_fault = hit.filter_map(|injection| match injection {
                 Injection::Kill(_) => Some(Health::Killed),
                 Injection::Pause(_) => Some(Health::Paused),
                 Injection::Lie { .. } => Some(Health::Lying),
@@ -47,7 +47,7 @@ impl NodeState {
             });
             Self {
                 node,
-                health: by_fault.unwrap_or(if status.is_some() { Health::Up } else { Health::Silent }),
+                health: by_fault.min().unwrap_or(if status.is_some() { Health::Up } else { Health::Silent }),
                 status,
             }
         };

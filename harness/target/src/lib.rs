@@ -4,6 +4,7 @@
 //! implementation, `BuiltIn` of `ordalia-runner`. An external system needs its own launch spec and its own client.
 
 mod system;
+mod text;
 mod wiring;
 
 use std::any::Any;
@@ -22,6 +23,7 @@ use ordalia_schedule::FaultKind;
 use ordalia_workload::Reply;
 
 pub use system::{Sample, Samples, System};
+pub use text::through_text;
 pub use wiring::{Ports, Transport, Wiring};
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.

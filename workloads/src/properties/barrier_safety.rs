@@ -95,12 +95,12 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             let (round, who, when) = (step.round, step.sensor, ended(step.operation));
             let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
             let before = late.map_or(String::new(), |other| {
-                format!(" and {} had written its measurement ({})", other.sensor, ended(other.operation))
+                format!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
             });
             let never = || "its release is not in the history".to_owned();
             let by =
-                release.map_or_else(never, |one| format!("{} began to release it {}", name(one), begun(one)));
-            format!("round {round}: {who} passed {when}, before it was released{before}; {by}")
+                release.map_or_else(never, |one| format!("{} began the release {}", name(one), begun(one)));
+            format!("round {round}: {who} passed the barrier {when}, before it was released{before}; {by}")
         });
     }
 }

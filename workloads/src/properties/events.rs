@@ -203,8 +203,8 @@ impl<'a> Session<'a> {
             && unset.complete_index < Some(write.operation.invoke_index)
         {
             findings.broken("unwatched", || {
-                let (told, unset, wrote) = (describe(poll), describe(unset), describe(write.operation));
-                format!("{told} returned {}: {wrote}, which began after {unset}", shown(event))
+                let (polled, unset, wrote) = (describe(poll), describe(unset), describe(write.operation));
+                format!("{polled} returned {}: {wrote}, which began after {unset}", shown(event))
             });
         }
     }
@@ -222,9 +222,9 @@ impl<'a> Session<'a> {
             judged += due().count();
             if let Some(write) = due().find(|write| write.zxid > watch.zxid) {
                 findings.broken("lost", || {
-                    let (told, wrote) = (describe(poll), describe(write.operation));
+                    let (polled, wrote) = (describe(poll), describe(write.operation));
                     format!(
-                        "{told} and the polls before it lack version {} of {path}: {wrote}",
+                        "{polled} and the polls before it lack version {} of {path}: {wrote}",
                         write.version
                     )
                 });

@@ -205,10 +205,14 @@ impl Watch {
             required().filter(|(_, version)| !reported.contains(version)).collect();
         if let Some((write, number)) = lost.first() {
             findings.broken("lost", || {
-                let (watched, since) = (describe(log.operation), seconds(set));
-                let rest = listed(lost.iter().map(|(_, version)| version.to_string()));
-                format!("{}{watched} of {}, whose watch was set by {since}, lacks version {number}, written {}; missing versions: {rest}", of_key(of.key), log.owner, ended(write))
-            });
+                let (key, since, written) = (of_key(of.key), seconds(set), ended(write));
+let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));
+format!(
+"{key}a change was never reported: {} lacks version {number}, written {written}, although the watch was set by {since}{}",
+describe(log.operation),
+if lost.len() > 1 { format!("; also missing: {others}") } else { String::new() }
+)
+});
         }
         required().count()
     }

@@ -44,6 +44,13 @@ impl Checker for AtEachNode {
                 .collect(),
             _ => Vec::new(),
         });
-        self.0.judge(&View { events: seen.events, operations: Cow::Owned(operations.collect()) }, budget)
+        let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
+        let mut judgement = self.0.judge(&view, budget);
+        if seen.operations.iter().any(|one| one.f == "broadcast") {
+            for reason in &mut judgement.reasons {
+                *reason = reason.replace(": add by ", ": broadcast by ");
+            }
+        }
+        judgement
     }
 }

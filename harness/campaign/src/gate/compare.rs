@@ -1,6 +1,6 @@
 //! Compares a campaign with its baseline.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Finding, Summary};
 use ordalia_verdict::Verdict;
@@ -179,13 +179,20 @@ impl GateReport {
         );
         let listed: BTreeMap<&str, &KnownFinding> =
             known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
+        // A run that ends at a violation leaves other checkers undecided. That is no further finding.
+        let mut violated = BTreeSet::<&u64>::new();
         for &finding in &ran.findings {
             match listed.get(finding.checker.as_str()) {
                 Some(known) if finding.verdict <= known.verdict => {
                     let (checker, reason) = (known.checker.clone(), known.reason.clone());
                     self.known.push(KnownFound { cell: cell.clone(), checker, reason });
                 }
+                _ if finding.verdict == Verdict::Unknown
+                    && finding.seeds.iter().all(|seed| violated.contains(seed)) => {}
                 _ => {
+                    if finding.verdict == Verdict::Invalid {
+                        violated.extend(&finding.seeds);
+                    }
                     let (finding, runs) = (finding.clone(), ran.runs.len());
                     self.concerns.push(Concern::NewFinding { cell: cell.clone(), finding, runs });
                 }

@@ -301,7 +301,8 @@ fn events(operation: &Operation) -> String {
 fn between(start_ns: u64, end_ns: u64) -> String {
     let span = Duration::from_nanos(end_ns.saturating_sub(start_ns));
     match span.as_nanos() {
-        0..1_000 => format!("{} ns", span.as_nanos()),
+        0 => "just".to_owned(),
+        1..1_000 => format!("{} ns", span.as_nanos()),
         1_000..1_000_000 => format!("{:.1} µs", span.as_secs_f64() * 1e6),
         1_000_000..1_000_000_000 => format!("{:.1} ms", span.as_secs_f64() * 1e3),
         _ => format!("{:.2} s", span.as_secs_f64()),

@@ -36,3 +36,14 @@ fn a_fault_that_the_target_does_not_support_is_refused() {
         expect_in(folder.path(), "ctl delay n1", 254, "does not support");
     }
 }
+
+#[test]
+fn a_store_of_texts_is_not_blamed_for_what_a_text_cannot_say() {
+    if has(&["redis-server"]) {
+        let folder = results();
+        let _up = start(folder.path(), "up redis");
+        for (command, status) in [("put a '\"1\"'", 0), ("get a", 0), ("cas g null 1", 254), ("check", 0)] {
+            expect_in(folder.path(), &format!("ctl {command}"), status, "");
+        }
+    }
+}

@@ -63,6 +63,14 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     expect(&url, "/?verdict=damaged", "", 200, "a.b/1-1");
     expect(&url, "/run?name=a.b/2-2", "", 200, "version 0.0.1");
     expect(&url, "/side-by-side?a=latest&b=a.b/1-1", "", 200, "damaged");
+    expect_in(
+        folder.path(),
+        "sim bully --faults partition:leader --beyond-assumptions -n 3 -t 4s --seed 0",
+        1,
+        "",
+    );
+    expect(&url, "/?verdict=invalid", "", 200, "was cut off");
+    expect(&url, "/run?name=latest", "", 200, "Promised");
     let _up = start(folder.path(), "up echo");
     expect(&url, "/run?name=latest", "", 200, "follows the run");
 }

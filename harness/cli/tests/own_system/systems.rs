@@ -109,7 +109,12 @@ fn direct_gets_of_nats_are_stale() {
 #[test]
 fn a_primary_of_redis_that_is_cut_off_loses_writes() {
     let test = "--schedule schedules/cut-primary.json -t 12s -r 200";
-    finding("redis-sentinel", ["--wait none", "--wait all"], test, "during fault 0, partition leader (n1)");
+    finding(
+        "redis-sentinel",
+        ["--wait none", "--wait all"],
+        test,
+        "during the fault “partition leader (n1)”",
+    );
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Reads histories as people have them. Whatever is repaired on the way is told in a notice.
+//! Reads histories as people have them. Whatever is repaired on the way is reported in a notice.
 //!
 //! Each format gives *records*, which are maps of fields. `records.rs` makes events of them, and `order.rs` sorts these.
 

@@ -39,6 +39,11 @@ fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> Parse
     ParseError::form(line, expected, found.map_or_else(absent, |found| excerpt(text(found).as_bytes())))
 }
 
+fn time_of(field: Option<Value>, line: u64) -> Result<Option<Time>, ParseError> {
+    let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
+    field.map(|time| Time::of(&time).ok_or_else(|| wrong(&time))).transpose()
+}
+
 impl<'a> Records<'a> {
     pub fn new(import: &'a Import) -> Self {
         let (names, named) = Default::default();
@@ -85,22 +90,7 @@ impl<'a> Records<'a> {
         self.has_values |= record.contains_key("value");
         let fields = Fields::of(record, &self.import.fields, first);
         let is_read = fields.is(&["read", "get"]);
-        let Fields {
-            f,
-            process,
-            time,
-            value,
-            key,
-            call,
-            end,
-            input,
-            output,
-            index,
-            error,
-            node,
-            intended,
-            ..
-        } = fields;
+        let Fields { f, process, time, value, key, call, end, input, output, .. } = fields;
         if is_first && [&fields.kind, &f, &process, &call].iter().all(|field| field.is_none()) {
             let names = excerpt(first[..first.len().min(8)].join(", ").as_bytes());
             return Err(ParseError::Foreign(format!(
@@ -126,41 +116,39 @@ impl<'a> Records<'a> {
             None if value.is_array() => self.names.name("txn"),
             other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
         };
-        index.and_then(|index| index.as_i64()).into_iter().for_each(|index| self.note_index(index));
-        let (node, intended) = (
-            node.and_then(|node| Some(self.names.name(node.as_str()?))),
-            intended.and_then(|time| time.as_u64()),
-        );
-        let mut event = Event {
-            index: 0,
-            time: 0,
-            process,
-            kind,
-            f,
-            key,
-            value,
-            error: error.and_then(op_error),
-            node,
-            intended,
-        };
-        let time_of = |time: Option<Value>| {
-            time.map(|time| {
-                Time::of(&time).ok_or_else(|| wrong(line, "a time: a number or a date", Some(&time), "time"))
-            })
-            .transpose()
-        };
-        let Some(call) = time_of(call)? else { return events(event, time_of(time)?, line) };
-        let end = time_of(end)?.filter(|end| kind != EventType::Info || *end >= call);
-        if end.is_none() && kind == EventType::Ok || end.is_some_and(|end| end < call) {
+        if let Some(index) = fields.index.and_then(|index| index.as_i64()) {
+            self.note_index(index);
+        }
+        let node = fields.node.and_then(|node| Some(self.names.name(node.as_str()?)));
+        let (error, intended) =
+            (fields.error.and_then(op_error), fields.intended.and_then(|time| time.as_u64()));
+        let event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
+        match time_of(call, line)? {
+            None => events(event, time_of(time, line)?, line),
+            Some(call) => self.whole(event, argument, (call, time_of(end, line)?), line, events),
+        }
+    }
+
+    /// Makes two events of a record with a call and a return.
+    fn whole(
+        &mut self,
+        mut event: Event,
+        argument: Option<Value>,
+        (call, end): (Time, Option<Time>),
+        line: u64,
+        events: Events<'_>,
+    ) -> Result<(), ParseError> {
+        let end = end.filter(|end| event.kind != EventType::Info || *end >= call);
+        if end.is_none() && event.kind == EventType::Ok || end.is_some_and(|end| end < call) {
             return Err(ParseError::form(line, "a return that is not before its call", "none"));
         }
         self.has_whole_operations = true;
-        let value = argument.unwrap_or_default();
-        if kind == EventType::Info && process.is_client() {
+        if event.kind == EventType::Info && event.process.is_client() {
             // Its process may go on while it is open.
             self.spare += 1;
             event.process = Process::Client(self.spare);
         }
+        let value = argument.unwrap_or_default();
         events(Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
         events(event, end.or(Some(call)), line)
     }

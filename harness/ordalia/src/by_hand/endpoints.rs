@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
-use ordalia_runner::{Done, Order};
+use ordalia_runner::Done;
 use ordalia_workload::Op;
 use serde_json::{Value, json};
 
@@ -54,7 +54,7 @@ async fn client_request(State((operator, node)): Node, headers: HeaderMap, body:
     let Some(op) = serde_json::from_slice(&body).ok().and_then(|body| operation(&body)) else {
         return refusal(StatusCode::BAD_REQUEST, FORMS);
     };
-    let event = match operator.remote.ask(Order::Call(node, op)).await {
+    let event = match async { operator.remote.ask(operator.order(node, op)?).await }.await {
         Ok(Done::Completed(event)) => event,
         other => return refusal(StatusCode::BAD_REQUEST, &other.err().unwrap_or_default()),
     };

@@ -9,6 +9,7 @@ use ordalia_node::NodeId;
 use ordalia_plan::{span, unknown};
 use ordalia_runner::{Done, Health, NodeState, Order, Remote};
 use ordalia_schedule::{ClusterView, Fault, FaultKind};
+use ordalia_target::through_text;
 use ordalia_workload::Op;
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +36,10 @@ pub struct Operator {
     /// The nodes that serve clients, and those that elect a leader.
     pub serving: Vec<NodeId>,
     pub electing: Vec<NodeId>,
+    /// Whether the target may keep values as text, so that `"1"` comes back as `1`.
+    pub keeps_text: bool,
+    /// A restart has several steps.
+    pub restarting: tokio::sync::Mutex<()>,
     /// The absolute path of the run.
     pub folder: OnceLock<PathBuf>,
     /// The nodes that are cut off, and the one with the latest fault.
@@ -58,7 +63,7 @@ impl Operator {
             }
             Action::Cut { nodes } => return self.cut(nodes).await,
             Action::Resume(who) => Order::Heal(Some((FaultKind::Pause, self.node(&who.node).await?))),
-            Action::Restart(who) => self.restart(self.victim(&who.node).await?).await?,
+            Action::Restart(who) => return self.restart(self.victim(&who.node).await?).await,
             Action::Heal => {
                 lock(&self.cut_off).clear();
                 Order::Heal(None)
@@ -99,13 +104,14 @@ impl Operator {
         Ok(Reply::File(self.folder.get().ok_or("the run has no folder")?.join(name)))
     }
 
-    async fn restart(&self, node: NodeId) -> Result<Order, String> {
+    async fn restart(&self, node: NodeId) -> Result<Reply, String> {
+        let _alone = self.restarting.lock().await;
         // It may not be paused.
         let _ = self.ask(Order::Heal(Some((FaultKind::Pause, node)))).await;
         if self.states().await?.iter().any(|state| state.node == node && state.health != Health::Killed) {
             self.ask(Order::Inject(Fault::kill(node))).await?;
         }
-        Ok(Order::Heal(Some((FaultKind::Kill, node))))
+        self.ask(Order::Heal(Some((FaultKind::Kill, node)))).await
     }
 
     async fn cut(&self, names: &[String]) -> Result<Reply, String> {
@@ -132,7 +138,17 @@ impl Operator {
                     .ok_or("no node is up and connected; --node asks one anyway")?
             }
         };
-        Ok(Order::Call(node, Op { f, key: Some(at.key.as_str().into()), value }))
+        self.order(node, Op { f, key: Some(at.key.as_str().into()), value })
+    }
+
+    /// The checker must get values that the target can give back. Otherwise a correct store would look wrong.
+    pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
+        let value = if self.keeps_text { through_text(op.value) } else { op.value };
+        if op.f == "write" && value.is_null() || op.f == "cas" && (value[0].is_null() || value[1].is_null()) {
+            return Err("expected a value, found null, which means that a key is absent; put creates a key"
+                .to_owned());
+        }
+        Ok(Order::Call(node, Op { value, ..op }))
     }
 
     async fn victim(&self, name: &str) -> Result<NodeId, String> {

@@ -30,12 +30,14 @@ impl Catalog {
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();
+        let by_hand = info.as_ref().is_some_and(|info| info.workload == crate::by_hand::ByHand::NAME);
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
         } else if let Ok(plan) = repeated(run.root()) {
             let path = run.root().display().to_string();
-            commands.push(("repeat", Command::new([self.program(), "run", "--repeat", &path]).to_string()));
+            let verb = if by_hand { "repeat the faults under a load" } else { "repeat" };
+            commands.push((verb, Command::new([self.program(), "run", "--repeat", &path]).to_string()));
             commands.extend(own.and_then(|_| self.in_simulator(plan)).map(|command| ("shrink", command)));
         }
         let share =

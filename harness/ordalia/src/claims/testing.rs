@@ -16,8 +16,9 @@ use crate::test::SimTests;
 
 /// The length of each load.
 pub(super) const TIME_LIMIT: Duration = Duration::from_secs(10);
-/// Beyond its assumptions a claim must fail within this number of seeds.
-pub(super) const SEEDS_BEYOND: u64 = 100;
+/// Beyond its assumptions a claim must fail within this number of seeds. The search ends at the first failure. Most come
+/// within ten seeds, but some need a rare order of events.
+pub(super) const SEEDS_BEYOND: u64 = 5_000;
 
 /// The verdict of each seed.
 type Verdicts = BTreeMap<u64, TestVerdict>;

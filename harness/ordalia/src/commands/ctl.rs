@@ -14,7 +14,7 @@ use crate::Catalog;
 use crate::args::{Action, CtlArgs, parse};
 use crate::by_hand::{ByHand, Reply, ask};
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{note, stdout};
 
 /// Asks the cluster, and prints its answer.
 pub fn ctl(catalog: &Catalog, args: &CtlArgs) -> Outcome {
@@ -44,7 +44,12 @@ fn completed(event: &Event) -> Outcome {
         event.error.as_ref().map(ToString::to_string).unwrap_or_default(),
     );
     let (text, status) = match event.kind {
-        EventType::Ok if event.f == "read" => (value(&event.value), Verdict::Valid),
+        EventType::Ok if event.f == "read" => {
+            // Only the value goes to the standard output, for scripts.
+            note!("read at {node}:");
+            let exact = || if event.value.is_null() { "nil".to_owned() } else { event.value.to_string() };
+            (event.value.as_str().map_or_else(exact, str::to_owned), Verdict::Valid)
+        }
         EventType::Ok => (format!("ok, at {node}"), Verdict::Valid),
         EventType::Fail if why.starts_with("connect") => {
             (format!("failed, because {node} is down: {why}"), Verdict::Invalid)

@@ -22,6 +22,10 @@ pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {
         None => catalog.draw(&RunFolder::open(&folder)?.locked()?)?,
     };
     writeln!(stdout(), "{}", page.display())?;
+    if ["BROWSER", "DISPLAY", "WAYLAND_DISPLAY"].iter().all(|name| std::env::var_os(name).is_none()) {
+        note!("there is no display here; copy this file, set BROWSER, or use `serve`");
+        return Ok(None);
+    }
     let browser = std::env::var_os("BROWSER").unwrap_or_else(|| "xdg-open".into());
     if let Err(error) = Command::new(&browser)
         .arg(&page)

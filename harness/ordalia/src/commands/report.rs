@@ -12,7 +12,7 @@ use crate::args::ReportArgs;
 use crate::by_hand::ByHand;
 use crate::commands::verdict::print_json;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{stdout, wrapped};
 use crate::test::{info_of, plan_of};
 
 /// Checks a stored run and writes its report.
@@ -46,5 +46,5 @@ pub fn show(catalog: &Catalog, folder: &RunFolder, verdict: &TestVerdict, json: 
     if json {
         return print_json(verdict);
     }
-    Ok(write!(stdout(), "{}", catalog.reporter(folder).summary(folder))?)
+    Ok(write!(stdout(), "{}", wrapped(&catalog.reporter(folder).summary(folder)))?)
 }

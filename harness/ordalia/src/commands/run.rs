@@ -1,6 +1,8 @@
 //! `ordalia run`: one test with real processes.
 
-use ordalia_plan::TestPlan;
+use ordalia_plan::{Command, TestPlan};
+use ordalia_record::read_json;
+use ordalia_schedule::Schedule;
 
 use crate::Catalog;
 use crate::args::RunArgs;
@@ -30,6 +32,13 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let view = View::new(&plan.target_words(), args.output.display.plain).with_keys();
     let (folder, verdict) = test.run(&view, interrupted)?;
     drop(view);
+    if read_json::<Schedule>(&folder.schedule(), "a schedule")
+        .is_ok_and(|stored| stored.faults.len() > test.settings().schedule.faults.len())
+    {
+        let command =
+            Command::new([catalog.program(), "run", "--repeat", &folder.root().display().to_string()]);
+        note!("to repeat it with the faults that you made: {command}");
+    }
     waiting("writing the report", || show(catalog, &folder, &verdict, args.output.display.json))?;
     Ok(Some(verdict.valid))
 }

@@ -48,6 +48,10 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, nodes: Option<u16>) -> Outcom
         Check { live, target, problems: 0 }.run(&system.samples()).await
     })?;
     let logs = folder.root().join("nodes");
+    // The logs explain a problem. The data do not, and may be large.
+    for node in logs.read_dir().into_iter().flatten().flatten() {
+        let _ = std::fs::remove_dir_all(node.path().join("data"));
+    }
     match problems.map_err(as_usage)? {
         0 => std::fs::remove_dir_all(&files)?,
         count => {

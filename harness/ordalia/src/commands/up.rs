@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};
 use crate::by_hand::{ByHand, Operator, Socket, router};
+use crate::catalog::Startable;
 use crate::commands::{interrupt, report};
 use crate::exit::{Failure, Outcome};
 use crate::streams::{lock, note, stdout};
@@ -47,6 +48,8 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         nodes,
         serving: Group::for_clients(&groups),
         electing: Group::electing(&groups),
+        keeps_text: matches!(catalog.startable(&plan.target)?, Startable::System(_)),
+        restarting: Default::default(),
         folder: OnceLock::new(),
         cut_off: Mutex::default(),
         faulty: Mutex::default(),
@@ -54,12 +57,15 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     // It has its own thread, because that of the test may move to the network of the nodes.
     let servers = runtime()?;
     let _socket = servers.block_on(async { Socket::open(&args.results, Arc::clone(&operator)) })?;
-    let endpoints =
-        if args.http { servers.block_on(open_endpoints(&operator, args.http_port))? } else { String::new() };
+    let has_keys = test.target().supports().contains(&"write");
+    let endpoints = if args.http {
+        servers.block_on(open_endpoints(&operator, args.http_port, has_keys))?
+    } else {
+        String::new()
+    };
     std::thread::Builder::new().spawn(move || servers.block_on(std::future::pending::<()>()))?;
     interrupt::on_interrupt("stopping the cluster", move || drop(remote.post(Order::End)))?;
-    let instructions =
-        instructions(catalog, args, nodes, test.target().supports().contains(&"write")) + &endpoints;
+    let instructions = instructions(catalog, args, nodes, has_keys) + &endpoints;
     let console =
         Console { operator, instructions, orders: Mutex::new(Some(orders)), last: Mutex::default() };
     let (folder, verdict) = test.run(&console, watch::channel(false).1)?;
@@ -68,13 +74,13 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
 }
 
 /// Returns how to use them.
-async fn open_endpoints(operator: &Arc<Operator>, first: u16) -> Result<String, Failure> {
+async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) -> Result<String, Failure> {
     let mut text = "\nOr with curl:\n".to_owned();
     for node in NodeId::all(operator.nodes) {
         let port = if first == 0 { 0 } else { first.saturating_add(node.number() - 1) };
         let listener = http::listen((Ipv4Addr::LOCALHOST, port).into(), "--http-port").await?;
         let url = format!("http://{}", listener.local_addr()?);
-        if node.number() == 1 {
+        if has_keys && operator.serving.first() == Some(&node) {
             text +=
                 &format!("  curl {url}/client_request -d '{}'\n", r#"{"op": "put", "key": "x", "value": 1}"#);
         }

@@ -41,30 +41,21 @@ impl Sides<'_> {
         let steps: Vec<Step> = by.values.iter().map(step).collect::<Result<_, _>>()?;
         let mut curves = self.without_runs(by, trade_off, &sides, &steps);
         let folder = Folder::create(self.results)?;
+        observer.note(&format!("the page grows with each value: {}", folder.page().display()));
         for step in steps.iter().take_while(|_| !*interrupted.borrow()) {
             observer.note(&format!("{} {}", by.setting, step.value));
-            match self.plan.mode {
-                Mode::Sim => self.add_simulated(step, &folder, interrupted, &mut curves.runs)?,
-                Mode::Real => {
-                    let prefix = format!("{}-", step.value);
-                    let runs = self.make_runs(
-                        &step.sides,
-                        &step.conditions,
-                        (&folder, &prefix),
-                        observer,
-                        interrupted,
-                    )?;
-                    curves
-                        .runs
-                        .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));
-                }
+            if self.plan.mode == Mode::Sim {
+                self.add_simulated(step, &folder, interrupted, &mut curves.runs)?;
+            } else {
+                let place = (&folder, &*format!("{}-", step.value));
+                let runs = self.make_runs(&step.sides, &step.conditions, place, observer, interrupted)?;
+                curves
+                    .runs
+                    .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));
             }
+            folder.write_curves(&summarized(curves.clone(), &steps, false))?;
         }
-        curves.summarize(|side, figure| predicted(&steps, side, figure));
-        if *interrupted.borrow() {
-            curves.notes.push("Interrupted: some runs are missing.".to_owned());
-            curves.verdict = curves.verdict.max(Verdict::Unknown);
-        }
+        let curves = summarized(curves, &steps, !*interrupted.borrow());
         folder.write_curves(&curves)?;
         folder.point_latest(self.results)?;
         check_trade_off(&curves, &folder)?;
@@ -166,6 +157,15 @@ impl Sides<'_> {
         }
         Ok(())
     }
+}
+
+fn summarized(mut curves: Curves, steps: &[Step], is_complete: bool) -> Curves {
+    curves.summarize(|side, figure| predicted(steps, side, figure));
+    if !is_complete {
+        curves.notes.push("Interrupted, or still running: some runs are missing.".to_owned());
+        curves.verdict = curves.verdict.max(Verdict::Unknown);
+    }
+    curves
 }
 
 /// What theory predicts for a figure of a side, if it does so for all values.

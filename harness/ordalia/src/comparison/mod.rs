@@ -78,12 +78,9 @@ impl Sides<'_> {
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
         conditions.notes.iter().for_each(|note| observer.note(note));
         let folder = Folder::create(self.results)?;
-        let later = Command::new([
-            self.catalog.program(),
-            "compare",
-            "--runs",
-            &folder.links().display().to_string(),
-        ]);
+        let mut later = Command::new([self.catalog.program(), "compare"]);
+        later.flag_if("--results", (self.results != Path::new("results")).then(|| self.results.display()));
+        later.flag("--runs", folder.links().display());
         observer.note(&format!("if this is cut off, make the page of the finished runs with: {later}/*"));
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;

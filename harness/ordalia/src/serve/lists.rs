@@ -7,7 +7,7 @@ use ordalia_verdict::text::{many, shorten};
 use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};
-use super::run::{STATES, state};
+use super::run::{STATES, state, story};
 use super::{Asked, Page, Site};
 use crate::store::{self, StoredRun};
 
@@ -34,7 +34,7 @@ pub(super) fn runs(site: &Site, asked: &Asked) -> Page {
         })
         .filter(|run| verdict.is_empty() || state(site, run) == verdict);
     let (shown, links) = paged(asked, asked.from()?, fitting);
-    let rows = shown.into_iter().map(|run| row(run, state(site, run), row_of(run)));
+    let rows = shown.into_iter().map(|run| row(site, run, row_of(run)));
     let content = html! {
         form.filters role="search" {
             label { "Target, workload or bug " input type="search" name="q" value=(words); }
@@ -60,14 +60,15 @@ fn choice(label: &str, name: &str, chosen: &str, values: &[&str]) -> Markup {
     }
 }
 
-fn row(run: &StoredRun, state: &str, row: Option<store::Row>) -> Markup {
+fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
     let link = |text: &str| html! { a href={ "/run?name=" (encoded(&run.name)) } { (shorten(text, 90)) } };
     html! {
-        td { (pill(state)) }
+        td { (pill(state(site, run))) }
         @if let Some(row) = row {
             td {
-                (link(&row.target))
+                (link(&bugs_first(&row.target)))
                 div.quiet { (row.workload) ", " (many(row.nodes, "node")) @if row.simulated { ", simulated" } }
+                @if let Some(story) = story(site, run) { div { b { (shorten(&story.checker, 40)) } " · fault: " (shorten(&story.fault, 120)) } }
             }
             td { (row.seed) }
             td { (row.started.replace(['T', 'Z'], " ")) }
@@ -78,6 +79,13 @@ fn row(run: &StoredRun, state: &str, row: Option<store::Row>) -> Markup {
             td { input type="radio" required name=(side) value=(run.name) aria-label={ (run.name) " as " (side) }; }
         }
     }
+}
+
+/// A long title is cut, and the planted bugs matter more than the options.
+fn bugs_first(target: &str) -> String {
+    let mut parts: Vec<&str> = target.split(" --").collect();
+    parts[1..].sort_by_key(|part| !part.starts_with("bug "));
+    parts.join(" --")
 }
 
 pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {

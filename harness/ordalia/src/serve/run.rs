@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use ordalia_history::FaultPhase;
 use ordalia_record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
+use ordalia_report::Story;
 use ordalia_verdict::text::{shorten, time};
 use ordalia_verdict::{TestVerdict, Verdict};
 use serde::de::DeserializeOwned;
@@ -29,6 +30,13 @@ pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
         None if run.root.join("verdict.json").exists() => "damaged",
         None => "unfinished",
     }
+}
+
+/// The finding of an invalid run that has a report.
+pub(super) fn story(site: &Site, run: &StoredRun) -> Option<Story> {
+    read_json(&site.inside(run.root.join(Story::FILE))?, "a finding")
+        .ok()
+        .filter(|_| state(site, run) == "invalid")
 }
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
@@ -59,13 +67,14 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
             @for (file, title) in pages { (link(site, run, &format!("report/{file}.html"), title)) }
             a href={ "/history?name=" (encoded(&run.name)) } { "History" }
         }
-        @match (verdict, state) {
-            (Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
+        @match (story(site, run), verdict, state) {
+            (Some(story), ..) => section.verdict.invalid { (story) },
+            (_, Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
                 @if let Some(reason) = judgement.reasons.first() { p.reason { b { (name) } ": " (shorten(reason, 500)) } }
             },
-            (_, "running") => p.quiet { "This page follows the run." },
-            (_, "unfinished") => p.missing { "The run ended without a verdict. The command " code { "report" } " checks what was recorded." },
-            (Err(error), _) => p.missing { (error) },
+            (.., "running") => p.quiet { "This page follows the run." },
+            (.., "unfinished") => p.missing { "The run ended without a verdict. The command " code { "report" } " checks what was recorded." },
+            (_, Err(error), _) => p.missing { (error) },
         }
         @match info {
             Ok(info) => {

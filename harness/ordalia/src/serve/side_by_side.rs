@@ -6,8 +6,15 @@ use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};
 use crate::store::Differences;
 
+/// A request may not make the server load a larger history.
+const MOST_BYTES: u64 = 16 << 20;
+
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let runs = [site.run(asked.text("a"))?, site.run(asked.text("b"))?];
+    let are_small = runs
+        .iter()
+        .filter_map(|run| run.root.join("history.jsonl").metadata().ok())
+        .all(|file| file.len() <= MOST_BYTES);
     let content = html! {
         div.pair {
             @for (side, run) in ["A", "B"].into_iter().zip(&runs) { div { h2 { (side) } p { (run.name) } (run::head(site, run)) } }
@@ -18,13 +25,14 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
                 }
             }
         }
-        @match Differences::of(&site.results, &runs[0].root, &runs[1].root) {
+        @match Differences::of(&site.results, &runs[0].root, &runs[1].root, are_small) {
             Ok(differences) => @for (title, rows) in differences.tables() {
                 h2 { (title[..1].to_uppercase()) (title[1..]) }
                 (table(title, &["name", "A", "B"], rows.iter().map(|row| html! { @for cell in row { td { (cell) } } })))
             },
             Err(why) => p.missing { (why) },
         }
+        @if !are_small { p.quiet { "A history is too large for this page. The command " code { "results diff" } " compares the figures." } }
     };
     Ok(frame("Side by side", &content))
 }

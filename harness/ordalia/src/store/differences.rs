@@ -46,8 +46,9 @@ pub(crate) struct Differences {
 }
 
 impl Differences {
-    pub fn of(results: &Path, first: &Path, second: &Path) -> Result<Self, Failure> {
-        let (first, second) = (side(results, first)?, side(results, second)?);
+    /// For the figures, both histories are loaded.
+    pub fn of(results: &Path, first: &Path, second: &Path, with_figures: bool) -> Result<Self, Failure> {
+        let (first, second) = (side(results, first, with_figures)?, side(results, second, with_figures)?);
         Ok(Self {
             settings: differences(&first.settings, &second.settings, false),
             verdicts: differences(&first.verdicts, &second.verdicts, true),
@@ -77,7 +78,7 @@ struct Side {
     figures: Map<String, Value>,
 }
 
-fn side(results: &Path, name: &Path) -> Result<Side, Failure> {
+fn side(results: &Path, name: &Path, with_figures: bool) -> Result<Side, Failure> {
     let run = named(results, name)?;
     let folder = RunFolder::open(&run.root)?;
     let info = info_of(&folder)?;
@@ -94,7 +95,7 @@ fn side(results: &Path, name: &Path) -> Result<Side, Failure> {
             .map_or(Value::Null, |text| format!("{:08x}", crc32fast::hash(&text)).into())
     });
     settings.insert("schedule (checksum)".to_owned(), faults);
-    let figures = figures_of(&folder).map(serde_json::to_value);
+    let figures = with_figures.then(|| figures_of(&folder).ok()).flatten().map(serde_json::to_value);
     let figures = figures.unwrap_or(Ok(Value::Null))?;
     Ok(Side { name: run.name, settings, verdicts, figures: flat(&figures) })
 }

@@ -121,7 +121,8 @@ impl Observer for View {
 fn line(progress: &Progress) -> String {
     let Progress { elapsed, total, ops_per_s, ok, fail, info, faults, .. } = progress;
     let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(", ") };
-    let (elapsed, total, leader) = (elapsed.as_secs_f64(), total.as_secs(), board::leader(progress));
+    let (elapsed, total, leader) =
+        (elapsed.min(total).as_secs_f64(), total.as_secs_f64(), board::leader(progress));
     format!(
         "{elapsed:4.1}s of {total}s · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info} · {leader} · {faults}"
     )

@@ -1,6 +1,6 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
-use ordalia_history::FaultWindow;
+use ordalia_history::{FaultWindow, Operation};
 use ordalia_schedule::Injection;
 use serde::Deserialize;
 
@@ -54,11 +54,17 @@ impl<'a> Finding<'a> {
                 .find(|fault| fault.start_ns > self.end_ns)
                 .map_or("None: it happens without any fault.".to_owned(), later);
         }
-        let mut clauses: Vec<String> =
-            faults.iter().map(|fault| format!("{} {}", self.clause(fault), self.when(fault))).collect();
-        clauses.dedup();
-        let mut text = format::sentence(&clauses.join("; "));
-        if let others @ 1.. = self.earlier_faults().len() - clauses.len() {
+        let (over, current): (Vec<_>, Vec<_>) = faults.into_iter().partition(|fault| self.is_over(fault));
+        let before = if current.is_empty() { "" } else { "Earlier, " };
+        let sentence = |head: &str, fault: &FaultWindow| {
+            format::sentence(&format!("{head}{} {}", self.clause(fault), self.when(fault)))
+        };
+        let current = current.iter().map(|fault| sentence("", fault));
+        let mut sentences: Vec<String> =
+            current.chain(over.iter().map(|fault| sentence(before, fault))).collect();
+        sentences.dedup();
+        let mut text = sentences.join(" ");
+        if let others @ 1.. = self.earlier_faults().len() - sentences.len() {
             text += &format!(" The run had {} until then.", format::many(others, "other fault"));
         }
         if self.loaded.info.as_ref().is_some_and(|info| !info.beyond_assumptions.is_empty()) {
@@ -78,21 +84,33 @@ impl<'a> Finding<'a> {
         format::shorten(&format!("{}{clause}", if leader.is_some() { "the leader " } else { "" }), 110)
     }
 
+    /// Whether it was healed before the finding began.
+    fn is_over(&self, fault: &FaultWindow) -> bool {
+        fault.end_ns.is_some_and(|healed| healed < self.start_ns)
+    }
+
+    fn short(&self, one: &Operation) -> String {
+        format!("the {} by {}", one.f, self.loaded.names().actor(one))
+    }
+
     fn when(&self, fault: &FaultWindow) -> String {
         let (start, healed) = (fault.start_ns, fault.end_ns.unwrap_or(u64::MAX));
         let before = self.core.iter().filter(|one| end(one) <= start).max_by_key(|one| end(one));
-        let is_during = |one: &&&ordalia_history::Operation| end(one) > start && one.invoked_ns < healed;
+        let is_during = |one: &&&Operation| end(one) > start && one.invoked_ns < healed;
         let during = self.failing().iter().chain(self.core.iter().rev()).find(is_during).copied();
+        // A kill is a moment. What lasts is that the node is down.
+        let lasting = if ["kill", "crash"].contains(&fault.kind.as_str()) { "and stayed down " } else { "" };
         match (before, during, self.core.iter().find(|one| one.invoked_ns >= start)) {
             _ if !self.is_timed => format!("at {}", format::time(start)),
-            _ if healed < self.start_ns => {
-                format!(
-                    "earlier, and that was healed {} before this",
-                    format::duration(self.start_ns - healed)
-                )
+            _ if self.is_over(fault) => {
+                let first = self.core.first().map_or("the violation".to_owned(), |one| self.short(one));
+                let [length, gap] =
+                    [healed.saturating_sub(start), self.start_ns - healed].map(format::duration);
+                format!("{lasting}for {length}, until {gap} before {first}")
             }
-            _ if start <= self.start_ns && healed >= self.end_ns => "while this happened".to_owned(),
-            (_, Some(one), _) => format!("during the {} by {}", one.f, self.loaded.actor(one)),
+            _ if start <= self.start_ns && healed >= self.end_ns => format!("{lasting}while this happened"),
+            (_, Some(one), _) if start < one.invoked_ns => format!("{lasting}during {}", self.short(one)),
+            (_, Some(one), _) => format!("during {}", self.short(one)),
             (Some(before), None, Some(after)) if before.f == after.f => {
                 format!("between one {} and the other", before.f)
             }

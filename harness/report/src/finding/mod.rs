@@ -5,18 +5,20 @@
 mod causes;
 mod context;
 pub(crate) mod page;
+mod story;
 pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Outcome, Process};
+use ordalia_history::{Operation, Outcome};
 use ordalia_node::NodeId;
 use ordalia_transactions::Isolation;
 use ordalia_verdict::{Judgement, Verdict};
-use regex_lite::{Captures, Regex};
+use regex_lite::Regex;
 
 use crate::load::Loaded;
 use crate::{Reporter, format, violation};
+pub use story::Story;
 
 /// The most operations that are shown.
 const MOST_OPERATIONS: usize = 7;
@@ -135,18 +137,7 @@ impl<'a> Finding<'a> {
 
     /// The reason, with clients and nodes in place of the numbers of processes and events.
     pub fn happened(&self) -> String {
-        let named = |found: &Captures<'_>| {
-            let Ok(process) = found[1].parse().map(Process::Client) else { return found[0].to_owned() };
-            let event = found.get(2).and_then(|index| index.as_str().parse::<u64>().ok());
-            let own: BTreeSet<String> = self
-                .core
-                .iter()
-                .filter(|one| one.process == process && event.is_none_or(|index| one.invoke_index == index))
-                .map(|one| self.loaded.actor(one))
-                .collect();
-            own.first().filter(|_| own.len() == 1).cloned().unwrap_or_else(|| self.loaded.client(process))
-        };
-        let text = pattern(r"process (\d+)(?: \(events? (\d+)[–\d]*\))?").replace_all(self.reason, named);
+        let text = self.loaded.names().reason(self.reason);
         let text = format::unpadded(&pattern(r" \(events? [–\d]+\)").replace_all(&text, ""))
             .replace(" s)", "\u{a0}s)");
         // Workloads of replicas keep the view of each node under its name.
@@ -162,9 +153,15 @@ impl<'a> Finding<'a> {
         serving.chain(all::<NodeId>(r"\b(n\d+)\b", self.reason)).take(MOST_OPERATIONS).collect()
     }
 
-    /// The operation that cannot be linearized, if that is the finding.
+    /// The operation that shows the violation: the one that cannot be linearized, or the first read that the reason names, or
+    /// else the first operation that it names.
     fn failing(&self) -> Option<&'a Operation> {
-        violation::Violation::of(self.loaded).filter(|_| self.checker == violation::CHECKER)?.failing
+        if self.checker == violation::CHECKER {
+            return violation::Violation::of(self.loaded)?.failing;
+        }
+        let events = all::<u64>(r"\bevents? (\d+)", self.reason).into_iter();
+        let named = events.filter_map(|event| self.core.iter().find(|one| one.invoke_index == event));
+        named.min_by_key(|one| one.f != "read").copied()
     }
 }
 

@@ -1,27 +1,17 @@
-//! The finding on the pages.
+//! What follows the picture of a finding.
 
 use maud::{Markup, html};
 
 use super::Finding;
 use crate::Reporter;
 
-/// The three sentences.
-pub(crate) fn sentences(finding: &Finding<'_>, reporter: &Reporter<'_>) -> Markup {
-    html! {
-        dl.story {
-            dt { "Promised" } dd { (finding.promise(reporter)) }
-            dt { "Happened" } dd { strong { (finding.happened()) } }
-            dt { "Fault" } dd { (finding.cause()) }
-        }
-    }
-}
-
 /// The commands, and what the nodes were doing.
 pub(crate) fn details(finding: &Finding<'_>, reporter: &Reporter<'_>) -> Markup {
     html! {
         section #next {
             @for (verb, command) in &reporter.commands {
-                div.command { b { "To " (verb) } code id=(verb) { (command) } button type="button" data-copy=(verb) { "copy" } }
+                @let id = verb.split(' ').next().unwrap_or_default();
+                div.command { b { "To " (verb) } code id=(id) { (command) } button type="button" data-copy=(id) { "copy" } }
             }
             (finding.context())
         }

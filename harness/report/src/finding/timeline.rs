@@ -91,14 +91,15 @@ fn operation(finding: &Finding<'_>, one: &Operation) -> Row {
     let text = format::operation_within(one, 64);
     let (label, ink) = match one.outcome {
         _ if finding.failing().is_some_and(|failing| failing.invoke_index == one.invoke_index) => {
-            (format!("✕ {text}: impossible"), palette::BAD)
+            let is_proved = finding.checker == crate::violation::CHECKER;
+            (format!("✕ {text}{}", if is_proved { ": impossible" } else { "" }), palette::BAD)
         }
         Outcome::Ok => (text, palette::OK),
         Outcome::Fail => (format!("{text}: failed"), palette::FAIL),
         Outcome::Info => (format!("{text}: outcome unknown"), palette::INFO),
     };
     let end = Some(end(one)).filter(|_| one.outcome != Outcome::Info);
-    Row { name: finding.loaded.actor(one), label, ink, start: one.invoked_ns, end, is_fault: false }
+    Row { name: finding.loaded.names().actor(one), label, ink, start: one.invoked_ns, end, is_fault: false }
 }
 
 fn bar(row: &Row, [left, right]: [f64; 2], top: f64, bottom: f64) -> Markup {

@@ -7,6 +7,7 @@ use ordalia_transactions::{Arrow, Example, Shown};
 use ordalia_verdict::Judgement;
 use serde::Deserialize;
 
+use crate::names::Names;
 use crate::{format, page, palette};
 
 const STYLE: &str = include_str!("style.css");
@@ -40,7 +41,7 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
                 p.under { (title) }
                 h1 { (level) ": " span.tone.(judgement.valid) { (judgement.valid) } }
                 @for reason in judgement.reasons.iter().skip(judgement.kinds.len()) { p.because { (reason) } }
-                (section(judgement))
+                (section(judgement, Names::default()))
             } }
         }
     };
@@ -48,7 +49,7 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
 }
 
 /// The first example of each anomaly, those that the level forbids first, and then the levels.
-pub(crate) fn section(judgement: &Judgement) -> Markup {
+pub(crate) fn section(judgement: &Judgement, names: Names<'_>) -> Markup {
     let Ok(details) = Details::deserialize(&judgement.details) else { return html! {} };
     let mut anomalies: Vec<_> =
         details.anomalies.iter().filter_map(|(name, examples)| Some((name, examples.first()?))).collect();
@@ -61,7 +62,7 @@ pub(crate) fn section(judgement: &Judgement) -> Markup {
                 @let is_forbidden = judgement.kinds.contains(name);
                 details.anomaly open[at == 0 && is_forbidden] {
                     summary { b { (name) } " rules out " (example.violates) @if !is_forbidden { "; " (details.level) " allows it" } }
-                    (picture(example))
+                    (picture(example, names))
                 }
             }
             dl.facts {
@@ -73,7 +74,7 @@ pub(crate) fn section(judgement: &Judgement) -> Markup {
     }
 }
 
-fn picture(example: &Example) -> Markup {
+fn picture(example: &Example, names: Names<'_>) -> Markup {
     let Example { sentence, transactions, cycle, faults, .. } = example;
     let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
     let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
@@ -81,7 +82,7 @@ fn picture(example: &Example) -> Markup {
         p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a circle. No order can do that." } }
         div.txns.cycle[!cycle.is_empty()] {
             @for (at, txn) in transactions.iter().take(MOST).enumerate() {
-                (transaction(txn, span))
+                (transaction(txn, span, names))
                 @if let Some(edge) = cycle.get(at) { (arrow(edge, txn, &transactions[(at + 1) % transactions.len()])) }
             }
         }
@@ -90,12 +91,12 @@ fn picture(example: &Example) -> Markup {
     }
 }
 
-fn transaction(txn: &Shown, [first, last]: [u64; 2]) -> Markup {
+fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names<'_>) -> Markup {
     let percent = |from: u64, to: u64| 100.0 * to.saturating_sub(from) as f64 / (last - first).max(1) as f64;
     html! {
         div.txn {
             div {
-                b { (txn.name) } " " span.quiet { (txn.about) }
+                b { (txn.name) } " " span.quiet { (names.reason(&txn.about)) }
                 div.ops {
                     @for (at, (text, matters)) in txn.operations.iter().enumerate() {
                         @if *matters || at < MOST_OPERATIONS { code.forces[*matters] { (text) } } @else if at == MOST_OPERATIONS { "…" }

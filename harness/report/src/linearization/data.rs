@@ -98,7 +98,7 @@ impl Data {
         page.operations.iter().for_each(|operation| *counts.entry(&operation.key).or_default() += 1);
         let count = |key: &KeyVisualization| counts.get(&key.key).copied().unwrap_or(0);
         let keys = page.visualization.keys.iter();
-        let keys: Vec<Key> = keys.map(|key| Key::of(key, count(key), &drawn, &mut texts)).collect();
+        let keys: Vec<Key> = keys.map(|key| Key::of(page, key, count(key), &drawn, &mut texts)).collect();
         let columns = Columns::of(page, &drawn, &mut texts);
         Data {
             model: page.visualization.model.clone(),
@@ -117,6 +117,7 @@ impl Data {
 
 impl Key {
     fn of<'a>(
+        page: &LinearizationPage<'_>,
         key: &'a KeyVisualization,
         operations: usize,
         drawn: &Range<usize>,
@@ -136,7 +137,7 @@ impl Key {
             stuck: place(key.stuck),
             setter: place(failure.and_then(|failure| failure.setter)),
             initial: initial.map_or(-1, |text| texts.number(text.as_str())),
-            sentence: failure.map_or_else(String::new, |failure| format::abridge(&failure.sentence, 600)),
+            sentence: failure.map_or_else(String::new, |failure| page.reason(&failure.sentence)),
             shown: failure.map_or_else(String::new, |failure| format::abridge(&failure.shown, 200)),
             states: failure.map_or_else(Vec::new, |failure| short(&failure.states)),
             legal: failure.map_or_else(Vec::new, |failure| short(&failure.legal)),
@@ -148,7 +149,7 @@ impl Key {
 
 /// The first texts, abridged.
 fn short(texts: &[String]) -> Vec<String> {
-    texts.iter().take(8).map(|text| format::abridge(text, 200)).collect()
+    texts.iter().take(8).map(|text| format::abridge(&format::unpadded(text), 200)).collect()
 }
 
 impl Fault {

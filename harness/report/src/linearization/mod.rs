@@ -14,6 +14,9 @@ mod selection;
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_verdict::Visualization;
 
+use crate::format;
+use crate::names::Names;
+
 /// The data of the page.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizationPage<'a> {
@@ -32,6 +35,14 @@ pub struct LinearizationPage<'a> {
 }
 
 impl LinearizationPage<'_> {
+    fn names(&self) -> Names<'_> {
+        Names { operations: self.operations, clients: self.clients }
+    }
+
+    fn reason(&self, text: &str) -> String {
+        format::abridge(&format::unpadded(&self.names().reason(text)), 600)
+    }
+
     /// The page as HTML.
     pub fn render(&self) -> String {
         page::render(self).into_string()

@@ -69,7 +69,7 @@ fn header(page: &LinearizationPage<'_>) -> Markup {
             p.kicker { "Ordalia · linearizability" @if let Some(back) = page.back { " · " a href=(back) { "full report" } } }
             h1 { span.word { span aria-hidden="true" { (sign) " " } (verdict) } " " span.title { (page.title) } }
             p.under { (scope(page)) }
-            @for reason in page.visualization.reasons.iter().take(3) { p.because { (format::abridge(reason, 600)) } }
+            @for reason in page.visualization.reasons.iter().take(3) { p.because { (page.reason(reason)) } }
             @if verdict == Verdict::Valid && page.visualization.reasons.is_empty() {
                 p.because { "Every operation can take effect at one point between its invocation and its completion. The timeline shows the linearization that was found." }
             }
@@ -108,7 +108,7 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
     html! {
         dl.facts #facts {
             @if let Some(stuck) = stuck {
-                div { dt { "Cannot be linearized" } dd { strong.bad { (format::abridge(&failure.shown, 120)) } " " (by(stuck)) } }
+                div { dt { "Cannot be linearized" } dd { strong.bad { (brief(&failure.shown)) } " " (by(page, stuck)) } }
             }
             @if !failure.legal.is_empty() {
                 div { dt { "Legal results" } dd { (several(&failure.legal)) } }
@@ -118,7 +118,7 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
                     dt { "State of the " (page.visualization.object) }
                     dd {
                         (several(&failure.states))
-                        @if let Some((text, setter)) = setter { ", since " (format::abridge(text, 80)) " " (by(setter)) }
+                        @if let Some((text, setter)) = setter { ", since " (brief(text)) " " (by(page, setter)) }
                     }
                 }
             }
@@ -126,19 +126,22 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
     }
 }
 
-/// `by process 3 at n1, events 4–9`
-fn by(operation: &Operation) -> String {
-    let node = operation.node.as_ref().map_or_else(String::new, |node| format!(" at {node}"));
+/// `by client 3 at n1, events 4–9`
+fn by(page: &LinearizationPage<'_>, operation: &Operation) -> String {
     let events = match operation.complete_index {
         Some(complete) => format!("events {}–{complete}", operation.invoke_index),
         None => format!("event {}, never completed", operation.invoke_index),
     };
-    format::abridge(&format!("by process {}{node}, {events}", operation.process), 160)
+    format::abridge(&format!("by {}, {events}", page.names().actor(operation)), 160)
+}
+
+fn brief(text: &str) -> String {
+    format::abridge(&format::unpadded(text), 80)
 }
 
 /// The first of the texts.
 fn several(texts: &[String]) -> String {
-    let shown: Vec<String> = texts.iter().take(4).map(|text| format::abridge(text, 80)).collect();
+    let shown: Vec<String> = texts.iter().take(4).map(|text| brief(text)).collect();
     format!("{}{}", shown.join(" or "), if texts.len() > 4 { " or …" } else { "" })
 }
 
@@ -199,7 +202,7 @@ fn table(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
         div.scroll role="region" tabindex="0" {
             table aria-labelledby="table-title" {
                 thead { tr {
-                    th.number { "position" } th { "operation" } th { "state after" } th.number { "process" } th { "node" }
+                    th.number { "position" } th { "operation" } th { "state after" } th { "by" } th { "node" }
                     th.number { "events" } th.number { "invoked" } th.number { "completed" }
                 } }
                 tbody #rows {
@@ -241,15 +244,14 @@ fn line(
     bad: bool,
 ) -> Markup {
     let Some(operation) = page.operations.get(at) else { return html! {} };
-    let text =
-        text_of(key, at).map_or_else(|| format::operation(operation), |text| format::abridge(text, 80));
+    let text = text_of(key, at).map_or_else(|| format::operation(operation), brief);
     let events = operation.complete_index.map_or("…".to_owned(), |end| end.to_string());
     html! {
         tr.bad[bad] {
             td.number { (place) }
             td { code { (text) } }
-            td { @if let Some(state) = state { code { (format::abridge(state, 80)) } } @else { "–" } }
-            td.number { (operation.process) }
+            td { @if let Some(state) = state { code { (brief(state)) } } @else { "–" } }
+            td { (page.names().client(operation.process)) }
             td { (operation.node.as_deref().map_or("–".to_owned(), |node| format::abridge(node, 40))) }
             td.number { (operation.invoke_index) "–" (events) }
             td.number { (precise_time(operation.invoked_ns)) }

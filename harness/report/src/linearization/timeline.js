@@ -3,6 +3,8 @@
 
 const GUTTER = 84, RIBBON = 30, FOOT = 24, OVERVIEW = 46;
 
+const naturally = new Intl.Collator("en", { numeric: true }).compare;
+
 /** A horizontal axis, in time or in events. `to` is NaN if an operation never completed. */
 function axis(from, length, label) {
   const to = new Float64Array(from.length);
@@ -58,6 +60,7 @@ class Timeline extends Picture {
   }
 
   text(number) { return number < 0 ? "" : this.data.texts[number]; }
+  client(op) { return this.data.clients && Number.isInteger(this.c.row[op]) ? `client ${this.c.row[op]}` : `process ${this.c.process[op]}`; }
   isOpen(op) { return this.c.outcome[op] === 2 || Number.isNaN(this.axis.to[op]); }
 
   readColours() {
@@ -99,7 +102,7 @@ class Timeline extends Picture {
     this.rank = new Map(this.order.map((op, i) => [op, i]));
     const shown = this.flags.others ? Array.from({ length: this.count }, (_, op) => op)
       : this.flags.core ? this.own.filter((op) => this.core.has(op)) : this.own;
-    const rows = [...new Set(shown.map((op) => this.c.row[op]))].sort(new Intl.Collator("en", { numeric: true }).compare);
+    const rows = [...new Set(shown.map((op) => this.c.row[op]))].sort(naturally);
     const line = new Map(rows.map((row, i) => [row, i]));
     this.rows = rows.map(() => []);
     for (const op of shown) this.rows[line.get(this.c.row[op])].push(op);
@@ -140,8 +143,9 @@ class Timeline extends Picture {
     if (stuck >= 0) {
       b = Number.isNaN(to[stuck]) ? end : to[stuck];
       a = Math.min(from[stuck], this.at[Math.max(0, this.at.length - 12)] ?? from[stuck]);
-      // The cause must be in the picture: the operation that set the state.
-      a = Math.min(a, from[this.found.setter] ?? a);
+      // The cause must be in the picture: the operation that set the state, and the one that the reason names.
+      const event = Number(/\(event (\d+)\)/.exec(this.found.sentence)?.[1]);
+      a = Math.min(a, from[this.found.setter] ?? a, from[this.own.find((op) => this.events.to[op] === event)] ?? a);
       b += (b - a) * 0.14;
     } else {
       a = this.own.length ? from[this.own[0]] : 0;
@@ -332,7 +336,7 @@ class Timeline extends Picture {
       g.globalAlpha = 0.16;
       g.fillRect(x, 6, this.width - x, RIBBON - 6);
       g.globalAlpha = 1;
-      this.label("no linearization continues", x + 8, RIBBON / 2 + 3.5, this.width - x - 12, ink.bad);
+      this.label("no legal state", x + 8, RIBBON / 2 + 3.5, this.width - x - 12, ink.bad);
     }
   }
 
@@ -426,7 +430,7 @@ class Timeline extends Picture {
   /** Describes an operation, as pairs of name and text. */
   facts(op) {
     const { c } = this, { from, to } = this.times, place = c.place[op];
-    const facts = [["process", String(c.process[op])]];
+    const facts = [["by", this.client(op)]];
     if (c.node[op] >= 0) facts.push(["node", this.text(c.node[op])]);
     const last = c.events[op] < 0 ? "" : `–${thousands(this.events.to[op])}`;
     facts.push(["events", thousands(this.events.from[op]) + last]);

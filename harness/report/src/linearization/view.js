@@ -43,7 +43,7 @@ function rewriteTable(timeline) {
     cell(stuck ? "✕" : thousands(c.place[op]), true);
     cell(timeline.text(c.text[op]));
     cell(stuck ? "cannot be linearized" : timeline.text(c.state[op]) || "–");
-    cell(String(c.process[op]), true);
+    cell(timeline.client(op));
     cell(timeline.text(c.node[op]) || "–");
     cell(`${events.from[op]}–${c.events[op] < 0 ? "…" : events.to[op]}`, true);
     cell(`${(times.from[op] / 1e9).toFixed(6)} s`, true);
@@ -58,7 +58,7 @@ function listKeys(timeline) {
   if (!box) return;
   const signs = { invalid: "✕", unknown: "?", valid: "✓" }, ranks = { invalid: 0, unknown: 1, valid: 2 };
   const keys = timeline.data.keys.map((key, at) => ({ key, at }));
-  keys.sort((x, y) => ranks[x.key.verdict] - ranks[y.key.verdict] || x.at - y.at);
+  keys.sort((x, y) => ranks[x.key.verdict] - ranks[y.key.verdict] || naturally(x.key.name, y.key.name));
   for (const { key, at } of keys) {
     const button = element("button", undefined, { type: "button", class: key.verdict, "data-key": at, title: `${key.name}: ${key.verdict}, ${many(key.operations, "operation")}` });
     button.append(element("span", `${signs[key.verdict]} `, { class: "sign" }), key.name);

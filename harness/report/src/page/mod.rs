@@ -58,9 +58,9 @@ pub(crate) fn render(
             body {
                 main {
                     (header(loaded, &title))
-                    (verdict::banner(loaded, finding.as_ref().map(|finding| finding::page::sentences(finding, reporter))))
+                    (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
                     @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
-                    @if let Some(judgement) = isolation { (crate::isolation::section(judgement)) }
+                    @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
                     @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
                     (contents(loaded, sections))
                     (violation::section(loaded))
@@ -101,15 +101,18 @@ pub(crate) fn title(loaded: &Loaded) -> String {
 
 /// The heading of the page.
 fn header(loaded: &Loaded, title: &str) -> Markup {
+    const MOST_OPTIONS: usize = 3;
     html! {
         header {
             p.kicker { "Ordalia · test report" }
             h1 { (title) }
             @if let Some(info) = &loaded.info {
                 p.under {
-                    (format::many(info.nodes, "node")) " · " (format::many(info.concurrency, "client")) " · seed " (info.seed)
+                    (format::many(info.nodes, "node")) " · " (format::many(loaded.active_clients(), "client")) " · seed " (info.seed)
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
-                    @for (name, value) in &info.target.options { " · " (name) " " (value) }
+                    @if info.target.options.len() <= MOST_OPTIONS {
+                        @for (name, value) in &info.target.options { " · " (name) " " (value) }
+                    } @else { " · " a href="#settings" { (info.target.options.len()) " options" } }
                     " · " (info.started)
                 }
             }

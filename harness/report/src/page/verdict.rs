@@ -36,7 +36,7 @@ fn pill(verdict: Verdict) -> Markup {
 }
 
 /// The verdict in large letters, with the finding, or else with its first reason and the most important figures.
-pub(super) fn banner(loaded: &Loaded, finding: Option<Markup>) -> Markup {
+pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
     let (class, sign) = appearance(loaded.verdict.as_ref().map(|verdict| verdict.valid));
     html! {
         section.verdict.(class) #verdict {
@@ -166,7 +166,7 @@ fn article(loaded: &Loaded, name: &str, judgement: &Judgement, is_shown: bool) -
     html! {
         article.judgement.(class) {
             h3 { (name) " " (pill(judgement.valid)) }
-            @for reason in &judgement.reasons { p.reason { (reason) } }
+            @for reason in &judgement.reasons { p.reason { (loaded.names().reason(reason)) } }
             (details::list(judgement))
             @if judgement.valid == Verdict::Invalid {
                 p.note {

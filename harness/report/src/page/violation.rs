@@ -56,7 +56,7 @@ fn fact(name: &str, text: &Markup) -> Markup {
 fn describe(loaded: &Loaded, operation: &Operation) -> Markup {
     html! {
         strong.bad { (format::operation(operation)) }
-        " by " (loaded.actor(operation))
+        " by " (loaded.names().actor(operation))
         ", events " (operation.invoke_index)
         @if let Some(index) = operation.complete_index { " to " (index) }
         ", from " (format::precise_time(operation.invoked_ns))
@@ -93,7 +93,7 @@ fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
                     tr {
                         td.number { @if let Some(place) = violation.place(operation) { (format::count(place)) } }
                         td { code { (format::operation(operation)) } }
-                        td.number { (loaded.client(operation.process)) }
+                        td.number { (loaded.names().client(operation.process)) }
                         td { (operation.node.as_deref().unwrap_or("–")) }
                         td.number { (format::precise_time(operation.invoked_ns)) }
                         td.number { (operation.completed_ns.map_or("never".to_owned(), format::precise_time)) }
@@ -103,7 +103,7 @@ fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
                     tr.bad {
                         td.number { "✕" }
                         td { code { (format::operation(failing)) } }
-                        td.number { (loaded.client(failing.process)) }
+                        td.number { (loaded.names().client(failing.process)) }
                         td { (failing.node.as_deref().unwrap_or("–")) }
                         td.number { (format::precise_time(failing.invoked_ns)) }
                         td.number { (failing.completed_ns.map_or("never".to_owned(), format::precise_time)) }

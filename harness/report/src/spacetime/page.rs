@@ -9,7 +9,7 @@ use super::data::extent;
 use super::diagram::Diagram;
 use super::window::Focus;
 use super::{PAGE, SHIVIZ, shiviz};
-use crate::finding::{Finding, page::sentences};
+use crate::finding::{Finding, Story};
 use crate::format::{self, many};
 use crate::load::Loaded;
 use crate::palette;
@@ -87,7 +87,7 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
                 }
             }
             @if let Some(finding) = Finding::of(loaded) {
-                div.because { (sentences(&finding, reporter)) }
+                div.because { (Story::of(&finding, reporter)) }
             } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(reason, 600)) } }
         }
     }

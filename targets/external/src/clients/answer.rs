@@ -4,6 +4,7 @@ use std::{fmt, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_node::{Body, ErrorCode, Value};
+use ordalia_target::through_text;
 use ordalia_workload::Reply;
 use serde_json::json;
 
@@ -34,15 +35,6 @@ pub(crate) fn contains(text: &str, part: &str) -> bool {
 /// A string without its quotes, or else JSON.
 pub(crate) fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
-}
-
-/// A value that a store has kept as text is JSON again.
-fn parsed(value: Value) -> Value {
-    match value {
-        Value::String(text) => serde_json::from_str(&text).map_or(Value::String(text), parsed),
-        Value::Array(elements) => elements.into_iter().map(parsed).collect(),
-        other => other,
-    }
 }
 
 impl fmt::Display for Answer {
@@ -130,7 +122,7 @@ impl Answer {
             value = String::from_utf8_lossy(&bytes).into();
         }
         // No workload writes objects or empty texts. To take them for values would give a false alarm.
-        match parsed(value) {
+        match through_text(value) {
             Value::Object(fields) if kind == "read" => Err(wrong(format!(
                 "the value is an object with {:?}. Point to one, as in value = \"/value\"",
                 Vec::from_iter(fields.keys())

@@ -16,7 +16,15 @@ pub fn print(found: &GateReport, args: &GateArgs) -> anyhow::Result<()> {
     let mut out = stdout();
     write!(out, "{summary}")?;
     if let Some(path) = &args.markdown {
-        write_whole(path, &summary)?;
+        // A link in a file begins at the folder of that file.
+        let (results, file) = (std::path::absolute(&args.results)?, std::path::absolute(path)?);
+        let relative = file
+            .parent()
+            .and_then(|folder| pathdiff::diff_paths(results, folder))
+            .filter(|_| args.results_url.is_none());
+        let results =
+            relative.map_or(found.results.clone(), |path| Path::new(".").join(path).display().to_string());
+        write_whole(path, &markdown::markdown(&GateReport { results, ..found.clone() }))?;
     }
     if let Some(path) = &args.junit {
         write_whole(path, &junit::junit(found))?;

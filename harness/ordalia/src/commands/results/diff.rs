@@ -10,7 +10,7 @@ use crate::streams::stdout;
 
 /// Prints how two runs differ.
 pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
-    let differences = Differences::of(results, &args.first, &args.second)?;
+    let differences = Differences::of(results, &args.first, &args.second, true)?;
     let mut out = stdout();
     if args.json {
         serde_json::to_writer_pretty(&mut out, &differences)?;

@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use crate::args::ShowArgs;
 use crate::exit::Outcome;
 use crate::store::{bytes_of, named, references};
-use crate::streams::stdout;
+use crate::streams::{stdout, wrapped};
 use crate::test::info_of;
 
 /// Shows one run.
@@ -28,7 +28,7 @@ pub fn show(catalog: &crate::Catalog, results: &Path, args: &ShowArgs) -> Outcom
         writeln!(out)?;
         return Ok(None);
     }
-    write!(out, "{}", catalog.reporter(&folder).summary(&folder))?;
+    write!(out, "{}", wrapped(&catalog.reporter(&folder).summary(&folder)))?;
     writeln!(out, "folder: {} ({})", folder.root().display(), bytes(bytes_of(folder.root())))?;
     writeln!(out, "started: {}", one_line(&info.started))?;
     if let Some(by) = references(results)?.get(&run.name) {

@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ordalia_node::Assertions;
 use ordalia_plan::span;
+use ordalia_record::read_json;
+use ordalia_report::Story;
 use ordalia_sim::{ShrinkEnd, Shrunk};
 use ordalia_verdict::text::{count, many};
 
@@ -68,14 +70,9 @@ pub(super) fn shrink_and_store(
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons.clone());
     reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));
-    // The finding is the second paragraph of the summary.
-    catalog
-        .reporter(&kept.folder)
-        .summary(&kept.folder)
-        .split("\n\n")
-        .nth(1)
-        .iter()
-        .for_each(|finding| note!("{finding}"));
+    if let Ok(story) = read_json::<Story>(&kept.folder.root().join(Story::FILE), "a finding") {
+        note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
+    }
     note!("report: {}", kept.folder.report().join("index.html").display());
     repeat(catalog, &kept.folder, checker, args)
 }

@@ -1,0 +1,56 @@
+//! A finding in three sentences.
+
+use std::fmt;
+
+use maud::{Markup, Render, html};
+use serde::{Deserialize, Serialize};
+
+use super::Finding;
+use crate::{Reporter, format};
+
+/// The sentences with which the report of an invalid run begins.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Story {
+    /// The checker that has found it.
+    pub checker: String,
+    /// What that checker demands.
+    pub promised: String,
+    /// The first violation.
+    pub happened: String,
+    /// The faults at that time.
+    pub fault: String,
+}
+
+impl Story {
+    /// Where it is in the folder of a run, as JSON. Its readers need not load the history.
+    pub const FILE: &str = "report/finding.json";
+
+    pub(crate) fn of(finding: &Finding<'_>, reporter: &Reporter<'_>) -> Self {
+        Self {
+            checker: finding.checker.to_owned(),
+            promised: finding.promise(reporter),
+            happened: finding.happened(),
+            fault: finding.cause(),
+        }
+    }
+}
+
+impl Render for Story {
+    fn render(&self) -> Markup {
+        html! {
+            dl.story {
+                dt { "Promised" } dd { (self.promised) }
+                dt { "Happened" } dd { strong { (self.happened) } }
+                dt { "Fault" } dd { (self.fault) }
+            }
+        }
+    }
+}
+
+impl fmt::Display for Story {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let [promised, happened, fault] =
+            [&self.promised, &self.happened, &self.fault].map(|text| format::one_line(text));
+        writeln!(out, "promised    {promised}\nhappened    {happened}\nfault       {fault}")
+    }
+}
