@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 fn an_external_crate_can_use_all_commands() {
     let folder = tempfile::tempdir().unwrap();
     let program = env!("CARGO_BIN_EXE_own-node");
-let run = |words: &[&str]| -> Output {
+    let run = |words: &[&str]| -> Output {
         let output = Command::new(program).args(words).current_dir(folder.path()).output().unwrap();
         eprintln!("{words:?}: {}", String::from_utf8_lossy(&output.stderr));
         output
