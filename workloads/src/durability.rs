@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::wording::{OfKey, by_key, describe, of_key};
+use ordalia_checker::wording::{OfKey, by_key, describe, events, of_key};
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope,
     Stats, Unit, View,
@@ -169,14 +169,16 @@ impl Checker for Durable {
                 .operations
                 .iter()
                 .any(|one| one.f == "cas" && one.outcome == Outcome::Ok && one.output[2] != UNSAFE);
+            let read = of.operations.iter().rfind(|one| one.f == "read" && one.outcome == Outcome::Ok);
+            let read = read.map_or(String::new(), |read| format!(" ({})", events(read)));
             for (write, has_survived) in fates {
                 let start = || format!("{key}{} at {}", describe(write), time(write.invoked_ns));
                 match (write.outcome, has_survived) {
                     (Outcome::Ok, false) if write.output[2] != UNSAFE => {
                         findings.broken("lost", || {
                             format!(
-                                "{} was acknowledged as durable, but the final value does not come from it",
-                                start()
+                                "{} was acknowledged as durable, but the final value does not come from it{read}",
+start()
                             )
                         });
                     }

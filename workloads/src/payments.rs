@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_checker::wording::events;
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope, Unit,
     View,
@@ -185,7 +186,7 @@ impl Checker for LedgerGrows {
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
                 findings.broken("never_confirmed", || {
-                    format!("{} accepted a payment with coin {}, but {} had not confirmed any; each must get into the ledger", place(lost), lost.input[0], place(read))
+                    format!("{} accepted a payment with coin {} ({}), but {} had not confirmed any ({}); each must get into the ledger", place(lost), lost.input[0], events(lost), place(read), events(read))
                 });
             }
         }

@@ -34,7 +34,8 @@ impl AssertionLog {
         let Some(file) = self.0.as_mut().filter(|_| !asserted.is_empty()) else { return };
         let mut bytes = Vec::new();
         for antithesis_assert in asserted {
-            if serde_json::to_writer(&mut bytes, &AssertionLine { antithesis_assert }).is_ok() {
+            let time = antithesis_assert.assertion().is_violated().then(std::time::SystemTime::now);
+            if serde_json::to_writer(&mut bytes, &AssertionLine { antithesis_assert, time }).is_ok() {
                 bytes.push(b'\n');
             }
         }

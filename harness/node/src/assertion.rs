@@ -162,6 +162,9 @@ pub struct Asserted {
 pub struct AssertionLine {
     /// The assertion.
     pub antithesis_assert: Asserted,
+    /// When it was violated. The SDK does not write this.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub time: Option<std::time::SystemTime>,
 }
 
 impl Asserted {
@@ -313,7 +316,7 @@ mod tests {
         let sentence =
             r#"on n2 "Never extra votes" did not hold, which it always must: {"voters":3,"votes":4}"#;
         assert_eq!(asserted.describe(NodeId::new(2)), sentence);
-        let own = AssertionLine { antithesis_assert: Asserted::declare("elected") };
+        let own = AssertionLine { antithesis_assert: Asserted::declare("elected"), time: None };
         let text = serde_json::to_string(&own).unwrap();
         assert_eq!(serde_json::from_str::<AssertionLine>(&text).unwrap(), own);
         assert_eq!(own.antithesis_assert.assertion(), Assertion::REACHABLE);

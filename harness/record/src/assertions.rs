@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
 use ordalia_node::assertion::{AssertionLine, FILES};
-use ordalia_node::{Asserted, Assertions, NodeId};
+use ordalia_node::{Assertions, NodeId};
 
 use crate::judge::ASSERTIONS;
 use crate::{Finding, RecordError, RunFolder};
@@ -13,21 +13,23 @@ use crate::{Finding, RecordError, RunFolder};
 /// How much of a file is read, in bytes. The SDK writes a few lines for each assertion.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// Merges the assertions of all processes of a run. Those that were violated are findings with this time, because the
-/// SDK writes none. Other lines, and lines that were cut off by a kill, are skipped.
+/// Merges the assertions of all processes of a run. Those that were violated are findings, the earliest first. If a line has no time,
+/// it gets `now_ns`, the present time of the run. Other lines, and lines that were cut off by a kill, are skipped.
 ///
 /// # Errors
 /// A file cannot be read.
 pub fn read_assertions(
     folder: &RunFolder,
     nodes: u16,
-    time: u64,
+    now_ns: u64,
 ) -> Result<(Assertions, Vec<Finding>), RecordError> {
     let (mut all, mut findings) = (Assertions::default(), Vec::new());
     for node in NodeId::all(nodes) {
         let path = folder.node(node);
         let asserted = read_folder(&path).map_err(|source| RecordError::Io { path, source })?;
-        for one in asserted {
+        for AssertionLine { antithesis_assert: one, time } in asserted {
+            let ago = time.and_then(|time| time.elapsed().ok()).unwrap_or_default();
+            let time = now_ns.saturating_sub(ago.as_nanos() as u64);
             if let Some(reason) = one.violation().map(str::to_owned) {
                 findings.push(Finding { property: one.message, kind: "broken".to_owned(), time, reason });
                 continue;
@@ -39,10 +41,11 @@ pub fn read_assertions(
             }
         }
     }
+    findings.sort_by_key(|finding| finding.time);
     Ok((all, findings))
 }
 
-fn read_folder(folder: &Path) -> io::Result<Vec<Asserted>> {
+fn read_folder(folder: &Path) -> io::Result<Vec<AssertionLine>> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         entries => entries?,
@@ -54,7 +57,7 @@ fn read_folder(folder: &Path) -> io::Result<Vec<Asserted>> {
             let reader = BufReader::new(File::open(entry.path())?.take(MAX_BYTES));
             for line in reader.split(b'\n') {
                 let parsed = serde_json::from_slice::<AssertionLine>(&line?);
-                asserted.extend(parsed.ok().map(|line| line.antithesis_assert));
+                asserted.extend(parsed.ok());
             }
         }
     }

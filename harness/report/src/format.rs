@@ -4,7 +4,7 @@ use ordalia_history::{Operation, Outcome};
 pub use ordalia_verdict::text::{abridge, bytes, count, duration, many, one_line, percent, shorten, time};
 use serde_json::Value;
 
-/// A value as short text: strings without quotes, null as `nil`, objects as `(name value, …)`.
+/// A value as short text: strings without quotes, null as `nil`, objects as `(name: value, …)`.
 pub fn value(value: &Value) -> String {
     match value {
         Value::Null => "nil".to_owned(),
@@ -24,7 +24,7 @@ pub fn value(value: &Value) -> String {
             "({})",
             members
                 .iter()
-                .map(|(name, item)| format!("{} {}", name.replace('_', " "), self::value(item)))
+                .map(|(name, item)| format!("{}: {}", name.replace('_', " "), self::value(item)))
                 .collect::<Vec<_>>()
                 .join(", ")
         ),
@@ -78,7 +78,7 @@ pub fn precise_time(ns: u64) -> String {
 pub(crate) fn sentence(text: &str) -> String {
     let mut text = format!("{}.", text.trim_end_matches('.'));
     if text
-        .split([' ', ':', '.'])
+        .split([' ', ':', '.', ','])
         .next()
         .is_some_and(|word| word.bytes().all(|byte| byte.is_ascii_lowercase()))
     {

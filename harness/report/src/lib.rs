@@ -142,6 +142,12 @@ impl Reporter<'_> {
         )
     }
 
+    /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
+    pub fn story(&self, run: &RunFolder, verdict: ordalia_verdict::TestVerdict) -> Option<Story> {
+        let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
+        Some(Story::of(&finding::Finding::of(&loaded)?, self))
+    }
+
     /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,
     /// recovery, the finding, and the path of the report. Plain text, ending in a newline.
     pub fn summary(&self, run: &RunFolder) -> String {

@@ -1,6 +1,8 @@
 //! Reads the files of a run, and notes which are missing or damaged.
 
 use std::collections::{BTreeSet, HashSet};
+use std::fs::File;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
@@ -129,6 +131,9 @@ impl Loaded {
             self.missing.push(format!("{} is missing.", self.short(path)));
             return Vec::new();
         }
+        if ends_within_a_line(path) {
+            self.missing.push(format!("{} ends in the middle of a line.", self.short(path)));
+        }
         read_json_lines(path, expected).unwrap_or_else(|error| {
             self.note(path, &error);
             Vec::new()
@@ -198,6 +203,13 @@ impl Loaded {
         let faults = self.faults.last().map(|fault| fault.time);
         phases.chain(events).chain(status).chain(faults).max().unwrap_or(0)
     }
+}
+
+fn ends_within_a_line(path: &Path) -> bool {
+    let mut last = [b'\n'];
+    let read =
+        File::open(path).and_then(|file| file.read_at(&mut last, file.metadata()?.len().saturating_sub(1)));
+    read.is_ok() && last != [b'\n']
 }
 
 /// The index of the event at which pairing failed.

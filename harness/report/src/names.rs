@@ -5,9 +5,10 @@ use std::sync::LazyLock;
 use ordalia_history::{Operation, Process};
 use regex_lite::{Captures, Regex};
 
-/// A process in a reason, and the event after it, if there is one.
+/// A process in a reason, with the event and the node that may follow it.
 static MENTION: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"\bprocess (\d+)((?:, which completed \(| \(| \w+ at )events? (\d+))?").expect("it is valid")
+    Regex::new(r"\bprocess (\d+)((?:, which completed \(| \(| \w+ at )events? (\d+)([–\d]*\) at n\d)?)?")
+        .expect("it is valid")
 });
 
 #[derive(Clone, Copy, Default)]
@@ -41,7 +42,7 @@ impl Names<'_> {
     pub fn reason(self, text: &str) -> String {
         let named = |found: &Captures<'_>| {
             let Ok(process) = found[1].parse().map(Process::Client) else { return found[0].to_owned() };
-            let operation = found.get(3).and_then(|event| {
+            let operation = found.get(3).filter(|_| found.get(4).is_none()).and_then(|event| {
                 let event: u64 = event.as_str().parse().ok()?;
                 let begun = self.operations.partition_point(|one| one.invoke_index <= event);
                 self.operations[..begun].iter().rfind(|one| one.process == process)

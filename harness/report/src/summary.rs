@@ -47,7 +47,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = crate::finding::Finding::of(loaded) {
-        lines.push(format!("\n{}", crate::Story::of(&finding, reporter)));
+        lines.push(format!("\nfinding     INVALID\n{}", crate::Story::of(&finding, reporter)));
     }
     if let Some(minimal) = &loaded.minimal {
         lines.push(format!("minimal     {}", minimal.display()));

@@ -2,7 +2,7 @@
 //!
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
-use ordalia_checker::wording::{by_key, of_key, show};
+use ordalia_checker::wording::{by_key, events, of_key, show};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
 use ordalia_history::{Operation, Outcome, fault_windows};
 use ordalia_verdict::text::time;
@@ -49,7 +49,8 @@ impl Checker for NoLostKey {
                 judged += 1;
                 if value.is_null() {
                     findings.broken("lost", || {
-                        format!("{} did not find it, although its insert was acknowledged at {} and the table had time to repair itself", start(), time(since_ns))
+                        let (missed, inserted) = (events(lookup), insert.map(|one| events(one)).unwrap_or_default());
+                        format!("{} did not find it ({missed}), although its insert was acknowledged at {} ({inserted}) and the table had time to repair itself", start(), time(since_ns))
                     });
                     break;
                 }

@@ -9,6 +9,7 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
+use ordalia_checker::wording::events;
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_verdict::text::time;
@@ -40,7 +41,10 @@ impl Checker for CausalOrder {
                     inversion(history, &places, |message| senders.get(message) == Some(sender))
                 {
                     findings.broken("out_of_order", || {
-                        format!("{node} delivered message {effect} before {cause}, but {sender} had delivered {cause} when it sent {effect}; a cause must be delivered before its effect")
+                        let cited = |one: Option<&Operation>| one.map_or(String::new(), |one| format!(" ({})", events(one)));
+                        let read = cited(named("read").rfind(|one| one.node.as_deref() == Some(node) && one.output.is_array()));
+                        let [first, second] = [cause, effect].map(|message| cited(named("broadcast").find(|one| one.input == *message)));
+                        format!("{node} delivered message {effect} before {cause}{read}, but {sender} had delivered {cause}{first} when it sent {effect}{second}; a cause must be delivered before its effect")
                     });
                 }
             }

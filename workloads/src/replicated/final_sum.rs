@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_checker::wording::events;
 use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View};
 use ordalia_history::Outcome;
 
@@ -38,7 +39,9 @@ impl Checker for FinalSum {
         for (node, value) in &values {
             if !whole(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong_sum", || {
-                    format!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once", text(&sums))
+                    let own = final_reads(&seen.operations).filter(|read| read.node.as_deref() == Some(node) && read.output == **value);
+                    let read = own.last().map(events).unwrap_or_default();
+                    format!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once ({read})", text(&sums))
                 });
             } else if whole(value) != whole(agreed) {
                 findings.broken("diverged", || {

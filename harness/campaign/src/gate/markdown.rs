@@ -18,15 +18,22 @@ const MAX_REASON: usize = 400;
 pub fn markdown(report: &GateReport) -> String {
     let mut text = String::new();
     let _ = writeln!(text, "## Ordalia: {}\n", headline(report));
-    for concern in report.concerns.iter().take(MAX_DETAILED) {
-        section(&mut text, concern);
-        text.extend(
-            report
-                .link(concern)
-                .map(|link| format!("[Report](<{}>)\n\n", link.replace(['<', '>', '\n'], ""))),
-        );
+    let groups = groups(report);
+    for group in groups.iter().take(MAX_DETAILED) {
+        let link = |concern| {
+            report.link(concern).map(|link| format!("[Report](<{}>)", link.replace(['<', '>', '\n'], "")))
+        };
+        section(&mut text, group[0]);
+        text.extend(link(group[0]).map(|link| link + "\n\n"));
+        for other in group[1..].iter().take(MAX_DETAILED) {
+            let _ =
+                writeln!(text, "Also in `{}`. {}\n", plain(other.cell()), link(other).unwrap_or_default());
+        }
+        if let more @ 1.. = group.len().saturating_sub(MAX_DETAILED + 1) {
+            let _ = writeln!(text, "… and in {}.\n", many(more, "more cell"));
+        }
     }
-    if let Some(more) = report.concerns.len().checked_sub(MAX_DETAILED).filter(|more| *more > 0) {
+    if let more @ 1.. = groups.len().saturating_sub(MAX_DETAILED) {
         let _ = writeln!(text, "… and {more} more.\n");
     }
     let _ = writeln!(
@@ -48,9 +55,26 @@ pub fn markdown(report: &GateReport) -> String {
     text
 }
 
+/// The concerns. What one checker has found in several cells of one target is together.
+fn groups(report: &GateReport) -> Vec<Vec<&Concern>> {
+    let kind = |concern: &Concern| {
+        // The name of a cell begins with its mode and its target.
+        let target = concern.cell().split(' ').nth(1).map(str::to_owned);
+        matches!(concern, Concern::NewFinding { .. }).then(|| (target, Words::of(concern).title))
+    };
+    let mut groups: Vec<Vec<&Concern>> = Vec::new();
+    for concern in &report.concerns {
+        match groups.iter_mut().find(|group| kind(concern).is_some() && kind(group[0]) == kind(concern)) {
+            Some(group) => group.push(concern),
+            None => groups.push(vec![concern]),
+        }
+    }
+    groups
+}
+
 /// The result in a few words.
 pub(crate) fn headline(report: &GateReport) -> String {
-    let worst = report.concerns.iter().filter(|concern| concern.verdict() == report.verdict()).count();
+    let worst = groups(report).iter().filter(|group| group[0].verdict() == report.verdict()).count();
     match report.verdict() {
         Verdict::Valid => "no regression".to_owned(),
         Verdict::Invalid => many(worst, "regression"),

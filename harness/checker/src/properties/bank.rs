@@ -102,7 +102,8 @@ impl Bank {
         };
         let total = self.total.map_or_else(|| expected.values().sum(), i128::from);
         let found: i128 = balances.values().sum();
-        (found != total).then(|| format!("found {found} in all accounts, expected {total}, {source}"))
+        (found != total)
+            .then(|| format!("found a sum of {found} over all accounts, expected {total}, {source}"))
     }
 
     fn negative(&self, balances: &Balances) -> Option<String> {

@@ -47,3 +47,16 @@ fn a_store_of_texts_is_not_blamed_for_what_a_text_cannot_say() {
         }
     }
 }
+
+#[test]
+fn of_many_faults_the_one_that_still_lasts_is_named_first() {
+    let folder = results();
+    let _up = start(folder.path(), "up raft-kv -n 3 --reads local");
+    let pauses = ["pause follower", "heal"].repeat(3);
+    for command in [&["put x 1"], &pauses[..], &["cut n3", "put x 2", "get x --node n3"]].concat() {
+        expect_in(folder.path(), &format!("ctl {command}"), 0, "");
+    }
+    let story = expect_in(folder.path(), "ctl check", 1, "read by client 0 at n3");
+    let first = story.split("\nfault ").nth(1).unwrap().split(". ").next().unwrap();
+    assert!(first.contains("n3 was cut off"), "{story}");
+}

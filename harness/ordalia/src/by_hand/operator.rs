@@ -19,6 +19,9 @@ use crate::streams::lock;
 /// The longest wait for an election.
 const ELECTION: Duration = Duration::from_secs(10);
 
+/// Readers of JSON have a limit, and each message adds levels of its own.
+const MOST_DEPTH: usize = 32;
+
 /// The answer to an [`Action`].
 #[derive(Serialize, Deserialize)]
 pub enum Reply {
@@ -50,6 +53,11 @@ pub struct Operator {
 /// A value as it is typed: JSON, or else a text.
 pub(super) fn typed(text: &str) -> Value {
     serde_json::from_str(text).unwrap_or_else(|_| text.into())
+}
+
+fn depth(value: &Value) -> usize {
+    let members = value.as_object().into_iter().flat_map(|object| object.values());
+    members.chain(value.as_array().into_iter().flatten()).map(|inner| depth(inner) + 1).max().unwrap_or(0)
 }
 
 impl Operator {
@@ -144,6 +152,9 @@ impl Operator {
     /// The checker must get values that the target can give back. Otherwise a correct store would look wrong.
     pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
         let value = if self.keeps_text { through_text(op.value) } else { op.value };
+        if depth(&value) > MOST_DEPTH {
+            return Err(format!("expected a value with at most {MOST_DEPTH} levels of nesting"));
+        }
         if op.f == "write" && value.is_null() || op.f == "cas" && (value[0].is_null() || value[1].is_null()) {
             return Err("expected a value, found null, which means that a key is absent; put creates a key"
                 .to_owned());

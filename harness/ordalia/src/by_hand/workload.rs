@@ -12,7 +12,7 @@ pub struct ByHand;
 
 impl ByHand {
     pub const NAME: &str = "by-hand";
-    pub const MODEL: &str = "cas-register";
+    const MODEL: &str = "cas-register";
 }
 
 impl Generator for ByHand {

@@ -85,7 +85,10 @@ fn text(comparison: &Comparison) -> String {
     }
     lines.extend(comparison.notes.iter().map(|note| format!("note        {}", one_line(note))));
     let numbers: Vec<usize> = (0..comparison.sides.len()).map(|side| (2 * side).max(1)).collect();
-    lines.join("\n") + "\n\n" + &table(comparison.rows.iter().map(cells), &numbers)
+    let others = (2..=comparison.sides.len())
+        .flat_map(|side| [format!("side {side}"), "(difference per seed)".to_owned()]);
+    let heads = ["median".to_owned(), "side 1".to_owned()].into_iter().chain(others).collect();
+    lines.join("\n") + "\n\n" + &table([heads].into_iter().chain(comparison.rows.iter().map(cells)), &numbers)
 }
 
 /// The verdict, and the sides that caused it.

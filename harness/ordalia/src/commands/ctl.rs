@@ -3,18 +3,20 @@
 use std::io::Write;
 use std::path::Path;
 
-use ordalia_history::{Event, EventType, Process};
-use ordalia_record::{last_lines, read_history};
-use ordalia_report::format::{shorten, time, value};
+use ordalia_checker::{Budget, View};
+use ordalia_history::{Event, EventType, Process, pair};
+use ordalia_record::{RunFolder, last_lines, read_history};
+use ordalia_report::format::{many, shorten, time, value};
 use ordalia_runner::NodeState;
-use ordalia_verdict::Verdict;
+use ordalia_verdict::{TestVerdict, Verdict};
+use ordalia_workload::Workload;
 
 use super::table::table;
 use crate::Catalog;
-use crate::args::{Action, CtlArgs, parse};
+use crate::args::{Action, CtlArgs};
 use crate::by_hand::{ByHand, Reply, ask};
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, stdout, wrapped};
 
 /// Asks the cluster, and prints its answer.
 pub fn ctl(catalog: &Catalog, args: &CtlArgs) -> Outcome {
@@ -29,13 +31,37 @@ pub fn ctl(catalog: &Catalog, args: &CtlArgs) -> Outcome {
         }
         (Reply::File(log), Action::Logs { lines, .. }) => last_lines(&log, u64::MAX, *lines)?.join("\n"),
         (Reply::File(file), Action::History) => history(&file)?,
-        (Reply::File(file), _) => {
-            let words = [catalog.program(), "check", "--model", ByHand::MODEL].map(Into::into);
-            return super::execute(catalog, parse(catalog, words.into_iter().chain([file.into()]))?);
-        }
+        (Reply::File(file), _) => return check(catalog, &RunFolder::open(file.parent().unwrap_or(&file))?),
     };
     writeln!(stdout(), "{}", text.trim_end())?;
     Ok(None)
+}
+
+/// Checks the history so far.
+fn check(catalog: &Catalog, run: &RunFolder) -> Outcome {
+    let events = read_history(&run.history())?.events;
+    let seen = View { events: &events, operations: pair(&events)?.into() };
+    let judgements = ByHand
+        .checkers()
+        .into_iter()
+        .map(|checker| (checker.name().to_owned(), checker.judge(&seen, &Budget::default())));
+    let verdict = TestVerdict::compose(judgements.collect());
+    let reasons = verdict
+        .checkers
+        .values()
+        .flat_map(|judgement| &judgement.reasons)
+        .map(|reason| format!("  {reason}\n"))
+        .collect();
+    let valid = verdict.valid;
+    let why = catalog.reporter(run).story(run, verdict).map_or(reasons, |story| story.to_string());
+    let operations = many(seen.operations.len(), "operation");
+    write!(
+        stdout(),
+        "verdict     {} after {operations}\n{}",
+        valid.to_string().to_uppercase(),
+        wrapped(&why)
+    )?;
+    Ok(Some(valid))
 }
 
 fn completed(event: &Event) -> Outcome {
@@ -73,7 +99,11 @@ fn history(file: &Path) -> anyhow::Result<String> {
                     "{} {} {} at {}: {outcome}",
                     event.f,
                     value(event.key.as_ref()?),
-                    value(&event.value),
+                    if event.f == "read" && event.kind != EventType::Ok {
+                        "?".to_owned()
+                    } else {
+                        value(&event.value)
+                    },
                     event.node.as_ref()?
                 )
             }

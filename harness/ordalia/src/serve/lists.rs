@@ -68,7 +68,7 @@ fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
             td {
                 (link(&bugs_first(&row.target)))
                 div.quiet { (row.workload) ", " (many(row.nodes, "node")) @if row.simulated { ", simulated" } }
-                @if let Some(story) = story(site, run) { div { b { (shorten(&story.checker, 40)) } " · fault: " (shorten(&story.fault, 120)) } }
+                @if let Some(story) = story(site, run) { div { (shorten(&story.happened, 140)) } div.quiet { "Fault: " (shorten(&story.fault, 120)) } }
             }
             td { (row.seed) }
             td { (row.started.replace(['T', 'Z'], " ")) }

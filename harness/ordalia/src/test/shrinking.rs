@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_schedule::TimedFault;
-use ordalia_sim::{ShrinkBudget, Shrunk, SimSettings, Tried};
+use ordalia_sim::{ShrinkBudget, Shrunk, SimRun, SimSettings, Tried, Watch};
 
 use super::SimTest;
 use crate::exit::Failure;
@@ -29,12 +29,15 @@ pub fn shrink_if(
     time: Duration,
     condition: &dyn Fn(&SimTest) -> Result<Tried, Failure>,
 ) -> Result<Shrunk, Failure> {
-    let (found, _) = test.check(budget)?;
+    let (found, original, _) = test.judged(Watch::default(), budget)?;
+    let was_expected = !original.info.beyond_assumptions.is_empty();
     let run = |settings: &SimSettings| -> Result<Tried, Failure> {
         let smaller = test.with(settings);
         smaller.check_size()?;
-        let (verdict, effort) = smaller.check(budget)?;
-        if !fails_like(&verdict, &found, checkers) {
+        let (verdict, SimRun { effort, info, .. }, _) = smaller.judged(Watch::default(), budget)?;
+        // With fewer nodes or closer faults, even a correct target may fail.
+        let leaves_assumptions = !was_expected && !info.beyond_assumptions.is_empty();
+        if leaves_assumptions || !fails_like(&verdict, &found, checkers) {
             return Ok(Tried { fails: false, events: effort.events });
         }
         let tried = condition(&smaller)?;

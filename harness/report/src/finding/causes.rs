@@ -1,5 +1,7 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
+use std::cmp::Reverse;
+
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_schedule::Injection;
 use serde::Deserialize;
@@ -19,7 +21,7 @@ impl<'a> Finding<'a> {
             .collect()
     }
 
-    /// All earlier faults if they are few. Otherwise those that overlap it, or the last one before it.
+    /// All earlier faults if they are few. Otherwise those that overlap it, or the last one before it. The most likely cause is first.
     pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
         let mut faults = self.earlier_faults();
         let healed = |fault: &FaultWindow| fault.end_ns.unwrap_or(u64::MAX);
@@ -27,12 +29,18 @@ impl<'a> Finding<'a> {
         if faults.len() > MOST_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
             faults.retain(|fault| healed(fault) >= since);
         }
-        // Slow links are the least likely cause.
+        let shown_ns = self.failing().map_or(self.end_ns, |one| one.invoked_ns);
         faults.sort_by_key(|fault| {
-            ["delay", "bandwidth", "reorder", "duplicate"].contains(&fault.kind.as_str())
+            let mildness = match fault.kind.as_str() {
+                "kill" | "crash" => 0,
+                "pause" => 2,
+                "delay" | "bandwidth" | "reorder" | "duplicate" => 3,
+                _ => 1,
+            };
+            // Slow links are the least likely cause, even while they last.
+            (mildness == 3, healed(fault) < shown_ns, mildness, Reverse(fault.start_ns))
         });
         faults.truncate(MOST_FAULTS);
-        faults.sort_by_key(|fault| fault.start_ns);
         faults
     }
 
@@ -52,7 +60,7 @@ impl<'a> Finding<'a> {
                 .windows
                 .iter()
                 .find(|fault| fault.start_ns > self.end_ns)
-                .map_or("None: it happens without any fault.".to_owned(), later);
+                .map_or("None: no fault was injected.".to_owned(), later);
         }
         let (over, current): (Vec<_>, Vec<_>) = faults.into_iter().partition(|fault| self.is_over(fault));
         let before = if current.is_empty() { "" } else { "Earlier, " };
@@ -60,10 +68,16 @@ impl<'a> Finding<'a> {
             format::sentence(&format!("{head}{} {}", self.clause(fault), self.when(fault)))
         };
         let current = current.iter().map(|fault| sentence("", fault));
-        let mut sentences: Vec<String> =
+        let sentences: Vec<String> =
             current.chain(over.iter().map(|fault| sentence(before, fault))).collect();
-        sentences.dedup();
-        let mut text = sentences.join(" ");
+        let once = sentences.chunk_by(|one, next| one == next).map(|same| match same.len() {
+            1 => same[0].clone(),
+            times => format!("{}, {times} times.", same[0].trim_end_matches('.')),
+        });
+        let mut text = once.collect::<Vec<_>>().join(" ");
+        if before.is_empty() {
+            text.extend(over.first().and_then(|fault| self.new_leader(fault)));
+        }
         if let others @ 1.. = self.earlier_faults().len() - sentences.len() {
             text += &format!(" The run had {} until then.", format::many(others, "other fault"));
         }
@@ -84,13 +98,25 @@ impl<'a> Finding<'a> {
         format::shorten(&format!("{}{clause}", if leader.is_some() { "the leader " } else { "" }), 110)
     }
 
+    /// What is left of a fault that is over.
+    fn new_leader(&self, fault: &FaultWindow) -> Option<String> {
+        let (then, now) = (self.leader_at(fault.start_ns)?, self.leader_at(self.end_ns)?);
+        (then != now).then(|| {
+            format!(
+                " After that the leadership passed {}to {}.",
+                if then.0 == now.0 { "back " } else { "" },
+                now.0
+            )
+        })
+    }
+
     /// Whether it was healed before the finding began.
     fn is_over(&self, fault: &FaultWindow) -> bool {
         fault.end_ns.is_some_and(|healed| healed < self.start_ns)
     }
 
     fn short(&self, one: &Operation) -> String {
-        format!("the {} by {}", one.f, self.loaded.names().actor(one))
+        format!("{} by {}", noun(one), self.loaded.names().actor(one))
     }
 
     fn when(&self, fault: &FaultWindow) -> String {
@@ -109,13 +135,22 @@ impl<'a> Finding<'a> {
                 format!("{lasting}for {length}, until {gap} before {first}")
             }
             _ if start <= self.start_ns && healed >= self.end_ns => format!("{lasting}while this happened"),
+            (_, Some(one), _) if start < one.invoked_ns && healed < end(one) => {
+                format!("{lasting}for the first part of {}", self.short(one))
+            }
             (_, Some(one), _) if start < one.invoked_ns => format!("{lasting}during {}", self.short(one)),
             (_, Some(one), _) => format!("during {}", self.short(one)),
             (Some(before), None, Some(after)) if before.f == after.f => {
                 format!("between one {} and the other", before.f)
             }
-            (Some(before), None, Some(after)) => format!("between the {} and the {}", before.f, after.f),
+            (Some(before), None, Some(after)) => format!("between {} and {}", noun(before), noun(after)),
             _ => format!("at {}", format::time(start)),
         }
     }
+}
+
+/// `the read`. Not every name of an operation can be used as a noun.
+fn noun(one: &Operation) -> String {
+    let is_noun = one.f == "cas" || !one.f.ends_with('s') && !one.f.ends_with("ed");
+    if is_noun { format!("the {}", one.f) } else { format!("the operation “{}”", one.f) }
 }

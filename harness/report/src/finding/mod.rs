@@ -4,13 +4,14 @@
 
 mod causes;
 mod context;
+mod operations;
 pub(crate) mod page;
 mod story;
 pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::Operation;
 use ordalia_node::NodeId;
 use ordalia_transactions::Isolation;
 use ordalia_verdict::{Judgement, Verdict};
@@ -22,6 +23,8 @@ pub use story::Story;
 
 /// The most operations that are shown.
 const MOST_OPERATIONS: usize = 7;
+/// Reasons have times in milliseconds.
+const ROUNDING_NS: u64 = 1_000_000;
 
 pub(crate) struct Finding<'a> {
     loaded: &'a Loaded,
@@ -51,6 +54,11 @@ fn end(operation: &Operation) -> u64 {
     operation.completed_ns.unwrap_or(operation.invoked_ns)
 }
 
+/// Whether it only looks at the state.
+fn is_read(operation: &Operation) -> bool {
+    operation.f == "read" || operation.input.is_null() && !operation.output.is_null()
+}
+
 impl<'a> Finding<'a> {
     /// `None` unless the run is invalid. What clients saw is preferred to what was found inside the nodes.
     pub fn of(loaded: &'a Loaded) -> Option<Self> {
@@ -74,7 +82,10 @@ impl<'a> Finding<'a> {
         let reason = judgement.reasons.first()?;
         let reason = reason.split_once("so to be expected: ").map_or(reason.as_str(), |(_, own)| own);
         let reason = reason.split("; expected that ").next()?;
-        let core = core(loaded, checker, reason);
+        let core = operations::core(loaded, checker, reason);
+        // Assertions of other programs are collected at the end, without their times.
+        let has_own_time =
+            checker != "assertions" || loaded.info.as_ref().is_some_and(|info| info.target_file.is_none());
         let death = loaded
             .info
             .iter()
@@ -87,15 +98,19 @@ impl<'a> Finding<'a> {
         let mut times: BTreeSet<u64> = core
             .iter()
             .flat_map(|one| [one.invoked_ns, end(one)])
-            .chain(inside(checker))
+            .chain(inside(checker).filter(|_| has_own_time))
             .chain(death)
             .collect();
-        // A write alone shows nothing. It was missed later.
-        if checker != violation::CHECKER && matches!(core[..], [only] if only.f == "write") {
-            times.insert(loaded.end_ns);
-        }
         if times.is_empty() {
             times.extend(named);
+        } else if let Some(last) = core.iter().map(|one| end(one)).max() {
+            times.extend(named.filter(|time| *time > last.saturating_add(ROUNDING_NS)));
+        }
+        // A change alone shows nothing. It was missed later.
+        if checker != violation::CHECKER
+            && matches!(core[..], [only] if ["write", "cas"].contains(&only.f.as_str()))
+        {
+            times.insert(loaded.end_ns);
         }
         let (start_ns, end_ns) = (*times.first().unwrap_or(&0), *times.last().unwrap_or(&loaded.end_ns));
         Some(Self { loaded, checker, judgement, reason, core, start_ns, end_ns, is_timed: !times.is_empty() })
@@ -138,7 +153,7 @@ impl<'a> Finding<'a> {
     /// The reason, with clients and nodes in place of the numbers of processes and events.
     pub fn happened(&self) -> String {
         let text = self.loaded.names().reason(self.reason);
-        let text = format::unpadded(&pattern(r" \(events? [–\d]+\)").replace_all(&text, ""))
+        let text = format::unpadded(&pattern(r" \(events? [–\d]+\)| at event \d+").replace_all(&text, ""))
             .replace(" s)", "\u{a0}s)");
         // Workloads of replicas keep the view of each node under its name.
         format::sentence(&format::shorten(
@@ -153,6 +168,11 @@ impl<'a> Finding<'a> {
         serving.chain(all::<NodeId>(r"\b(n\d+)\b", self.reason)).take(MOST_OPERATIONS).collect()
     }
 
+    /// Whether the violation comes after all of its operations, as when a time limit passes.
+    fn is_evident_later(&self) -> bool {
+        self.core.iter().all(|one| end(one) < self.end_ns)
+    }
+
     /// The operation that shows the violation: the one that cannot be linearized, or the first read that the reason names, or
     /// else the first operation that it names.
     fn failing(&self) -> Option<&'a Operation> {
@@ -161,36 +181,6 @@ impl<'a> Finding<'a> {
         }
         let events = all::<u64>(r"\bevents? (\d+)", self.reason).into_iter();
         let named = events.filter_map(|event| self.core.iter().find(|one| one.invoke_index == event));
-        named.min_by_key(|one| one.f != "read").copied()
+        named.min_by_key(|one| !is_read(one)).copied().filter(|_| !self.is_evident_later())
     }
-}
-
-/// The operations that the reason names, and then those of the minimal history.
-fn core<'a>(loaded: &'a Loaded, checker: &str, reason: &str) -> Vec<&'a Operation> {
-    let with_event = |index: u64| {
-        loaded
-            .operations
-            .iter()
-            .position(|one| one.invoke_index == index || one.complete_index == Some(index))
-    };
-    let events = all(if checker == Isolation::NAME { r"\bT(\d+)\b" } else { r"\bevents? (\d+)" }, reason);
-    let mut places: Vec<usize> =
-        events.into_iter().take(4 * MOST_OPERATIONS).filter_map(with_event).collect();
-    let mut keys =
-        loaded.visualization.iter().flat_map(|shown| &shown.keys).filter(|_| checker == violation::CHECKER);
-    if let Some(key) = keys.find(|key| key.stuck.is_some_and(|stuck| places.contains(&stuck))) {
-        places.extend(
-            key.failure.iter().filter_map(|failure| failure.setter).chain(key.core.iter().rev().copied()),
-        );
-    }
-    // Without a minimal history, the last operation that could be linearized has made the state.
-    let violation = violation::Violation::of(loaded)
-        .filter(|_| checker == violation::CHECKER && loaded.visualization.is_none());
-    places.extend(violation.and_then(|found| {
-        with_event(found.order.iter().rfind(|one| one.outcome == Outcome::Ok)?.invoke_index)
-    }));
-    let mut seen = BTreeSet::new();
-    let places: BTreeSet<usize> =
-        places.into_iter().filter(|at| seen.insert(*at)).take(MOST_OPERATIONS).collect();
-    places.into_iter().filter_map(|at| loaded.operations.get(at)).collect()
 }

@@ -59,7 +59,9 @@ pub(crate) fn draw(finding: &Finding<'_>) -> Plot {
 }
 
 fn rows(finding: &Finding<'_>) -> Vec<Row> {
-    let faults = finding.faults().into_iter().map(|fault| Row {
+    let mut faults = finding.faults();
+    faults.sort_by_key(|fault| fault.start_ns);
+    let faults = faults.into_iter().map(|fault| Row {
         name: "fault".to_owned(),
         label: finding.clause(fault),
         ink: palette::fault(&fault.kind),
@@ -68,7 +70,7 @@ fn rows(finding: &Finding<'_>) -> Vec<Row> {
         is_fault: true,
     });
     let mut rows: Vec<Row> = faults.chain(finding.core.iter().map(|one| operation(finding, one))).collect();
-    if finding.core.is_empty() {
+    if finding.is_evident_later() {
         let name = finding.nodes().iter().map(ToString::to_string).collect::<Vec<_>>().join(", ");
         let label = format!(
             "✕ {} is violated{}",

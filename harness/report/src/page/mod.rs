@@ -110,9 +110,10 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
                 p.under {
                     (format::many(info.nodes, "node")) " · " (format::many(loaded.active_clients(), "client")) " · seed " (info.seed)
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
-                    @if info.target.options.len() <= MOST_OPTIONS {
-                        @for (name, value) in &info.target.options { " · " (name) " " (value) }
-                    } @else { " · " a href="#settings" { (info.target.options.len()) " options" } }
+                    @for (name, value) in &info.target.options {
+                        // The simulator draws many numbers. They are in the settings.
+                        @if info.target.options.len() <= MOST_OPTIONS || value.parse::<f64>().is_err() { " · " (name) " " (value) }
+                    }
                     " · " (info.started)
                 }
             }

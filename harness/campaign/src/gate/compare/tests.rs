@@ -108,3 +108,20 @@ fn a_violation_in_a_further_round_fails() {
     let found = compare(&once, &[again.clone(), again], &baseline(), None);
     assert!(matches!(&found.concerns[..], [Concern::NewFinding { .. }]), "{found:?}");
 }
+
+#[test]
+fn a_checker_that_a_new_violation_leaves_undecided_is_no_further_finding() {
+    let mut both = run("sim", 1, 0.9, Some(("linearizable", Verdict::Invalid)));
+    let undecided = run("sim", 2, 0.9, Some(("stats", Verdict::Unknown)));
+    both.result.complaints.extend(undecided.result.complaints.clone());
+    let concerns = |runs, baseline| {
+        compare(&summary(vec![cell("sim", Mode::Sim, &SEEDS)], runs), &[], &baseline, None).concerns.len()
+    };
+    assert_eq!(concerns(vec![both.clone()], baseline()), 1);
+    assert_eq!(concerns(vec![both.clone(), undecided], baseline()), 2);
+    assert_eq!(
+        concerns(vec![both], knowing(Verdict::Invalid, &[1])),
+        1,
+        "an accepted violation hides nothing"
+    );
+}

@@ -24,7 +24,9 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
 #[test]
 fn the_summary_is_short() {
     let mut found = GateReport::default();
-    found.concerns.extend((0..50).map(|_| new_violation("cell", "linearizable", &"why ".repeat(5000))));
+    found.concerns.extend(
+        (0..50).map(|nth| new_violation(&format!("sim t{nth}"), "linearizable", &"why ".repeat(5000))),
+    );
     let text = markdown(&found);
     assert!(text.len() < 8000 && text.contains("… and 40 more."), "{}", text.len());
 }
@@ -37,4 +39,12 @@ fn without_concerns_the_summary_has_two_lines() {
         text,
         "## Ordalia: no regression\n\n3 of 3 runs, of 1 cell; 0 figures within the noise of the baseline or better. The runs took 0 s.\n"
     );
+}
+
+#[test]
+fn a_finding_in_several_cells_of_a_target_is_said_once() {
+    let concerns =
+        ["sim a · kill", "real a · pause"].map(|cell| new_violation(cell, "linearizable", "stale"));
+    let text = markdown(&GateReport { concerns: concerns.into(), ..GateReport::default() });
+    assert!(text.matches("stale").count() == 1 && text.contains("Also in `real a · pause`"), "{text}");
 }

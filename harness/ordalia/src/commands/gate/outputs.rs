@@ -14,7 +14,12 @@ use crate::streams::stdout;
 pub fn print(found: &GateReport, args: &GateArgs) -> anyhow::Result<()> {
     let summary = markdown::markdown(found);
     let mut out = stdout();
-    write!(out, "{summary}")?;
+    // A terminal cannot fold.
+    write!(
+        out,
+        "{}",
+        summary.replace("<details><summary>", "").replace("</summary>", ":").replace("\n</details>\n", "")
+    )?;
     if let Some(path) = &args.markdown {
         // A link in a file begins at the folder of that file.
         let (results, file) = (std::path::absolute(&args.results)?, std::path::absolute(path)?);

@@ -92,8 +92,8 @@ fn print_shrunk(shrunk: &Shrunk, operations: u64) {
         many(settings.schedule.faults.len(), "fault"),
     ];
     let (parts, tried) = (parts.join(", "), many(*tried, "test"));
-    note!("shrunk to {parts} within {} ({tried}{more}):", span::text(settings.time_limit));
-    fault_lines(settings).iter().for_each(|fault| note!("  {fault}"));
+    note!("shrunk to {parts} within a load of {} ({tried}{more}):", span::text(settings.time_limit));
+    fault_lines(settings).iter().for_each(|fault| note!("  planned {fault}"));
     note!("  with {}", settings.described());
 }
 
