@@ -246,7 +246,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
             };
             format!(" ({} {end})", self.named(call))
         });
-        format!("the {object} can only be {shown} at that point{}", setter.unwrap_or_default())
+        format!("the {object} must have been {shown} at that point{}", setter.unwrap_or_default())
     }
 
     /// The call that produced the last state of the legal order.

@@ -282,7 +282,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
     let order: Vec<u64> = own.filter(|o| o.outcome == Outcome::Ok).map(|o| o.invoke_index).collect();
     let mut linearizable = Judgement::new(Verdict::Valid);
     let reason = format!(
-        "key {}: read by process {} returned 77, but the register can only be 5 at that point; the value 77 had been overwritten by write 5, which completed 12.3 ms before this read began",
+        "key {}: read by process {} returned 77, but the register must have been 5 at that point; the value 77 had been overwritten by write 5, which completed 12.3 ms before this read began",
         failing.key.as_ref().and_then(Value::as_str).unwrap_or("k"),
         failing.process
     );
