@@ -71,7 +71,9 @@ impl Home {
 /// With the first option the system is invalid, and with the second one valid.
 fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     let Some(home) = Home::with(system) else { return };
-    let (status, said) = home.run(&format!("run {system} {weak} {test} --seed 1"));
+    // Real processes may miss a race, so it is searched for. The safe setting gets no second try.
+    let mut runs = (1..=5).map(|seed| home.run(&format!("run {system} {weak} {test} --seed {seed}")));
+    let (status, said) = runs.find(|(status, _)| *status != 0).expect("all five runs are valid");
     assert!(status == 1 && said.contains(reason), "{said}");
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
     assert_eq!(status, 0, "{said}");
