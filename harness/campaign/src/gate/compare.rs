@@ -179,7 +179,7 @@ impl GateReport {
         );
         let listed: BTreeMap<&str, &KnownFinding> =
             known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
-        // A run that ends at a violation leaves other checkers undecided. That is no further finding.
+        // A run that ends at a violation leaves other checkers undecided, and has bad figures. These are no further findings.
         let mut violated = BTreeSet::<&u64>::new();
         for &finding in &ran.findings {
             match listed.get(finding.checker.as_str()) {
@@ -203,7 +203,7 @@ impl GateReport {
             let cell = cell.clone();
             self.concerns.push(Concern::MissingFinding { cell, checker, reason, runs: ran.runs.len() });
         });
-        if ran.is_simulated() || same_machine {
+        if violated.is_empty() && (ran.is_simulated() || same_machine) {
             Figure::ALL.into_iter().for_each(|figure| self.figure(ran, known, figure));
         }
     }
