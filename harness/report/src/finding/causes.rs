@@ -1,7 +1,5 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
-use std::cmp::Reverse;
-
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_schedule::Injection;
 use serde::Deserialize;
@@ -38,7 +36,7 @@ impl<'a> Finding<'a> {
                 _ => 1,
             };
             // Slow links are the least likely cause, even while they last.
-            (mildness == 3, healed(fault) < shown_ns, mildness, Reverse(fault.start_ns))
+            (mildness == 3, healed(fault) < shown_ns, mildness, fault.start_ns.abs_diff(self.start_ns))
         });
         faults.truncate(MOST_FAULTS);
         faults
