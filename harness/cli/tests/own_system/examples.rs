@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::expect;
-use crate::support::{ROOT, expect_in, has, json, ordalia_with, results};
+use crate::support::{ROOT, command_in, expect_in, has, json, results};
 
 /// n2 cannot reach n1 for a while.
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
@@ -71,14 +71,9 @@ fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
         let command =
             "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r max -c 8 -t 3s --client-timeout 10s";
         // One run may miss the race.
-        let (folder, line) = (results(), command.replace("ROOT", ROOT));
-        let words: Vec<&str> =
-            line.split(' ').chain(["--results", folder.path().to_str().unwrap()]).collect();
-        let found = (0..8)
-            .map(|_| ordalia_with(&words))
-            .find(|output| !output.status.success())
-            .expect("all runs are valid");
-        assert!(String::from_utf8_lossy(&found.stdout).contains("linearizable (invalid)"), "{found:?}");
+        let mut runs = (0..8).map(|_| command_in(results().path(), command));
+        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all runs are valid");
+        assert!(status == 1 && said.contains("linearizable (invalid)"), "{said}");
         expect(&format!("{command} --server mended.js"), 0, "VALID");
     }
 }
