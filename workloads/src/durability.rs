@@ -6,14 +6,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::wording::{OfKey, by_key, describe, events, of_key};
+use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope,
-    Stats, Unit, View,
+    Stats, Unit, View, message,
 };
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_node::Body;
-use ordalia_verdict::text::time;
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
 use ordalia_workload::generators::{self, ClientGenerator};
 use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
@@ -159,9 +158,9 @@ impl Checker for Durable {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::of(&["lost", "failed_but_applied"]);
         for of in by_key(&seen.operations) {
-            let key = of_key(of.key);
+            let key = || of_key(of.key);
             let Some(fates) = fates(&of) else {
-                findings.unknown("nothing", || format!("{key}it was not read at the end"));
+                findings.unknown("nothing", || message!("{}it was not read at the end", key()));
                 continue;
             };
             // A store that may lose writes may also refuse one in one state, and apply it in another.
@@ -170,24 +169,26 @@ impl Checker for Durable {
                 .iter()
                 .any(|one| one.f == "cas" && one.outcome == Outcome::Ok && one.output[2] != UNSAFE);
             let read = of.operations.iter().rfind(|one| one.f == "read" && one.outcome == Outcome::Ok);
-            let read = read.map_or(String::new(), |read| format!(" ({})", events(read)));
+            let read = read.map(|read| events(read).with([wrong(read)])).unwrap_or_default();
             for (write, has_survived) in fates {
-                let start = || format!("{key}{} at {}", describe(write), time(write.invoked_ns));
+                let start = || message!("{}{} at {}", key(), describe(write), at(write.invoked_ns));
                 match (write.outcome, has_survived) {
                     (Outcome::Ok, false) if write.output[2] != UNSAFE => {
                         findings.broken("lost", || {
-                            format!(
-                                "{} was acknowledged as durable, but the final value does not come from it{read}",
-start()
+                            message!(
+                                "{} was acknowledged as durable, but the final value does not come from it{}",
+                                start(),
+                                read.clone()
                             )
                         });
                     }
                     (Outcome::Fail, true) if is_safe => {
                         findings.broken("failed_but_applied", || {
-                            format!(
+                            message!(
                                 "{} was refused, but it took effect; a write must be executed once",
                                 start()
                             )
+                            .with([read.clone()])
                         });
                     }
                     _ => {}

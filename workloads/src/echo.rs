@@ -1,6 +1,9 @@
 //! `echo`, as defined by Maelstrom: every answer equals its request.
 
-use ordalia_checker::{Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View};
+use ordalia_checker::wording::{expected, found};
+use ordalia_checker::{
+    Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message, wording,
+};
 use ordalia_history::{Outcome, Value};
 use ordalia_node::Body;
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -99,9 +102,8 @@ impl Checker for EchoChecker {
         let wrong: Vec<_> = answered.filter(|one| one.output != one.input).collect();
         judgement.detail("wrong_count", wrong.len());
         if let Some(first) = wrong.first() {
-            let (event, sent, found) = (first.invoke_index, &first.input, &first.output);
-            let reason = format!("event {event}: expected the answer {sent}, found {found}");
-            judgement.because(Verdict::Invalid, reason);
+            let (echo, answer, sent) = (wording::wrong(first), found(&first.output), expected(&first.input));
+            judgement.broken("changed", message!("{} returned {}, expected {}", echo, answer, sent));
         }
         judgement
     }

@@ -8,9 +8,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_checker::wording::listed;
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
-    Verdict, View, models,
+    Verdict, View, message, models, wording,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
@@ -121,19 +122,20 @@ impl Checker for SameLeader {
         judgement.detail("named_by", &named);
         let leaders: BTreeSet<&str> = named.values().map(String::as_str).collect();
         if leaders.is_empty() {
-            judgement.because(Verdict::Unknown, "no node named a leader after all faults were healed");
+            judgement.unknown("nothing", "no node named a leader after all faults were healed");
         }
         if leaders.len() > 1 {
-            let each: Vec<String> =
-                named.iter().map(|(node, leader)| format!("{node} names {leader}")).collect();
-            let reason = format!("after all faults were healed the nodes disagree: {}", each.join(", "));
+            let each = named.iter().map(|(node, leader)| message!("{} names {leader}", wording::node(node)));
+            let reason = message!("after all faults were healed the nodes disagree: {}", listed(each));
             judgement.broken("several_leaders", reason);
         }
         for leader in leaders {
             let mut own = last.iter().filter(|one| one.node.as_deref() == Some(leader)).peekable();
             if own.peek().is_some() && !own.any(|one| runs(one)) {
-                judgement
-                    .broken("dead_leader", format!("{leader} is named as the leader but does not answer"));
+                judgement.broken(
+                    "dead_leader",
+                    message!("{} is named as the leader but does not answer", wording::node(leader)),
+                );
             }
         }
         judgement
@@ -200,7 +202,7 @@ mod tests {
         let events = answers.iter().flat_map(of).zip(0..).map(|(event, index)| Event { index, ..event });
         let history = History::new(events.collect()).unwrap();
         let judgement = SameLeader.check(&history, &Budget::default());
-        (judgement.valid, judgement.kinds)
+        (judgement.valid, judgement.kinds().into_iter().map(str::to_owned).collect())
     }
 
     #[test]

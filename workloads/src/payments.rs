@@ -5,14 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::wording::events;
+use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope, Unit,
-    View,
+    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Message, Recovery,
+    Scope, Unit, View, message,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
-use ordalia_verdict::text::time;
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
@@ -125,8 +124,8 @@ fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
 }
 
 /// `n2 at 1.200 s`
-fn place(one: &Operation) -> String {
-    format!("{} at {}", one.node.as_deref().unwrap_or("a node"), time(one.invoked_ns))
+fn place(one: &Operation) -> Message {
+    message!("{} at {}", one.node.as_deref().unwrap_or("a node"), at(one.invoked_ns)).with([describe(one)])
 }
 
 struct NoDoubleSpend;
@@ -148,7 +147,7 @@ impl Checker for NoDoubleSpend {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));
                 if other != to && reported.insert(coin) {
                     findings.broken("double_spend", || {
-                        format!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", place(earlier), place(read))
+                        message!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", place(earlier), place(read)).with([wrong(read)])
                     });
                 }
             }
@@ -186,7 +185,7 @@ impl Checker for LedgerGrows {
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
                 findings.broken("never_confirmed", || {
-                    format!("{} accepted a payment with coin {} ({}), but {} had not confirmed any ({}); each must get into the ledger", place(lost), lost.input[0], events(lost), place(read), events(read))
+                    message!("{} accepted a payment with coin {}{}, but {} had not confirmed any{}; each must get into the ledger", place(lost), &lost.input[0], events(lost), place(read), events(read)).with([wrong(read)])
                 });
             }
         }

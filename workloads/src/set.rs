@@ -1,11 +1,11 @@
 //! `set`: Jepsen's test for lost writes, on any key-value store. Each key is written once, and read at the end.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::wording::{by_key, describe, of_key};
+use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
-    Verdict, View,
+    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Message, Recovery, Scope, Stats,
+    Unit, Verdict, View, message,
 };
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_node::Body;
@@ -13,6 +13,7 @@ use ordalia_verdict::text::{count, many, time};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
 use crate::Register;
+use crate::properties::outages::overlaps;
 use crate::settings::paced;
 
 /// The name on the command line.
@@ -132,27 +133,27 @@ impl<'a> Fates<'a> {
     }
 }
 
-/// The node of a write, and the fault that is nearest in time.
-fn occasion(write: &Operation, faults: &[FaultWindow]) -> String {
-    let at = write.invoked_ns;
-    let distance = |fault: &&FaultWindow| {
-        fault.start_ns.saturating_sub(at).max(at.saturating_sub(fault.end_ns.unwrap_or(u64::MAX)))
-    };
-    let when = faults.iter().min_by_key(distance).map(|fault| {
-        let relation = if at < fault.start_ns {
-            "before"
-        } else if distance(&fault) == 0 {
-            "during"
-        } else {
-            "after"
-        };
+/// The position of the first fault that was active between a write and the read that misses it. A fault that was over
+/// before the write began cannot have lost it.
+fn first_fault(write: &Operation, read_ns: u64, faults: &[FaultWindow]) -> Option<usize> {
+    faults
+        .iter()
+        .position(|fault| fault.end_ns != Some(fault.start_ns) && overlaps(fault, write.invoked_ns, read_ns))
+}
+
+/// Describes lost writes that went to one node and have the same [`first_fault`]. `read` misses the first of them.
+fn lost_group(writes: &[&Operation], fault: Option<&FaultWindow>, read: Option<&Operation>) -> Message {
+    let Some(first) = writes.first() else { return Message::default() };
+    let when = fault.map_or("with no fault from then on".to_owned(), |fault| {
+        let relation = if first.invoked_ns < fault.start_ns { "before" } else { "during" };
         format!("{relation} the fault “{}” at {}", fault.label, time(fault.start_ns))
     });
-    format!(
-        "{} {}",
-        write.node.as_ref().map_or("a node", |node| node.as_str()),
-        when.as_deref().unwrap_or("without any fault")
-    )
+    let (number, node) = (count(writes.len() as u64), first.node.as_deref().unwrap_or("a node"));
+    let missed =
+        read.map(|read| message!(", which the final {} did not find", wrong(read))).unwrap_or_default();
+    let example =
+        message!("{}{} at {}{}", of_key(first.key.as_ref()), describe(first), at(first.invoked_ns), missed);
+    message!("{number} of them went to {node} {when}. The first: {}", example).with([expected(&first.input)])
 }
 
 struct LostWrites;
@@ -169,40 +170,35 @@ impl Checker for LostWrites {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let Fates { acknowledged, lost, unexpected, unjudged } = Fates::of(&seen.operations);
         let (mut judgement, faults) = (Judgement::new(Verdict::Valid), fault_windows(seen.events));
-        let mut groups: BTreeMap<String, Vec<&Operation>> = BTreeMap::new();
-        lost.iter().for_each(|write| groups.entry(occasion(write, &faults)).or_default().push(write));
+        let final_reads: HashMap<_, _> = seen
+            .operations
+            .iter()
+            .filter(|one| one.f == "read" && one.outcome == Outcome::Ok)
+            .map(|read| (&read.key, read))
+            .collect();
+        let mut groups: BTreeMap<_, Vec<&Operation>> = BTreeMap::new();
+        for write in &lost {
+            let read = final_reads.get(&write.key).map_or(u64::MAX, |read| read.invoked_ns);
+            groups.entry((first_fault(write, read, &faults), &write.node)).or_default().push(write);
+        }
         let mut groups = Vec::from_iter(groups);
         groups.sort_by_key(|(_, writes)| std::cmp::Reverse(writes.len()));
-        for (at, (occasion, writes)) in groups.iter().take(NAMED).enumerate() {
+        for (nth, ((fault, _), writes)) in groups.iter().take(NAMED).enumerate() {
             let all = format!(
                 "{} of {} lost; ",
                 count(lost.len() as u64),
                 many(acknowledged, "acknowledged write")
             );
-            let (head, first) = (if at == 0 { all.as_str() } else { "" }, writes[0]);
-            let example =
-                format!("{}{} at {}", of_key(first.key.as_ref()), describe(first), time(first.invoked_ns));
-            let read = seen
-                .operations
-                .iter()
-                .rfind(|one| one.f == "read" && one.key == first.key && one.outcome == Outcome::Ok);
-            let example = example
-                + &read
-                    .map(|read| format!(", which the final {} did not find", describe(read)))
-                    .unwrap_or_default();
-            judgement.broken(
-                "lost",
-                format!(
-                    "{head}{} of them went to {occasion}. The first: {example}",
-                    count(writes.len() as u64)
-                ),
-            );
+            let head = if nth == 0 { all.as_str() } else { "" };
+            let group =
+                lost_group(writes, fault.map(|at| &faults[at]), final_reads.get(&writes[0].key).copied());
+            judgement.broken("lost", message!("{head}{}", group));
         }
         if let Some(read) = unexpected.first() {
-            let reason = format!(
+            let reason = message!(
                 "{}{} found a value whose write had failed, or that nobody wrote",
                 of_key(read.key.as_ref()),
-                describe(read)
+                wrong(read)
             );
             judgement.broken("unexpected", reason);
         }
@@ -212,10 +208,8 @@ impl Checker for LostWrites {
                 many(acknowledged, "acknowledged write"),
                 many(unjudged, "key")
             );
-            judgement.because(
-                Verdict::Unknown,
-                format!("expected one write and a later read of each key, found {found}"),
-            );
+            judgement
+                .unknown("unread", format!("expected one write and a later read of each key, found {found}"));
         }
         judgement.detail("acknowledged", acknowledged);
         judgement.detail("lost_count", lost.len());

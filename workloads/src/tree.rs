@@ -6,7 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View};
+use ordalia_checker::wording::{describe, expected, found, wrong};
+use ordalia_checker::{
+    Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message,
+};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{
@@ -227,9 +230,12 @@ impl Checker for OneValue {
             let other =
                 *first.entry((path.as_str(), stat["created"].as_u64(), version.as_u64())).or_insert(read);
             if other.output["value"] != *value {
-                let (at, before, earlier) = (read.invoke_index, other.invoke_index, &other.output["value"]);
-                let reason = format!(
-                    "version {version} of {path} is {value} in event {at}, but {earlier} in event {before}"
+                let reason = message!(
+                    "{} returned {} as version {version} of {path}, but {} returned {}",
+                    wrong(read),
+                    found(value),
+                    describe(other),
+                    expected(&other.output["value"])
                 );
                 judgement.broken("two-values", reason);
                 break;

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_checker::wording::{describe, show};
+use ordalia_checker::wording::{found, show, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Recovery, Scope, View,
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Message, Recovery, Scope, View, message,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
@@ -124,14 +124,14 @@ impl Checker for SequentialOutput {
         }
         for (job, why) in jobs.filter_map(|job| Some((job, difference(job)?))) {
             findings.broken("wrong_output", || {
-                format!("{} {why}; its output must be that of a sequential run", describe(job))
+                message!("{} {}; its output must be that of a sequential run", wrong(job), why)
             });
         }
         findings.conclude()
     }
 }
 
-fn difference(job: &Operation) -> Option<String> {
+fn difference(job: &Operation) -> Option<Message> {
     let mut expected: BTreeMap<&str, u64> = BTreeMap::new();
     texts(&job.input)
         .flat_map(str::split_whitespace)
@@ -140,14 +140,14 @@ fn difference(job: &Operation) -> Option<String> {
         match line[0].as_str().and_then(|word| expected.remove(word)) {
             Some(count) if line[1] == count => {}
             Some(count) => {
-                return Some(format!(
+                return Some(message!(
                     "counted {} of the word {}, but there are {count}",
-                    show(&line[1]),
+                    found(&line[1]),
                     show(&line[0])
                 ));
             }
-            None => return Some(format!("has a line too many for the word {}", show(&line[0]))),
+            None => return Some(message!("has a line too many for the word {}", show(&line[0]))),
         }
     }
-    expected.keys().next().map(|word| format!("has no line for the word {word:?}"))
+    expected.keys().next().map(|word| message!("has no line for the word {word:?}"))
 }

@@ -42,7 +42,7 @@ proptest! {
         let events = Simulation::run(seed, 11, true);
         for name in NAMES {
             let judgement = judge(name, &events);
-            prop_assert!(judgement.valid != Verdict::Invalid, "{name}: {:#?}", judgement.reasons);
+            prop_assert!(judgement.valid != Verdict::Invalid, "{name}: {:#?}", judgement.reasons());
         }
     }
 
@@ -51,7 +51,7 @@ proptest! {
         let events = simulation::cut(&Simulation::run(seed, 8, true), from * 1_000_000);
         for name in NAMES {
             let judgement = judge(name, &events);
-            prop_assert!(judgement.valid != Verdict::Invalid, "{name}: {:#?}", judgement.reasons);
+            prop_assert!(judgement.valid != Verdict::Invalid, "{name}: {:#?}", judgement.reasons());
         }
     }
 }
@@ -62,7 +62,7 @@ fn histories_without_faults_are_valid() {
         let events = Simulation::run(seed, 12, false);
         for name in NAMES {
             let judgement = judge(name, &events);
-            assert_eq!(judgement.valid, Verdict::Valid, "{seed} {name}: {:#?}", judgement.reasons);
+            assert_eq!(judgement.valid, Verdict::Valid, "{seed} {name}: {:#?}", judgement.reasons());
         }
     }
 }
@@ -77,7 +77,7 @@ fn ten_thousand_correct_histories_are_never_invalid() {
         for name in NAMES {
             for events in [&events, &late] {
                 let judgement = judge(name, events);
-                assert!(judgement.valid != Verdict::Invalid, "{seed} {name}: {:#?}", judgement.reasons);
+                assert!(judgement.valid != Verdict::Invalid, "{seed} {name}: {:#?}", judgement.reasons());
             }
         }
     }
@@ -112,9 +112,9 @@ fn expect_violation(name: &str, words: &[&str], violate: impl Fn(&mut Vec<Event>
         violate(&mut events);
         let judgement = judge(name, &settle(events));
         assert_eq!(judgement.valid, Verdict::Invalid, "{seed} {name} {words:?}");
-        let reasons = judgement.reasons.join("\n");
+        let reasons = judgement.reasons().join("\n");
         assert!(words.iter().all(|word| reasons.contains(word)), "{seed} {name} {words:?}: {reasons}");
-        let findings = judgement.details["findings"].as_array().unwrap();
+        let findings = judgement.details["places"].as_array().unwrap();
         let fits = |finding: &Value| finding["sensor"].is_string() || finding["round"].is_u64();
         assert!(findings.iter().all(fits) && findings.iter().any(is_place), "{seed} {name}: {findings:?}");
     }
@@ -397,7 +397,7 @@ fn a_lost_increment_is_found_in_a_history_that_begins_late() {
         read.value = json!(read.value.as_u64().unwrap() - 1);
         let judgement = judge("passes-counted", &events);
         assert_eq!(judgement.valid, Verdict::Invalid, "{seed}");
-        assert!(judgement.reasons[0].contains("since round "), "{:?}", judgement.reasons);
+        assert!(judgement.reasons()[0].contains("since round "), "{:?}", judgement.reasons());
     }
     let read_high = PassesCounted { initial: Some(7) };
     let history = History::new(Simulation::run(1, 8, false)).unwrap();
@@ -487,6 +487,6 @@ fn without_the_needed_operations_the_verdict_is_unknown() {
                 && (name != "barrier-safety" || event.value["round"] == Value::Null || event.f == "post")
         });
         let judgement = judge(name, &settle(events));
-        assert_eq!(judgement.valid, Verdict::Unknown, "{name}: {:?}", judgement.reasons);
+        assert_eq!(judgement.valid, Verdict::Unknown, "{name}: {:?}", judgement.reasons());
     }
 }

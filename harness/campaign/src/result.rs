@@ -61,7 +61,7 @@ pub fn complaints(verdict: &TestVerdict) -> Vec<Complaint> {
         .map(|(checker, judgement)| Complaint {
             checker: checker.clone(),
             verdict: judgement.valid,
-            why: judgement.reasons.first().cloned().unwrap_or_default(),
+            why: judgement.main_finding().map(ToString::to_string).unwrap_or_default(),
         })
         .collect();
     complaints.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));

@@ -133,7 +133,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let judgement = Linearizable::new(Account).check(&history, &Budget::default());
     let mut out = std::io::stdout().lock();
     writeln!(out, "{}", judgement.valid)?;
-    for reason in &judgement.reasons {
+    for reason in &judgement.reasons() {
         writeln!(out, "{reason}")?;
     }
     Ok(())

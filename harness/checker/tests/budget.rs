@@ -71,8 +71,12 @@ fn too_little_memory_gives_the_same_unknown_verdict_each_time() {
             "key {key}: undecided, because the memory limit of 1048576 bytes was reached after 26 of 27 operations were placed, at event {event} with "
         )
     };
-    let reasons = judgement.reasons.iter().zip([of("a", 29), of("c", 89)]);
-    assert!(reasons.into_iter().all(|(reason, start)| reason.starts_with(&start)), "{:?}", judgement.reasons);
+    let reasons = judgement.reasons().into_iter().zip([of("a", 29), of("c", 89)]);
+    assert!(
+        reasons.into_iter().all(|(reason, start)| reason.starts_with(&start)),
+        "{:?}",
+        judgement.reasons()
+    );
     assert_eq!(judgement.details["unknown_keys"], json!(["a", "c"]));
     assert_eq!(judgement, recorder.judged(Duration::MAX, 1 << 20));
 }
@@ -95,7 +99,7 @@ fn with_a_time_limit_of_zero_every_key_is_unknown() {
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
     assert_eq!(judgement.valid, Verdict::Unknown);
     assert_eq!(
-        judgement.reasons,
+        judgement.reasons(),
         ["key a: undecided, because the time limit of 0ns passed after 0 of 27 operations were placed"]
     );
 }
@@ -105,8 +109,8 @@ fn the_first_undecided_keys_are_named_and_the_others_counted() {
     let mut recorder = Recorder::default();
     (0..25).for_each(|key| recorder.hard_key(&format!("k{key}"), key * 10, 2));
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
-    assert_eq!(judgement.reasons.len(), 21);
-    assert_eq!(judgement.reasons[20], "5 more keys are undecided for the same reasons");
+    assert_eq!(judgement.reasons().len(), 21);
+    assert_eq!(judgement.reasons()[20], "5 more keys are undecided for the same reasons");
     assert_eq!(judgement.details["unknown_key_count"], 25);
     assert_eq!(judgement.details["unknown_keys"].as_array().map(Vec::len), Some(20));
 }

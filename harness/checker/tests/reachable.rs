@@ -60,7 +60,7 @@ fn refute(model: &str, other: fn(u64) -> Exchange, odd: &Exchange) {
     let checker = linearizability_checker(model, None, "auto").unwrap();
     let found = checker.examine(&history, &BUDGET, &Arc::default());
     let name = format!("{model}: {} {} → {}", odd.0, odd.1, odd.2);
-    assert_eq!(found.judgement.valid, Verdict::Invalid, "{name}: {:?}", found.judgement.reasons);
+    assert_eq!(found.judgement.valid, Verdict::Invalid, "{name}: {:?}", found.judgement.reasons());
     let failure = found.first_failure(&history).unwrap();
     let proof = checker.shrink(&history, failure, &BUDGET).unwrap().proof;
     let certificate = Certificate::of(model, None, &history, &found, Some(&proof)).unwrap();

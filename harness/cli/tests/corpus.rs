@@ -135,7 +135,7 @@ fn recorded_histories_have_the_expected_verdicts() {
             let name = format!("{} with {algorithm}", row.file);
             if judgement.valid != row.expected() && !may_be_unknown(row, judgement.valid) {
                 let found = judgement.valid;
-                wrong.push(format!("{name}: {found}, not {}: {:?}", row.verdict, judgement.reasons));
+                wrong.push(format!("{name}: {found}, not {}: {:?}", row.verdict, judgement.reasons()));
             }
             checked.push((begun.elapsed(), name));
         }

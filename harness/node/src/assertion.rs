@@ -191,9 +191,11 @@ impl Asserted {
         if self.hit { declared.hit(self.condition) } else { declared }
     }
 
-    /// The sentence of an invariant that the node has [violated](crate::Env::violated). Its name is the message.
-    pub fn violation(&self) -> Option<&str> {
-        self.details.get(VIOLATION)?.as_str().filter(|_| self.assertion().is_violated())
+    /// The facts and the [rule](crate::InvariantInfo::rule) of an invariant that the node has
+    /// [violated](crate::Env::violated). The name of the invariant is the message.
+    pub fn violation(&self) -> Option<(&str, Option<&str>)> {
+        let facts = self.details.get(VIOLATION)?.as_str().filter(|_| self.assertion().is_violated())?;
+        Some((facts, self.details.get(RULE).and_then(Value::as_str)))
     }
 
     /// The sentence for a finding, if this node violated it.
@@ -213,6 +215,8 @@ impl Asserted {
 
 /// The detail that marks an assertion as a violated invariant.
 const VIOLATION: &str = "violated_invariant";
+/// The detail with the rule of a violated invariant.
+const RULE: &str = "rule";
 
 /// Collects what a node asserts. Only the first time of each outcome counts, so it stays small.
 #[derive(Debug, Default)]
@@ -241,7 +245,7 @@ impl Recorder {
             self.new.push(Asserted::new(
                 name,
                 failed,
-                serde_json::json!({ VIOLATION: violation.to_string() }),
+                serde_json::json!({ VIOLATION: violation.facts, RULE: violation.invariant.rule() }),
             ));
         }
     }

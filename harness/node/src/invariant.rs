@@ -29,12 +29,17 @@ pub struct Violation {
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let InvariantInfo { source, about, otherwise, .. } = self.invariant;
-        write!(f, "{}; expected that {about} ({source}), otherwise {otherwise}", self.facts)
+        write!(f, "{}; expected that {}", self.facts, self.invariant.rule())
     }
 }
 
 impl InvariantInfo {
+    /// What always holds, with its source and with what breaks otherwise.
+    pub fn rule(&self) -> String {
+        let Self { source, about, otherwise, .. } = self;
+        format!("{about} ({source}), otherwise {otherwise}")
+    }
+
     /// Fails with a violation of this invariant. `facts` is a sentence with the two facts that contradict each other.
     ///
     /// # Errors

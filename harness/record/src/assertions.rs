@@ -6,6 +6,7 @@ use std::path::Path;
 
 use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
+use ordalia_verdict::{Message, wording};
 
 use crate::judge::ASSERTIONS;
 use crate::{Finding, RecordError, RunFolder};
@@ -13,8 +14,8 @@ use crate::{Finding, RecordError, RunFolder};
 /// How much of a file is read, in bytes. The SDK writes a few lines for each assertion.
 const MAX_BYTES: u64 = 64 << 20;
 
-/// Merges the assertions of all processes of a run. Those that were violated are findings, the earliest first. If a line has no time,
-/// it gets `now_ns`, the present time of the run. Other lines, and lines that were cut off by a kill, are skipped.
+/// Merges the assertions of all processes of a run. Those that were violated are findings, the earliest first. `now_ns` is the
+/// present time of the run. The finding of a line without a time has none, and comes last. Other lines, and lines that were cut off by a kill, are skipped.
 ///
 /// # Errors
 /// A file cannot be read.
@@ -28,20 +29,22 @@ pub fn read_assertions(
         let path = folder.node(node);
         let asserted = read_folder(&path).map_err(|source| RecordError::Io { path, source })?;
         for AssertionLine { antithesis_assert: one, time } in asserted {
-            let ago = time.and_then(|time| time.elapsed().ok()).unwrap_or_default();
-            let time = now_ns.saturating_sub(ago.as_nanos() as u64);
-            if let Some(reason) = one.violation().map(str::to_owned) {
-                findings.push(Finding { property: one.message, kind: "broken".to_owned(), time, reason });
+            let ago = time.map(|time| time.elapsed().unwrap_or_default());
+            let when = ago.map(|ago| wording::at(now_ns.saturating_sub(ago.as_nanos() as u64)));
+            let located =
+                |text: &str| Message::from(text).with([wording::node(&node.to_string())]).with(when);
+            if let Some((facts, rule)) = one.violation() {
+                let finding = Finding::violation(&one.message, "broken", located(facts));
+                findings.push(Finding { rule: rule.map(str::to_owned), ..finding });
                 continue;
             }
             all.add(&one.message, one.assertion());
             if one.assertion().is_violated() {
-                let (property, reason) = (ASSERTIONS.to_owned(), one.describe(node));
-                findings.push(Finding { property, kind: one.message, time, reason });
+                findings.push(Finding::violation(ASSERTIONS, &one.message, located(&one.describe(node))));
             }
         }
     }
-    findings.sort_by_key(|finding| finding.time);
+    findings.sort_by_key(|finding| finding.time_ns().unwrap_or(u64::MAX));
     Ok((all, findings))
 }
 
@@ -99,8 +102,13 @@ mod tests {
         assert_eq!(all.missing().collect::<Vec<_>>(), [("elected", "never reached")]);
         assert_eq!(all.iter().len(), 3);
         let [finding] = &findings[..] else { panic!("{findings:?}") };
-        assert_eq!((finding.property.as_str(), finding.time), (ASSERTIONS, 9));
-        assert!(finding.reason.starts_with(r#"on n2 "no vote is lost" was reached"#), "{}", finding.reason);
-        assert!(finding.reason.ends_with(r#"{"term":7}"#), "{}", finding.reason);
+        assert_eq!((finding.property.as_str(), finding.time_ns()), (ASSERTIONS, None));
+        assert_eq!(finding.facts.nodes, ["n2"]);
+        assert!(
+            finding.sentence().starts_with(r#"on n2 "no vote is lost" was reached"#),
+            "{}",
+            finding.sentence()
+        );
+        assert!(finding.sentence().ends_with(r#"{"term":7}"#), "{}", finding.sentence());
     }
 }

@@ -31,7 +31,7 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
         let Some(effective) = record.effective else { continue };
         *shown.entry(record.fault).or_insert(true) &= effective;
         if !effective {
-            judgement.because(Verdict::Unknown, describe(record));
+            judgement.unknown("no-effect", describe(record));
         }
     }
     let mut effective: BTreeMap<FaultKind, u64> = BTreeMap::new();
@@ -65,11 +65,11 @@ fn name_missed<'a>(
             None => format!("; missing: {}", fault.fault.kind().evidence()),
         };
         let reason = format!("fault {} ({}) had no effect{why}", fault.id, fault.label(None));
-        judgement.because(Verdict::Unknown, reason);
+        judgement.unknown("no-effect", reason);
     }
     match missed.count() {
         0 => {}
-        more => judgement.because(Verdict::Unknown, format!("{more} more of the faults had no effect")),
+        more => judgement.unknown("no-effect", format!("{more} more of the faults had no effect")),
     }
 }
 
@@ -86,7 +86,7 @@ fn judge_kinds(
         let mut of_kind = schedule.faults.iter().filter(|fault| fault.fault.kind() == *kind);
         if none || !info.simulated && of_kind.any(is_certain) {
             let why = format!("no {kind} fault is shown to have taken effect; missing: {}", kind.evidence());
-            judgement.because(Verdict::Unknown, why);
+            judgement.unknown("no-effect", why);
         }
     }
 }
@@ -135,8 +135,8 @@ mod tests {
             let heal = Some(HealInfo::default());
             let info = RunInfo { simulated, heal, time_limit_ms: 100, ..RunInfo::default() };
             let judgement = judge_faults(&info, &schedule, records);
-            assert_eq!(judgement.valid == Verdict::Valid, judgement.reasons.is_empty());
-            judgement.reasons
+            assert_eq!(judgement.valid == Verdict::Valid, judgement.reasons().is_empty());
+            judgement.reasons()
         })
     }
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_node::Assertions;
-use ordalia_verdict::Budget;
-use serde::{Deserialize, Serialize};
+use ordalia_verdict::{Budget, Finding, Message, wording};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::numbers::bounded;
 
@@ -58,18 +58,21 @@ pub struct HealInfo {
     pub network_problems: Vec<String>,
 }
 
-/// A violation that was found during the run, not by a checker of the history.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
-    /// The property, as it is named in verdicts: `liveness`.
-    pub property: String,
-    /// The kind of violation, always the same word for the same kind: `livelock`.
-    pub kind: String,
-    /// When, in nanoseconds since the start of the load.
-    #[serde(deserialize_with = "bounded")]
-    pub time: u64,
-    /// Why, in a sentence.
-    pub reason: String,
+/// Reads the findings of a run. Earlier versions stored only a time and a sentence for each.
+fn findings<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Finding>, D::Error> {
+    #[derive(Deserialize)]
+    #[serde(untagged, expecting = "expected a finding with a property, a kind and a message")]
+    enum Stored {
+        Typed(Box<Finding>),
+        Sentence { property: String, kind: String, time: u64, reason: String },
+    }
+    let typed = |stored| match stored {
+        Stored::Typed(finding) => *finding,
+        Stored::Sentence { property, kind, time, reason } => {
+            Finding::violation(&property, &kind, Message::from(reason).with([wording::at(time)]))
+        }
+    };
+    Ok(Vec::deserialize(deserializer)?.into_iter().map(typed).collect())
 }
 
 /// A process that ended by itself.
@@ -154,8 +157,8 @@ pub struct RunInfo {
     /// The processes that ended by themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,
-    /// Violations that were found during the run.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    /// Violations that were found during the run, and not by a checker of the history.
+    #[serde(default, deserialize_with = "findings", skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
     /// Why the run ended early, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -45,11 +45,12 @@ pub use folder::{
     RecordError, RunFolder, create_folder, folders, inside, write_history, write_json, write_json_lines,
 };
 pub use history::{read_history, type_processes};
-pub use info::{Finding, HealInfo, NodeDeath, Phase, RunInfo, TargetSettings};
+pub use info::{HealInfo, NodeDeath, Phase, RunInfo, TargetSettings};
 pub use judge::{ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, Recorded, judge, judge_folder};
 pub use latest::link_latest;
 pub use lock::FolderLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
+pub use ordalia_verdict::Finding;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
 pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
 pub use trace::{Happened, TraceEvent};

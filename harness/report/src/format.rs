@@ -1,7 +1,9 @@
 //! Formats values and operations for people.
 
 use ordalia_history::{Operation, Outcome};
-pub use ordalia_verdict::text::{abridge, bytes, count, duration, many, one_line, percent, shorten, time};
+pub use ordalia_verdict::text::{
+    abridge, bytes, count, duration, many, one_line, percent, shorten, time, unpadded,
+};
 use serde_json::Value;
 
 /// A value as short text: strings without quotes, null as `nil`, objects as `(name: value, …)`.
@@ -85,15 +87,6 @@ pub(crate) fn sentence(text: &str) -> String {
         text[..1].make_ascii_uppercase();
     }
     text
-}
-
-/// Workloads make values longer with dashes at their ends, which say nothing.
-pub(crate) fn unpadded(text: &str) -> String {
-    let parts = text.split('"').map(|part| match part.trim_end_matches(['-', '…']) {
-        rest if !rest.is_empty() && part[rest.len()..].starts_with("-----") => rest,
-        _ => part,
-    });
-    parts.collect::<Vec<_>>().join("\"")
 }
 
 /// A duration in a table, where 0 has no unit.

@@ -119,7 +119,7 @@ impl Reporter<'_> {
             write(&folder.join(LINEARIZATION), &page.render())?;
         }
         let story = run.root().join(Story::FILE);
-        match finding::Finding::of(&loaded) {
+        match finding::Explanation::of(&loaded) {
             Some(finding) => write(&story, &format!("{:#}\n", serde_json::json!(Story::of(&finding, self))))?,
             // An earlier check, with other limits, may have left one.
             None => drop(fs::remove_file(story)),
@@ -145,7 +145,7 @@ impl Reporter<'_> {
     /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
     pub fn story(&self, run: &RunFolder, verdict: ordalia_verdict::TestVerdict) -> Option<Story> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
-        Some(Story::of(&finding::Finding::of(&loaded)?, self))
+        Some(Story::of(&finding::Explanation::of(&loaded)?, self))
     }
 
     /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,

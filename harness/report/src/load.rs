@@ -91,8 +91,14 @@ impl Loaded {
         nodes.into_iter().collect()
     }
 
-    pub(crate) fn names(&self) -> Names<'_> {
-        Names { operations: &self.operations, clients: self.info.as_ref().map(|info| info.concurrency) }
+    pub(crate) fn names(&self) -> Names {
+        Names { concurrency: self.info.as_ref().map(|info| info.concurrency as u64) }
+    }
+
+    /// The operation whose invocation has that index in the history.
+    pub(crate) fn operation(&self, invoke_index: u64) -> Option<&Operation> {
+        let at = self.operations.binary_search_by_key(&invoke_index, |one| one.invoke_index).ok()?;
+        self.operations.get(at)
     }
 
     /// How many clients have invoked something.

@@ -46,7 +46,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
         lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
-    if let Some(finding) = crate::finding::Finding::of(loaded) {
+    if let Some(finding) = crate::finding::Explanation::of(loaded) {
         lines.push(format!("\nfinding     INVALID\n{}", crate::Story::of(&finding, reporter)));
     }
     if let Some(minimal) = &loaded.minimal {
@@ -67,16 +67,13 @@ fn verdict(loaded: &Loaded, lines: &mut Vec<String>) {
         // Each node reports the same invariant, with the same long explanation.
         let is_invariant =
             loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);
-        let shown = if is_invariant { 1 } else { judgement.reasons.len() };
-        for reason in judgement.reasons.iter().take(shown) {
-            let reason = format::unpadded(&loaded.names().reason(reason));
-            lines.push(format!("  {name} ({}): {}", judgement.valid, one_line(&reason)));
+        let reasons = judgement.reasons();
+        let shown = if is_invariant { 1 } else { reasons.len() };
+        for reason in reasons.iter().take(shown) {
+            lines.push(format!("  {name} ({}): {}", judgement.valid, one_line(reason)));
         }
-        if judgement.reasons.len() > shown {
-            lines.push(format!(
-                "    … and {} more of this kind in the report",
-                judgement.reasons.len() - shown
-            ));
+        if reasons.len() > shown {
+            lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
         }
     }
 }

@@ -40,12 +40,7 @@ impl<'a> Violation<'a> {
             return None;
         }
         let details = Value::Object(judgement.details.clone());
-        // Operations are sorted by invocation.
-        let find = |index: u64| {
-            let at =
-                loaded.operations.binary_search_by_key(&index, |operation| operation.invoke_index).ok()?;
-            loaded.operations.get(at)
-        };
+        let find = |index: u64| loaded.operation(index);
         let failing = details.get("operation").and_then(|found| number(found, "invoke_index")).and_then(find);
         Some(Self {
             key: details.get("key").filter(|key| !key.is_null()).cloned(),

@@ -62,7 +62,7 @@ fn the_page_agrees_with_the_checker() {
     let times: u64 = columns["start"].as_array().unwrap().iter().map(|step| step.as_u64().unwrap()).sum();
     assert_eq!(times, history.operations[19].invoked_ns);
     assert_eq!((&key["legal"], &key["states"]), (&json!(["read 9"]), &json!(["9"])));
-    let sentence = &found.judgement.reasons[0];
+    let sentence = &found.judgement.reasons()[0];
     assert!(html.contains(sentence), "{sentence}");
 }
 
@@ -135,7 +135,7 @@ fn a_page_of_100_000_operations_is_below_five_megabytes() {
     };
     let visualization = Visualization {
         verdict: Verdict::Valid,
-        reasons: Vec::new(),
+        findings: Vec::new(),
         model: "register".to_owned(),
         object: "register".to_owned(),
         keys: vec![key],

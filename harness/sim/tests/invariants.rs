@@ -145,11 +145,11 @@ fn a_violation_is_found_at_the_crash_and_ends_the_run() {
     let run = run(&settings);
     let violation = &run.info.findings[0];
     assert_eq!(
-        (violation.property.as_str(), violation.time / 1_000_000),
+        (violation.property.as_str(), violation.time_ns().unwrap() / 1_000_000),
         ("never-back", 500),
         "{violation:?}"
     );
-    assert!(violation.reason.contains("n2 has counted to 0, and had counted to "), "{violation:?}");
+    assert!(violation.sentence().contains("n2 has counted to 0, and had counted to "), "{violation:?}");
     assert_eq!(run.info.phases.len(), 1, "nothing is healed after it");
     let verdict = run.judge(&settings, &Writes, &Budget::default()).unwrap();
     let invalid: Vec<&String> = verdict
@@ -173,10 +173,10 @@ fn an_invariant_that_panics_is_a_finding_of_the_harness() {
     let finding = &run.info.findings[0];
     assert_eq!((finding.property.as_str(), finding.kind.as_str()), ("harness", "invariant-panicked"));
     assert!(
-        finding.reason.contains("the check of never-back failed, not the target: it panicked at "),
+        finding.sentence().contains("the check of never-back failed, not the target: it panicked at "),
         "{finding:?}"
     );
-    assert!(finding.reason.ends_with(": the count is 0"), "{finding:?}");
+    assert!(finding.sentence().ends_with(": the count is 0"), "{finding:?}");
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn a_run_says_what_was_never_reached_and_ends_at_what_must_not_be() {
     let run = run(&settings);
     let finding = &run.info.findings[0];
     assert_eq!((finding.property.as_str(), finding.kind.as_str()), ("assertions", "twenty ticks"));
-    assert!(finding.reason.ends_with(": the count is 20"), "{finding:?}");
+    assert!(finding.sentence().ends_with(": the count is 20"), "{finding:?}");
     let verdict = run.judge(&settings, &Writes, &Budget::default()).unwrap();
     assert_eq!(verdict.checkers["assertions"].valid, Verdict::Invalid);
     let unchecked = self::run(&SimSettings { invariants: false, ..settings });

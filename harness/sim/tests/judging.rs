@@ -115,7 +115,7 @@ fn verdict(settings: &SimSettings) -> TestVerdict {
 /// The checkers with findings, and the kinds of their findings.
 fn findings(verdict: &TestVerdict) -> Vec<(&str, Vec<&str>)> {
     let invalid = verdict.checkers.iter().filter(|(_, judged)| judged.valid == Verdict::Invalid);
-    invalid.map(|(name, judged)| (name.as_str(), judged.kinds.iter().map(String::as_str).collect())).collect()
+    invalid.map(|(name, judged)| (name.as_str(), judged.kinds())).collect()
 }
 
 /// Whether every checker is valid. The verdict as a whole is unknown, because this workload has no checkers.
@@ -139,7 +139,7 @@ fn a_fault_without_effect_is_named() {
     let reasons = |at_ms| {
         let kill = TimedFault::new(500, 1_000, Kill { targets: n2() });
         let schedule = Schedule::new(3, None, vec![kill, pause(2_500), pause(at_ms)]);
-        verdict(&SimSettings { schedule, ..settings(&[]) }).checkers["faults"].reasons.clone()
+        verdict(&SimSettings { schedule, ..settings(&[]) }).checkers["faults"].reasons()
     };
     assert_eq!(reasons(2_000), [""; 0]);
     let killed = "fault 1 (pause n2) had no effect; missing: a process in the state \"stopped\"";
@@ -166,7 +166,7 @@ fn a_cluster_that_answers_no_client_is_found_despite_short_timeouts() {
     let wedged = verdict(&settings(&["wedge"]));
     assert_eq!(findings(&wedged), [("liveness", vec!["not-answered"])]);
     assert!(
-        wedged.checkers["liveness"].reasons[0].contains("no operation was answered for 10"),
+        wedged.checkers["liveness"].reasons()[0].contains("no operation was answered for 10"),
         "{wedged:?}"
     );
 }

@@ -59,7 +59,7 @@ impl Checker for Availability {
         let ok = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
         if answered == 0 {
             judgement
-                .because(Verdict::Unknown, format!("none of {} operations was answered", operations.len()));
+                .unknown("nothing-answered", format!("none of {} operations was answered", operations.len()));
         }
         let faults = fault_windows(seen.events);
         let gaps = gaps(operations, &faults, self.min_gap);

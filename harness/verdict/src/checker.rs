@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_history::Value;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{EvidenceFile, Figure, History, Judgement, Measured, Scope, Verdict, View};
@@ -37,7 +38,7 @@ pub trait Checker: Send + Sync {
 
     /// Checks a history within the budget.
     fn check(&self, history: &History, budget: &Budget) -> Judgement {
-        self.judge(&history.view(self.scope()), budget)
+        self.judge(&history.view(self.scope()), budget).of_property(self.name())
     }
 
     /// The figures that it measures in a run. They do not affect the verdict.
@@ -66,7 +67,7 @@ pub struct CheckerInfo {
 }
 
 /// What all checkers of a test concluded: `verdict.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TestVerdict {
     /// The worst verdict of all checkers.
     pub valid: Verdict,
@@ -88,12 +89,22 @@ impl TestVerdict {
     /// Combines judgements.
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
-        Self { valid, checkers, figures: Vec::new() }
+        let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.of_property(&name));
+        Self { valid, checkers: checkers.into_iter().map(named).collect(), figures: Vec::new() }
     }
 
     /// Adds a judgement to the others.
     pub fn add(&mut self, name: &str, judgement: Judgement) {
         self.valid = self.valid.max(judgement.valid);
-        self.checkers.insert(name.to_owned(), judgement);
+        self.checkers.insert(name.to_owned(), judgement.of_property(name));
+    }
+
+    /// The JSON Schema of `verdict.json`, made from these types.
+    pub fn schema() -> Value {
+        schemars::generate::SchemaSettings::default()
+            .for_serialize()
+            .into_generator()
+            .into_root_schema_for::<Self>()
+            .into()
     }
 }

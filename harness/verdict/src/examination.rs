@@ -7,7 +7,9 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::certificate::{Certificate, Proved, Refusal};
-use crate::{Budget, Checker, History, Judgement, Progress, Shrunk, Verdict, Visualization};
+use crate::{
+    Budget, Checker, Finding, History, Judgement, Progress, Shrunk, Verdict, Visualization, message, wording,
+};
 
 /// A judgement with the detailed result for each key.
 #[derive(Clone, Debug)]
@@ -48,8 +50,9 @@ pub struct KeyExamination {
 /// Explains why the history of a key is not linearizable.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Failure {
-    /// The failure in a sentence.
-    pub sentence: String,
+    /// The failure as a finding. It is empty in the files of earlier versions.
+    #[serde(default)]
+    pub finding: Finding,
     /// The operation that cannot be placed, as text.
     pub shown: String,
     /// The possible states of the object at this point.
@@ -60,6 +63,11 @@ pub struct Failure {
     pub setter: Option<usize>,
     /// The time window that shows the failure, in nanoseconds.
     pub window_ns: (u64, u64),
+}
+
+impl Failure {
+    /// The kind of a finding that has no simple reason, such as a stale read has. Only a minimal history explains it.
+    pub const UNEXPLAINED: &str = "not-linearizable";
 }
 
 /// A checker that also gives detailed results, smaller failing histories, and certificates.
@@ -112,4 +120,14 @@ pub struct Unsupported {
     pub expected: String,
     /// What the history contains.
     pub found: String,
+}
+
+impl Unsupported {
+    /// The reason why the history cannot be judged with this model.
+    pub fn finding(&self) -> Finding {
+        let Self { event, model, expected, found } = self;
+        let message =
+            message!("{}: the model {model} expected {expected}, found {found}", wording::event(*event));
+        Finding::new(Verdict::Unknown, "unsupported", message)
+    }
 }

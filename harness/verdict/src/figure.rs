@@ -1,11 +1,12 @@
 //! Figures that only some workloads have, such as the time until a crash is detected.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{History, Unit};
 
 /// Which way is better.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
     /// Higher values are better.
@@ -17,7 +18,7 @@ pub enum Better {
 }
 
 /// A figure that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Figure {
     /// Its name in files and on the command line: `detection_ms`.
     pub name: String,

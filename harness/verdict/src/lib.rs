@@ -1,7 +1,7 @@
 //! Verdicts on histories, and the interface of checkers.
 //!
 //! A [`Checker`] checks a [`History`] and returns a [`Judgement`]: a [`Verdict`] of the lattice valid <
-//! unknown < invalid, with its reasons. A [`LinearizabilityChecker`] also gives detailed results, and proves
+//! unknown < invalid, with its [`Finding`]s. A [`LinearizabilityChecker`] also gives detailed results, and proves
 //! them with a [`Certificate`]. The checkers in this crate measure how a system answered. The checkers of
 //! consistency are in the crate `ordalia-checker`, which takes long to compile, and beside the workloads that
 //! need them. [`Findings`] and [`wording`] help to write one.
@@ -13,8 +13,9 @@ mod core;
 mod evidence;
 mod examination;
 mod figure;
-mod findings;
+mod finding;
 mod history;
+mod judgement;
 mod progress;
 mod quantile;
 mod recovery;
@@ -32,12 +33,13 @@ pub use checker::{Budget, Checker, CheckerInfo, TestVerdict};
 pub use evidence::{EvidenceFile, LINEARIZATION, MINIMAL, examine_with_evidence};
 pub use examination::{Examination, Failure, KeyExamination, LinearizabilityChecker, Unsupported};
 pub use figure::{Better, Figure, Measured, MessageCounts};
-pub use findings::Findings;
+pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};
 pub use history::{History, Scope, View, clients};
+pub use judgement::Judgement;
 pub use progress::Progress;
 pub use quantile::quantile;
 pub use recovery::{Answers, FaultRecovery, Recovery, recoveries};
 pub use stats::Stats;
 pub use unit::Unit;
-pub use verdict::{Judgement, Verdict};
+pub use verdict::Verdict;
 pub use visualization::{KeyVisualization, Visualization};

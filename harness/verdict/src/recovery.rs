@@ -78,7 +78,7 @@ impl Recovery {
         judgement: &mut Judgement,
     ) {
         if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
-            judgement.because(Verdict::Unknown, format!("the fault {} was never healed", name(fault)));
+            judgement.unknown("never-healed", format!("the fault {} was never healed", name(fault)));
             return;
         }
         let Some(last) = faults.iter().max_by_key(|fault| fault.end_ns) else { return };
@@ -92,13 +92,13 @@ impl Recovery {
             let reason = format!(
                 "the system did not recover: no operation was answered in the {tried} after {fault} was healed"
             );
-            judgement.because(Verdict::Invalid, reason);
+            judgement.broken("not-recovered", reason);
         } else {
             let bound = self.bound;
             let reason = format!(
                 "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound:?}"
             );
-            judgement.because(Verdict::Unknown, reason);
+            judgement.unknown("not-tried", reason);
         }
     }
 }

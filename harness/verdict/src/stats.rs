@@ -95,12 +95,12 @@ impl Checker for Stats {
         }
         let mut judgement = Judgement::new(Verdict::Valid);
         if seen.operations.is_empty() {
-            judgement.because(Verdict::Unknown, "no operation was invoked");
+            judgement.unknown("nothing-invoked", "no operation was invoked");
         }
         let judged = |kind: &str| demanded.contains(kind) && !self.rare.contains(kind);
         for (kind, count) in by_kind.iter().filter(|(kind, _)| judged(kind)) {
             if let Some(reason) = self.too_few(kind, count) {
-                judgement.because(Verdict::Unknown, reason);
+                judgement.unknown("too-few", reason);
             }
         }
         judgement.detail("count", seen.operations.len());

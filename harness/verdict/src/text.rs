@@ -2,6 +2,49 @@
 
 use std::borrow::Cow;
 
+use ordalia_history::{Process, Value};
+
+/// The most characters of a value that are shown.
+const VALUE_LENGTH: usize = 80;
+
+/// A value of a history: `nil`, or JSON without padding, cut if it is long.
+pub fn value(value: &Value) -> String {
+    if value.is_null() {
+        return "nil".to_owned();
+    }
+    let text = unpadded(&value.to_string());
+    match text.char_indices().nth(VALUE_LENGTH) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
+}
+
+/// The text with `…` in place of each long row of dashes. Workloads append them to values, to reach a given size.
+pub fn unpadded(text: &str) -> String {
+    const PADDING: &str = "--------";
+    let (mut shown, mut rest) = (String::new(), text);
+    while let Some((before, after)) = rest.split_once(PADDING) {
+        shown.extend([before, "…"]);
+        rest = after.trim_start_matches(['-', '…']);
+    }
+    shown + rest
+}
+
+/// Who performed an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
+///
+/// A client goes on as a new process after each operation of unknown outcome, as in Jepsen: it adds `concurrency` to its number.
+pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> String {
+    match (process, concurrency, node) {
+        (Process::Client(number), Some(clients), None) => format!("client {}", number % clients.max(1)),
+        (Process::Client(number), Some(clients), Some(node)) => {
+            format!("client {} at {node}", number % clients.max(1))
+        }
+        (Process::Node(_), Some(_), Some(node)) => node.to_owned(),
+        (Process::Service(_), Some(_), _) => "the service".to_owned(),
+        _ => format!("process {process}"),
+    }
+}
+
 /// A span of time with three significant digits: `53.1 µs`, `1.24 ms`, `12.4 s`, `2 m 05 s`.
 pub fn duration(ns: u64) -> String {
     if ns >= 120_000_000_000 {
@@ -125,6 +168,12 @@ mod tests {
         ] {
             assert_eq!(duration(ns), text);
         }
+    }
+
+    #[test]
+    fn values_are_shown_without_their_padding() {
+        assert_eq!(value(&format!("v7{}", "-".repeat(500)).into()), "\"v7…\"");
+        assert_eq!([value(&"a--b".into()), value(&Value::Null)], ["\"a--b\"", "nil"]);
     }
 
     #[test]

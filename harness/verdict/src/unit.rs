@@ -1,10 +1,11 @@
 //! The units of figures, and their format.
 
 use crate::text::{count, duration, three_digits};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The unit of a figure.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Unit {
     /// A number.
     #[serde(rename = "count")]

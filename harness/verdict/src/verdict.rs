@@ -1,9 +1,11 @@
-//! Verdicts and judgements.
+//! The three verdicts.
 
+use std::borrow::Cow;
 use std::fmt;
 
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 /// A verdict. The order is a lattice: the greatest of several verdicts counts. So an unknown verdict never
 /// hides an invalid one, and never passes for valid.
@@ -61,53 +63,13 @@ impl<'de> Deserialize<'de> for Verdict {
     }
 }
 
-/// The result of a checker: a verdict with its reasons.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Judgement {
-    /// The verdict.
-    pub valid: Verdict,
-    /// The reasons, in sentences; empty if the verdict is valid.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub reasons: Vec<String>,
-    /// The kinds of violations, each once, if the checker distinguishes them. Two failures with a common kind
-    /// are similar.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub kinds: Vec<String>,
-    /// Numbers and findings of this checker, by name.
-    #[serde(flatten)]
-    pub details: Map<String, Value>,
-}
-
-impl Judgement {
-    /// A judgement without reasons or details.
-    pub fn new(valid: Verdict) -> Self {
-        Self { valid, reasons: Vec::new(), kinds: Vec::new(), details: Map::new() }
+impl JsonSchema for Verdict {
+    fn schema_name() -> Cow<'static, str> {
+        "Verdict".into()
     }
 
-    /// Adds a reason. The verdict becomes at least as bad as that of the reason.
-    pub fn because(&mut self, verdict: Verdict, reason: impl Into<String>) {
-        self.valid = self.valid.max(verdict);
-        self.reasons.push(reason.into());
-    }
-
-    /// Adds a violation of that kind, with its reason.
-    pub fn broken(&mut self, kind: &str, reason: impl Into<String>) {
-        if !self.kinds.iter().any(|known| known == kind) {
-            self.kinds.push(kind.to_owned());
-        }
-        self.because(Verdict::Invalid, reason);
-    }
-
-    /// Whether both are invalid and have a common kind, or no kinds.
-    pub fn fails_like(&self, other: &Self) -> bool {
-        let common = self.kinds.iter().any(|kind| other.kinds.contains(kind));
-        let (invalid, unnamed) = (Verdict::Invalid, self.kinds.is_empty() && other.kinds.is_empty());
-        self.valid == invalid && other.valid == invalid && (unnamed || common)
-    }
-
-    /// Adds a number or finding. A value that JSON cannot represent becomes null.
-    pub fn detail(&mut self, name: &str, value: impl Serialize) {
-        self.details.insert(name.to_owned(), serde_json::to_value(value).unwrap_or(Value::Null));
+    fn json_schema(_: &mut SchemaGenerator) -> Schema {
+        json_schema!({"description": "True is valid, and false is invalid.", "enum": [true, false, "unknown"]})
     }
 }
 
@@ -120,20 +82,6 @@ mod tests {
         let worst = [Verdict::Unknown, Verdict::Invalid, Verdict::Valid].into_iter().max();
         assert_eq!(worst, Some(Verdict::Invalid));
         assert_eq!(Verdict::Unknown.max(Verdict::Valid), Verdict::Unknown);
-    }
-
-    #[test]
-    fn failures_with_a_common_kind_are_similar() {
-        let failure = |kinds: &[&str]| {
-            let mut judgement = Judgement::new(Verdict::Invalid);
-            kinds.iter().for_each(|kind| judgement.broken(kind, "why"));
-            judgement
-        };
-        assert!(failure(&["lost", "late"]).fails_like(&failure(&["late"])));
-        assert!(!failure(&["lost"]).fails_like(&failure(&["late"])));
-        assert!(failure(&[]).fails_like(&failure(&[])) && !failure(&["lost"]).fails_like(&failure(&[])));
-        assert!(!failure(&[]).fails_like(&Judgement::new(Verdict::Unknown)));
-        assert_eq!(failure(&["lost", "lost"]).kinds, ["lost"]);
     }
 
     #[test]

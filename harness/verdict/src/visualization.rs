@@ -3,7 +3,7 @@
 use ordalia_history::Value;
 use serde::{Deserialize, Serialize};
 
-use crate::{Core, Examination, Failure, KeyExamination, Verdict};
+use crate::{Core, Examination, Failure, Finding, KeyExamination, Verdict};
 
 /// The result of a check with texts. It is stored with a run, so that the picture can be drawn without
 /// another check.
@@ -11,8 +11,9 @@ use crate::{Core, Examination, Failure, KeyExamination, Verdict};
 pub struct Visualization {
     /// The verdict on all keys.
     pub verdict: Verdict,
-    /// The reasons of the verdict.
-    pub reasons: Vec<String>,
+    /// The findings behind the verdict. The files of earlier versions have none.
+    #[serde(default)]
+    pub findings: Vec<Finding>,
     /// The name of the model; empty if it is unknown.
     pub model: String,
     /// The noun for an object in messages: `register`.
@@ -55,7 +56,7 @@ impl Visualization {
     pub fn without_words(examination: &Examination) -> Self {
         Self {
             verdict: examination.judgement.valid,
-            reasons: examination.judgement.reasons.clone(),
+            findings: examination.judgement.findings.clone(),
             model: String::new(),
             object: "object".to_owned(),
             keys: examination.keys.iter().map(KeyVisualization::without_words).collect(),

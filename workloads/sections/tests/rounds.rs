@@ -53,8 +53,8 @@ fn count(svg: &str, class: &str, element: &str) -> usize {
 /// A verdict with a violation in round 7.
 fn verdict() -> TestVerdict {
     let mut means = Judgement::new(Verdict::Valid);
-    means.because(Verdict::Invalid, "round 7: the API recorded 21.65, but the mean of the values is 21.25");
-    means.detail("findings", json!([{"round": 7, "sensor": "n4"}]));
+    means.broken("wrong_mean", "round 7: the API recorded 21.65, but the mean of the values is 21.25");
+    means.detail("places", json!([{"round": 7, "sensor": "n4"}]));
     TestVerdict::compose([("means".to_owned(), means)].into())
 }
 
@@ -127,7 +127,7 @@ fn findings_of_a_checker_are_marked() {
     let events = synthetic::five();
     let history = History::new(events.clone()).unwrap();
     let means = properties::Means.check(&history, &Budget::default());
-    assert_eq!(means.valid, Verdict::Invalid, "{:?}", means.reasons);
+    assert_eq!(means.valid, Verdict::Invalid, "{:?}", means.reasons());
     let verdict = TestVerdict::compose([("means".to_owned(), means)].into());
     let (page, marked, _) = drawn(&events, Some(&verdict));
     assert!(page.contains("<strong class=\"bad\">round 7</strong> (means)"));

@@ -6,7 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View};
+use ordalia_checker::wording::wrong;
+use ordalia_checker::{
+    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, View, message, wording,
+};
 use ordalia_history::FaultWindow;
 use ordalia_verdict::text::time;
 
@@ -72,11 +75,12 @@ fn has_reason(
         || !query.is_perfect && outages.all.iter().any(explains)
 }
 
-fn sentence(query: &Query<'_>, node: &str, from_ns: u64) -> String {
+fn sentence(query: &Query<'_>, node: &str, from_ns: u64) -> Message {
     let (observer, at, since) = (query.observer, time(query.completed_ns), time(from_ns));
     let why = match query.is_perfect {
         true => "a perfect detector suspects only crashed nodes",
         false => "it was not paused and the links had no faults, so it must be trusted",
     };
-    format!("at {at} {observer} suspected {node}, which has been up since {since} or longer; {why}")
+    message!("at {at} {observer} suspected {node}, which has been up since {since} or longer; {why}")
+        .with([wrong(query.operation), wording::node(node)])
 }

@@ -8,7 +8,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View};
+use ordalia_checker::wording::wrong;
+use ordalia_checker::{
+    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, Unit, View, message, wording,
+};
 use ordalia_history::FaultWindow;
 use ordalia_verdict::text::{duration, time};
 
@@ -79,10 +82,9 @@ fn overdue<'a>(
     recent
 }
 
-fn sentence(query: &Query<'_>, node: &str, kill: &FaultWindow) -> String {
+fn sentence(query: &Query<'_>, node: &str, kill: &FaultWindow) -> Message {
     let (observer, at, within) = (query.observer, time(query.invoked_ns), duration(query.within_ns));
     let since = duration(query.invoked_ns - kill.start_ns);
-    format!(
-        "at {at} {observer} still trusted {node}, which was killed {since} before; it must suspect a crashed node within {within}"
-    )
+    message!(
+        "at {at} {observer} still trusted {node}, which was killed {since} before; it must suspect a crashed node within {within}").with([wrong(query.operation), wording::node(node), wording::at(kill.start_ns)])
 }

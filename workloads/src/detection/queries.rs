@@ -11,6 +11,7 @@ const LINGER_NS: u64 = 2_000_000_000;
 
 /// One answer.
 pub(super) struct Query<'a> {
+    pub operation: &'a Operation,
     /// The node that answered.
     pub observer: &'a str,
     /// The nodes that it did not suspect, sorted.
@@ -48,6 +49,7 @@ impl<'a> Query<'a> {
             one.output["nodes"].as_array()?.iter().filter_map(Value::as_str).collect();
         trusted.sort_unstable();
         Some(Self {
+            operation: one,
             observer: one.node.as_deref()?,
             trusted,
             invoked_ns: one.invoked_ns,

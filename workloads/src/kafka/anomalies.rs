@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use ordalia_checker::wording::{describe, show};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{describe, show, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, Value};
 use serde::Deserialize;
 
@@ -34,7 +34,7 @@ struct Log<'a> {
 /// The message at each known offset, and the operation that showed it.
 type Known<'a> = BTreeMap<i64, (&'a Value, &'a Operation)>;
 /// Reports an anomaly: its kind, the operation, and the rest of the sentence.
-type Report<'a> = &'a mut dyn FnMut(&'static str, &Operation, String);
+type Report<'a> = &'a mut dyn FnMut(&'static str, &Operation, Message);
 
 pub(super) struct Anomalies;
 
@@ -51,7 +51,7 @@ impl Checker for Anomalies {
         let (logs, mut findings, mut unseen) = (logs(&seen.operations), Findings::of(KINDS), 0);
         for (key, log) in &logs {
             let report: Report<'_> = &mut |kind, one, text| {
-                findings.broken(kind, || format!("{kind}: key {key}: {} {text}", describe(one)))
+                findings.broken(kind, || message!("{kind}: key {key}: {} {}", wrong(one), text))
             };
             let known = log.offsets(report);
             unseen += log.check_sends(report);
@@ -106,19 +106,19 @@ impl Log<'_> {
         let mut places: HashMap<&Value, Option<i64>> = possible.map(|send| (&send.input, None)).collect();
         let mut known = Known::new();
         for (offset, message, one) in self.acknowledged().chain(self.polled()) {
-            let shows = || format!("has message {} at offset {offset}", show(message));
+            let shows = || message!("has message {} at offset {offset}", show(message));
             let (other, witness) = *known.entry(offset).or_insert((message, one));
             if other != message {
                 report(
                     "inconsistent-offsets",
                     one,
-                    format!("{}, but {} has {} there", shows(), describe(witness), show(other)),
+                    message!("{}, but {} has {} there", shows(), describe(witness), show(other)),
                 );
             }
             match places.get_mut(message).map(|place| *place.get_or_insert(offset)) {
-                None => report("G1a", one, format!("{}, whose send failed or never happened", shows())),
+                None => report("G1a", one, message!("{}, whose send failed or never happened", shows())),
                 Some(place) if place != offset => {
-                    report("duplicate", one, format!("{}, but it is also at {place}", shows()))
+                    report("duplicate", one, message!("{}, but it is also at {place}", shows()))
                 }
                 Some(_) => {}
             }
@@ -135,14 +135,14 @@ impl Log<'_> {
                 report(
                     "nonmonotonic-send",
                     send,
-                    format!("got offset {offset}, after the same process had got {before}"),
+                    message!("got offset {offset}, after the same process had got {before}"),
                 );
             }
             match polled.range(offset..).next() {
                 Some(later) if *later > offset => report(
                     "lost-write",
                     send,
-                    format!("got offset {offset}; polls returned {later}, but never that one"),
+                    message!("got offset {offset}; polls returned {later}, but never that one"),
                 ),
                 Some(_) => {}
                 None => unseen += 1,
@@ -157,12 +157,16 @@ impl Log<'_> {
                 (poll.input[key].as_i64().unwrap_or(0), ("nonmonotonic-poll", "poll-skip"));
             for &(offset, _) in pairs {
                 if offset < due {
-                    report(kinds.0, poll, format!("returned offset {offset}; expected {due} or a later one"));
+                    report(
+                        kinds.0,
+                        poll,
+                        message!("returned offset {offset}; expected {due} or a later one"),
+                    );
                 } else if let Some((skipped, (_, witness))) = known.range(due..offset).next() {
                     report(
                         kinds.1,
                         poll,
-                        format!(
+                        message!(
                             "returned offset {offset} and skipped {skipped}, which {} shows",
                             describe(witness)
                         ),

@@ -3,10 +3,9 @@
 //! Source: *monotonicity* in Karger et al., *Consistent Hashing and Random Trees*, STOC 1997, §4.1. A kill is a leave,
 //! and a restart is a join. Without this property, one node more or less moves almost all keys.
 
-use ordalia_checker::wording::{OfKey, by_key, of_key};
-use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View};
+use ordalia_checker::wording::{OfKey, at, by_key, describe, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View, message};
 use ordalia_history::{Operation, Outcome};
-use ordalia_verdict::text::time;
 
 use super::REPAIR_NS;
 use crate::properties::averages::mean;
@@ -44,10 +43,9 @@ impl Checker for MinimalMovement {
             for ((earlier, old), (later, new)) in owners.iter().zip(owners.iter().skip(1)) {
                 pairs += 1;
                 if old != new && !is_away(old, later) && !is_away(new, earlier) {
-                    let (key, before, after) =
-                        (of_key(of.key), time(earlier.invoked_ns), time(later.invoked_ns));
+                    let (key, before, after) = (of_key(of.key), at(earlier.invoked_ns), at(later.invoked_ns));
                     findings.broken("moved", || {
-                        format!("{key}its owner was {old} at {before} and {new} at {after}; a key may move only if the old owner leaves or the new one joins")
+                        message!("{}its owner was {old} at {} and {new} at {}; a key may move only if the old owner leaves or the new one joins", key, before, after).with([wrong(later), describe(earlier)])
                     });
                 }
             }

@@ -2,10 +2,9 @@
 //!
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
-use ordalia_checker::wording::{by_key, events, of_key, show};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{at, by_key, events, found, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
-use ordalia_verdict::text::time;
 
 use super::REPAIR_NS;
 use crate::properties::outages::overlaps;
@@ -36,10 +35,13 @@ impl Checker for NoLostKey {
             for lookup in of.operations.iter().filter(|one| one.f == "lookup" && one.outcome == Outcome::Ok) {
                 let (value, owner) =
                     (&lookup.output["value"], lookup.output["owner"].as_str().unwrap_or("?"));
-                let start = || format!("{}at {} its owner {owner}", of_key(of.key), time(lookup.invoked_ns));
+                let start = || {
+                    message!("{}at {} its owner {owner}", of_key(of.key), at(lookup.invoked_ns))
+                        .with([wrong(lookup)])
+                };
                 if !value.is_null() && insert.is_none_or(|insert| insert.input != *value) {
                     findings.broken("made_up", || {
-                        format!("{} returned {}, which nobody inserted", start(), show(value))
+                        message!("{} returned {}, which nobody inserted", start(), found(value))
                     });
                 }
                 let Some(since_ns) = acknowledged_ns.filter(|ns| *ns < lookup.invoked_ns && is_calm(lookup))
@@ -50,7 +52,7 @@ impl Checker for NoLostKey {
                 if value.is_null() {
                     findings.broken("lost", || {
                         let (missed, inserted) = (events(lookup), insert.map(|one| events(one)).unwrap_or_default());
-                        format!("{} did not find it ({missed}), although its insert was acknowledged at {} ({inserted}) and the table had time to repair itself", start(), time(since_ns))
+                        message!("{} did not find it{}, although its insert was acknowledged at {}{} and the table had time to repair itself", start(), missed, at(since_ns), inserted)
                     });
                     break;
                 }

@@ -20,8 +20,8 @@
 //! sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
 //! not checked.
 
-use ordalia_checker::wording::events;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{events, node, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::node_events::{NodeEvents, Place, Step, begun, ended, name, seconds, sensor};
@@ -94,13 +94,19 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         findings.broken_at("early_pass", &[step.place()], || {
             let (round, who, when) = (step.round, step.sensor, ended(step.operation));
             let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
-            let before = late.map_or(String::new(), |other| {
-                format!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
+            let before = late.map_or(Message::default(), |other| {
+                message!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
             });
-            let never = || "its release is not in the history".to_owned();
+            let never = || "its release is not in the history".into();
             let by =
-                release.map_or_else(never, |one| format!("{} began the release {}", name(one), begun(one)));
-            format!("round {round}: {who} passed the barrier {when}, before it was released{before}; {by}")
+                release.map_or_else(never, |one| message!("{} began the release {}", name(one), begun(one)));
+            message!(
+                "round {round}: {who} passed the barrier {}, before it was released{}; {}",
+                when,
+                before,
+                by
+            )
+            .with([wrong(step.operation)])
         });
     }
 }
@@ -116,10 +122,15 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         }
         findings.broken_at("early_start", &[step.place()], || {
             let (round, who, when) = (step.round, step.sensor, begun(step.operation));
-            let never = || "it was never released".to_owned();
+            let never = || "it was never released".into();
             let by =
-                release.map_or_else(never, |one| format!("{} released it only {}", name(one), begun(one)));
-            format!("round {round}: {who} began to measure {when}, before round {before} was released; {by}")
+                release.map_or_else(never, |one| message!("{} released it only {}", name(one), begun(one)));
+            message!(
+                "round {round}: {who} began to measure {}, before round {before} was released; {}",
+                when,
+                by
+            )
+            .with([wrong(step.operation)])
         });
     }
 }
@@ -142,7 +153,7 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                 findings.broken_at("unpassed", &[last.place()], || {
                     let (who, round, later) = (step.sensor, last.round, step.round);
                     let (now, then) = (begun(operation), ended(last.operation));
-                    format!("round {round}: {who}, which had measured {then}, began round {later} {now} without having passed")
+                    message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
                 });
             }
         }
@@ -209,16 +220,14 @@ fn left_out(
     release: &Operation,
     who: &str,
     own: Option<&Step<'_>>,
-) -> String {
-    let wrote = own.map_or("it wrote none".to_owned(), |step| match step.operation.completed_ns {
-        Some(time) => format!("written at {}, {}", seconds(time), events(step.operation)),
-        None => "it wrote none".to_owned(),
+) -> Message {
+    let wrote = own.map_or("it wrote none".into(), |step| match step.operation.completed_ns {
+        Some(time) => message!("written at {}{}", seconds(time), events(step.operation)),
+        None => "it wrote none".into(),
     });
     let first = node_events.steps.iter().find(|step| step.round == round && step.is("wait", Outcome::Ok));
-    let passed =
-        first.map_or(String::new(), |step| format!("; {} passed {}", step.sensor, ended(step.operation)));
+    let passed = first
+        .map_or(Message::default(), |step| message!("; {} passed {}", step.sensor, ended(step.operation)));
     let (leader, when) = (sensor(release).unwrap_or("the leader"), begun(release));
-    format!(
-        "round {round}: {leader} released it {when} without the measurement of {who} ({wrote}), whose session was open the whole time{passed}"
-    )
+    message!("round {round}: {leader} released it {} without the measurement of {who} ({}), whose session was open the whole time{}", when, wrote, passed).with([wrong(release), node(who)])
 }

@@ -22,8 +22,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_checker::wording::show;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{at, expected, found, node, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{
@@ -192,10 +192,10 @@ impl Configuration {
             if !own.iter().chain(refused).any(reached) {
                 let place = node_events.place_at(who, due);
                 findings.broken_at("late", &[place], || {
-                    let (value, when, within) = (show(&configure.input), ended(configure), seconds(bound));
+                    let (value, when, within) = (expected(&configure.input), ended(configure), seconds(bound));
                     let still = own.iter().rev().find(|one| one.invoked_ns <= due).and_then(|one| field(one, "value"));
-                    let still = still.map_or("no value".to_owned(), show);
-                    format!("{name}: {value} was configured {when} as version {version}, but {who} still had {still} in force at {}{}; expected it within {within} without a fault", seconds(due), in_round(place))
+                    let still = still.map_or("no value".into(), found);
+                    message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(place)).with([node(who)])
                 });
             }
         }
@@ -212,8 +212,9 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             let place = node_events.place_at(who, one.invoked_ns);
             if known.is_malformed(name, value) {
                 findings.broken_at("malformed", &[place], || {
-                    let (value, when, round) = (show(value), begun(one), in_round(place));
-                    format!("{name}: {who} had the malformed value {value} in force from {when}{round}")
+                    let (value, when, round) = (found(value), begun(one), in_round(place));
+                    message!("{name}: {who} had the malformed value {} in force from {}{round}", value, when)
+                        .with([wrong(one)])
                 });
             }
             let Some(version) = version else { continue };
@@ -222,8 +223,8 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
                 known.ok.get(&(*name, version)).filter(|one| !known.is_malformed(name, &one.input));
             if let Some(configure) = configure.filter(|configure| configure.input != *value) {
                 findings.broken_at("other_value", &[place], || {
-                    let (found, right, when) = (show(value), show(&configure.input), ended(configure));
-                    format!("{name}: {who} had {found} in force as version {version} {}{}, but that version was configured {when} as {right}", begun(one), in_round(place))
+                    let (other, right, when) = (found(value), expected(&configure.input), ended(configure));
+                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(place), when, right).with([wrong(one)])
                 });
             }
             let higher = before.filter(|(last, _)| version < *last);
@@ -232,9 +233,12 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             if let Some((last, earlier)) = higher {
                 findings.broken_at("went_back", &[place], || {
                     let (now, then, round) = (begun(one), begun(earlier), in_round(place));
-                    format!(
-                        "{name}: {who} went back to version {version} {now}{round}, after version {last} {then}"
+                    message!(
+                        "{name}: {who} went back to version {version} {}{round}, after version {last} {}",
+                        now,
+                        then
                     )
+                    .with([wrong(one)])
                 });
             }
             before = Some((version, one));

@@ -17,8 +17,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::describe;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{describe, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::coordination::{Change, Event};
 
@@ -119,8 +119,8 @@ fn events(one: &Operation, findings: &mut Findings) -> Vec<Event> {
     }
     serde_json::from_value(one.output.clone()).unwrap_or_else(|_| {
         let (event, f) = (one.invoke_index, &one.f);
-        findings.unknown("unfit", || {
-            format!("event {event}: events expected {f} to complete with a list of events")
+        findings.unknown("unsupported", || {
+            message!("{}: events expected {f} to complete with a list of events", wording::event(event))
         });
         Vec::new()
     })
@@ -133,7 +133,7 @@ fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Fi
     if event.version.is_some() && (event.what, event.version) != (write.what, Some(write.version)) {
         findings.broken("made_up", || {
             let (what, wrote) = (shown(event), describe(write.operation));
-            format!("{} returned {what}, but that was {wrote}, with version {}", describe(by), write.version)
+            message!("{} returned {what}, but that was {}, with version {}", wrong(by), wrote, write.version)
         });
     }
 }
@@ -173,12 +173,12 @@ impl<'a> Session<'a> {
         let (number, zxid) = self.last;
         if Some(event.number) != number.checked_add(1) {
             findings.broken("renumbered", || {
-                format!("{} returned event {} directly after event {number}", describe(poll), event.number)
+                message!("{} returned event {} directly after event {number}", wrong(poll), event.number)
             });
         }
         if event.zxid < zxid {
             findings.broken("out_of_order", || {
-                format!("{} returned {} after an event of zxid {zxid}", describe(poll), shown(event))
+                message!("{} returned {} after an event of zxid {zxid}", wrong(poll), shown(event))
             });
         }
         self.last = (event.number, event.zxid);
@@ -194,7 +194,7 @@ impl<'a> Session<'a> {
                 let before = watch.version.map_or("there was no node".to_owned(), |version| {
                     format!("the node had version {version}")
                 });
-                format!("{} returned {}, but before it {before}", describe(poll), shown(event))
+                message!("{} returned {}, but before it {before}", wrong(poll), shown(event))
             });
         }
         (watch.version, watch.zxid) = (event.version, event.zxid);
@@ -203,8 +203,8 @@ impl<'a> Session<'a> {
             && unset.complete_index < Some(write.operation.invoke_index)
         {
             findings.broken("unwatched", || {
-                let (polled, unset, wrote) = (describe(poll), describe(unset), describe(write.operation));
-                format!("{polled} returned {}: {wrote}, which began after {unset}", shown(event))
+                let (polled, unset, wrote) = (wrong(poll), describe(unset), describe(write.operation));
+                message!("{} returned {}: {}, which began after {}", polled, shown(event), wrote, unset)
             });
         }
     }
@@ -222,10 +222,12 @@ impl<'a> Session<'a> {
             judged += due().count();
             if let Some(write) = due().find(|write| write.zxid > watch.zxid) {
                 findings.broken("lost", || {
-                    let (polled, wrote) = (describe(poll), describe(write.operation));
-                    format!(
-                        "{polled} and the polls before it lack version {} of {path}: {wrote}",
-                        write.version
+                    let (polled, wrote) = (wrong(poll), describe(write.operation));
+                    message!(
+                        "{} and the polls before it lack version {} of {path}: {}",
+                        polled,
+                        write.version,
+                        wrote
                     )
                 });
             }

@@ -17,8 +17,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, of_key};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{OfKey, by_key, describe, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome};
 
 /// Checks the reads of leaders.
@@ -113,7 +113,7 @@ impl<'a> Record<'a> {
 
     fn judge(&self, of: &OfKey<'_>, reading: &Operation, findings: &mut Findings) {
         let named = epoch(reading);
-        let say = |rest: String| format!("{}{} {rest}", of_key(of.key), describe(reading));
+        let say = |rest: Message| message!("{}{} {}", of_key(of.key), wrong(reading), rest);
         let begun = self.known.partition_point(|(end, ..)| *end < reading.invoke_index);
         let known = begun.checked_sub(1).and_then(|at| self.known.get(at));
         if let (Some(named), Some((_, greatest, by))) = (named, known)
@@ -121,7 +121,7 @@ impl<'a> Record<'a> {
         {
             let by = describe(by);
             findings.broken("stale", || {
-                say(format!("returned epoch {named}, but epoch {greatest} was already known from {by}"))
+                say(message!("returned epoch {named}, but epoch {greatest} was already known from {}", by))
             });
         }
         let term = named.and_then(|named| self.terms.get(*self.by_epoch.get(&named)?));
@@ -129,12 +129,12 @@ impl<'a> Record<'a> {
             term.and_then(|term| term.resigned).filter(|one| end(one) < reading.invoke_index)
         {
             findings.broken("vacated", || {
-                say(format!("returned a leader that had already resigned: {}", describe(resigned)))
+                say(message!("returned a leader that had already resigned: {}", describe(resigned)))
             });
         }
         if let Some(term) = term.filter(|term| term.elected.invoke_index > end(reading)) {
             findings.broken("too_early", || {
-                say(format!("returned a leader that was elected only later: {}", describe(term.elected)))
+                say(message!("returned a leader that was elected only later: {}", describe(term.elected)))
             });
         }
         self.judge_within(reading, named, say, findings);
@@ -145,7 +145,7 @@ impl<'a> Record<'a> {
         &self,
         reading: &Operation,
         named: Option<u64>,
-        say: impl Fn(String) -> String,
+        say: impl Fn(Message) -> Message,
         findings: &mut Findings,
     ) {
         let begun = self.terms.partition_point(|term| end(term.elected) < reading.invoke_index);
@@ -155,7 +155,7 @@ impl<'a> Record<'a> {
             findings.broken("another", || {
                 let found = named.map_or_else(|| "no leader".to_owned(), |named| format!("epoch {named}"));
                 let (from, to) = (describe(term.elected), describe(resigned));
-                say(format!("returned {found} during epoch {}, from {from} to {to}", term.epoch))
+                say(message!("returned {found} during epoch {}, from {} to {}", term.epoch, from, to))
             });
         }
     }

@@ -19,8 +19,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{events, listed, show};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{events, expected, found, listed, show, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::node_events::{NodeEvents, Place, begun, field, name, number, place};
@@ -100,23 +100,26 @@ fn check_post(post: &Operation, findings: &mut Findings) {
     let (Some(round), Some(reported), Some(right)) = (number(post, "round"), reported_mean(post), mean(post))
     else {
         let event = post.invoke_index;
-        return findings.unknown("unfit", || {
-            format!("event {event}: means expected a post with a round, a mean and values")
+        return findings.unknown("unsupported", || {
+            message!("{}: means expected a post with a round, a mean and values", wording::event(event))
         });
     };
     if !near(reported, right) {
         findings.broken_at("wrong_mean", &[place(post)], || {
-            let (who, when, all) = (name(post), begun(post), shown(post));
-            format!(
-                "round {round}: {who} posted the mean {reported} {when}, but the mean of its values is {right}: {all}"
+            let (who, when, all) = (name(post), begun(post).with([wrong(post)]), shown(post));
+            message!(
+                "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
+                who,
+                when,
+                all
             )
         });
     }
 }
 
 /// `n4 20.5, n5 21`
-fn shown(operation: &Operation) -> String {
-    listed(values(operation).map(|(sensor, value)| format!("{sensor} {}", show(value))))
+fn shown(operation: &Operation) -> Message {
+    listed(values(operation).map(|(sensor, value)| message!("{sensor} {}", show(value))))
 }
 
 /// Compares the values with the measurements; returns how many cannot be checked.
@@ -144,16 +147,22 @@ fn check_values(
         }
         let places = [Place { round: Some(round), sensor: Some(who) }, place(of)];
         findings.broken_at("wrong_value", &places, || {
-            let (leader, f, when, value) = (name(of), &of.f, begun(of), show(value));
+            let (leader, f, when, value) = (name(of), &of.f, begun(of).with([wrong(of)]), found(value));
             let what = match own.last() {
-                Some(one) => format!(
+                Some(one) => message!(
                     "which measured {} {}",
-                    field(one, "value").map_or("nothing".into(), show),
+                    field(one, "value").map_or("nothing".into(), expected),
                     begun(one)
                 ),
-                None => "which measured nothing in that round".to_owned(),
+                None => "which measured nothing in that round".into(),
             };
-            format!("round {round}: the {f} of {leader} {when} has the value {value} for {who}, {what}")
+            message!(
+                "round {round}: the {f} of {} {} has the value {} for {who}, {}",
+                leader,
+                when,
+                value,
+                what
+            )
         });
     }
     unknown
@@ -176,15 +185,15 @@ fn check_records<'a>(
     {
         let (Some(round), Some(reported)) = (number(record, "round"), reported_mean(record)) else {
             let event = record.invoke_index;
-            findings.unknown("unfit", || {
-                format!("event {event}: means expected a record with a round and a mean")
+            findings.unknown("unsupported", || {
+                message!("{}: means expected a record with a round and a mean", wording::event(event))
             });
             continue;
         };
         if let Some(first) = records.get(&round) {
             findings.broken_at("recorded_twice", &[place(record), place(first)], || {
-                let (who, earlier, now, then) = (name(record), name(first), begun(record), begun(first));
-                format!("round {round}: the mean that {who} posted was recorded {now}, but one by {earlier} had already been recorded {then}")
+                let (who, earlier, now, then) = (name(record), name(first), begun(record).with([wrong(record)]), begun(first));
+                message!("round {round}: the mean that {} posted was recorded {}, but one by {} had already been recorded {}", who, now, earlier, then)
             });
         }
         records.entry(round).or_insert(record);
@@ -196,14 +205,14 @@ fn check_records<'a>(
         }
         let Some(source) = sources.last() else {
             if round.checked_sub(1).is_none_or(|before| node_events.on_record(before)) {
-                findings.broken_at("unposted", &[place(record)], || format!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record)));
+                findings.broken_at("unposted", &[place(record)], || message!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record).with([wrong(record)])));
             }
             continue;
         };
         findings.broken_at("wrong_mean", &[place(record), place(source)], || {
             let (f, leader, when, all) = (&source.f, name(source), begun(source), shown(source));
             let right = mean(source).unwrap_or(f64::NAN);
-            format!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {leader} {when} is {right}: {all}", begun(record))
+            message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
         });
     }
     records
@@ -232,8 +241,8 @@ fn check_kept(
         let mut posts = posts.iter().filter(|_| is_complete);
         if let Some(post) = posts.find(|post| post.outcome == Outcome::Ok && status(post)) {
             findings.broken_at("unrecorded", &[place(post)], || {
-                format!(
-                    "round {round}: the post of {} was accepted ({}), but no mean of the round was recorded",
+                message!(
+                    "round {round}: the post of {} was accepted{}, but no mean of the round was recorded",
                     name(post),
                     events(post)
                 )

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::events;
+use ordalia_checker::wording::{actor, at, events, node};
+use ordalia_checker::{Message, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
 pub(super) use ordalia_verdict::text::time as seconds;
 use serde::Serialize;
@@ -197,8 +198,8 @@ pub(super) fn sensor(operation: &Operation) -> Option<&str> {
 }
 
 /// The sensor's name, or that of the process if there is none.
-pub(super) fn name(operation: &Operation) -> String {
-    sensor(operation).map_or_else(|| format!("process {}", operation.process), str::to_owned)
+pub(super) fn name(operation: &Operation) -> Message {
+    sensor(operation).map_or_else(|| actor(operation), node)
 }
 
 /// The round and sensor of an event, as far as it has them.
@@ -212,14 +213,14 @@ pub(super) fn in_round(place: Place<'_>) -> String {
 }
 
 /// When an operation ended, or else began, with its events: `at 3.204 s (events 7–9)`.
-pub(super) fn ended(operation: &Operation) -> String {
+pub(super) fn ended(operation: &Operation) -> Message {
     let time = operation.completed_ns.unwrap_or(operation.invoked_ns);
-    format!("at {} ({})", seconds(time), events(operation))
+    message!("at {}{}", at(time), events(operation))
 }
 
 /// When an operation began, with its events.
-pub(super) fn begun(operation: &Operation) -> String {
-    format!("at {} ({})", seconds(operation.invoked_ns), events(operation))
+pub(super) fn begun(operation: &Operation) -> Message {
+    message!("at {}{}", at(operation.invoked_ns), events(operation))
 }
 
 /// Whether no fault was active between two times.

@@ -15,7 +15,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::wrong;
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::node_events::{NodeEvents, Place, begun, ended, in_round, name, number, place, sensor};
@@ -48,9 +49,11 @@ impl Checker for OneLeader {
                 let places = [first, operation].map(|one| placed(&node_events, one));
                 findings.broken_at("shared_epoch", &places, || {
                     let (one, other) = (describe(&node_events, first), describe(&node_events, operation));
-                    format!(
-                        "epoch {epoch}: {} ({one}) and {who} ({other}) both acted as its leader",
-                        name(first)
+                    message!(
+                        "epoch {epoch}: {} ({}) and {who} ({}) both acted as its leader",
+                        name(first),
+                        one,
+                        other
                     )
                 });
             }
@@ -79,8 +82,8 @@ fn placed<'a>(node_events: &NodeEvents<'a>, event: &'a Operation) -> Place<'a> {
 }
 
 /// `release at 3.204 s (events 7–9), in round 12`
-fn describe(node_events: &NodeEvents<'_>, event: &Operation) -> String {
-    format!("{} {}{}", event.f, begun(event), in_round(placed(node_events, event)))
+fn describe(node_events: &NodeEvents<'_>, event: &Operation) -> Message {
+    message!("{} {}{}", &event.f, begun(event), in_round(placed(node_events, event)))
 }
 
 /// The successful releases by completion time, each with the release of the highest epoch up to then.
@@ -152,13 +155,16 @@ impl<'a> ReleaseLog<'a> {
     }
 }
 
-fn stale(what: &str, operation: &Operation, epoch: u64, later: &Operation) -> String {
+fn stale(what: &str, operation: &Operation, epoch: u64, later: &Operation) -> Message {
     let round = number(operation, "round").map_or(String::new(), |round| format!("round {round}: "));
-    let (who, when, next) = (name(operation), begun(operation), name(later));
+    let (who, when, next) = (name(operation), begun(operation).with([wrong(operation)]), name(later));
     let over = number(later, "epoch").unwrap_or(0);
     let next_round = number(later, "round").map_or(String::new(), |round| format!("round {round} "));
-    format!(
-        "{round}{who} {what} for epoch {epoch} {when}, after {next} had released {next_round}for epoch {over} {}",
+    message!(
+        "{round}{} {what} for epoch {epoch} {}, after {} had released {next_round}for epoch {over} {}",
+        who,
+        when,
+        next,
         ended(later)
     )
 }

@@ -19,7 +19,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::wrong;
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome};
 
 use super::node_events::{NodeEvents, Place, Step, begun, ended, name, number, place, sensor};
@@ -113,7 +114,8 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
         };
         findings.broken_at("counted_twice", &[step.place()], || {
             let (who, round, then, now) = (step.sensor, step.round, ended(first), ended(one));
-            format!("round {round}: the pass of {who} was counted {then}, and again {now}")
+            message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
+                .with([wrong(one)])
         });
     }
     passes
@@ -177,9 +179,9 @@ impl PassesCounted {
                 findings.broken_at("miscounted", &places, || {
                     let text = miscounted(observation, (low, low_by), (high, high_by));
                     let last = |near: &Observation<'_>| {
-                        format!("; the last observation before it: {}", what(near.operation))
+                        message!("; the last observation before it: {}", what(near.operation))
                     };
-                    format!("{text}{}", near.map_or(String::new(), last))
+                    message!("{}{}", text, near.map_or(Message::default(), last))
                 });
                 continue;
             }
@@ -226,24 +228,25 @@ fn miscounted(
     observation: &Observation<'_>,
     low: (i128, Option<&Observation<'_>>),
     high: (i128, Option<&Observation<'_>>),
-) -> String {
+) -> Message {
     let (least, most) = (observation.least + low.0, observation.most.saturating_add(high.0));
     let by = if observation.seen < least { low.1 } else { high.1 };
-    let since = by.map_or(String::new(), |by| {
-        format!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
+    let since = by.map_or(Message::default(), |by| {
+        message!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
     });
     let why = if observation.seen < least { "passes are lost" } else { "more than all passes" };
     let expected =
         if most >= i128::from(u64::MAX) { format!("{least} or more") } else { format!("{least} to {most}") };
     let (seen, found) = (what(observation.operation), observation.seen);
-    format!("{seen} was {found} {}, expected {expected}{since}: {why}", ended(observation.operation))
+    message!("{} was {found} {}, expected {expected}{}: {why}", seen, ended(observation.operation), since)
+        .with([wrong(observation.operation)])
 }
 
 /// `round 12: the total of n5`, or the final read of the counter.
-fn what(operation: &Operation) -> String {
+fn what(operation: &Operation) -> Message {
     match number(operation, "round").filter(|_| operation.f == "increment") {
-        Some(round) => format!("round {round}: the total of {}", name(operation)),
-        None => "the final read of the counter".to_owned(),
+        Some(round) => message!("round {round}: the total of {}", name(operation)),
+        None => "the final read of the counter".into(),
     }
 }
 
@@ -252,15 +255,19 @@ fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
     for one in increments.iter().filter(|one| one.outcome == Outcome::Ok) {
         let Some(total) = number(one, "total") else {
             let event = one.complete_index.unwrap_or(one.invoke_index);
-            findings.unknown("unfit", || {
-                format!("event {event}: passes-counted expected an increment to complete with its total")
+            findings.unknown("unsupported", || {
+                message!(
+                    "{}: passes-counted expected an increment to complete with its total",
+                    wording::event(event)
+                )
             });
             continue;
         };
         if let Some(earlier) = first.insert(total, one) {
             findings.broken_at("same_total", &[place(one), place(earlier)], || {
                 let (this, other) = (what(one), what(earlier));
-                format!("{this} was {total} {}, the same as {other} {}", ended(one), ended(earlier))
+                message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
+                    .with([wrong(one)])
             });
         }
     }
@@ -297,11 +304,11 @@ fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                 findings.broken_at("uncounted", &[pass.place()], || {
                     let (who, round, next) = (pass.sensor, pass.round, step.round);
                     let (then, now) = (ended(pass.operation), begun(one));
-                    let tried = failed.map_or(String::new(), |failed| {
+                    let tried = failed.map_or(Message::default(), |failed| {
                         let why = failed.error.as_ref().map_or("nothing", |error| &error.kind);
-                        format!("; its increment had failed {} with {why}", ended(failed))
+                        message!("; its increment had failed {} with {why}", ended(failed))
                     });
-                    format!("round {round}: {who} passed {then} and began round {next} {now} without counting its pass{tried}")
+                    message!("round {round}: {who} passed {} and began round {next} {} without counting its pass{}", then, now, tried)
                 });
             }
             _ => {}

@@ -12,8 +12,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, of_key};
-use ordalia_checker::{Findings, Judgement, View};
+use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
+use ordalia_checker::{Findings, Judgement, Message, View, message, wording};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{ended, number, quiet, seconds, text};
@@ -173,9 +173,9 @@ impl Presence {
         for list in lists.filter(|one| one.f == self.list && one.outcome == Outcome::Ok) {
             match owners(list).zip(list.completed_ns) {
                 Some((seen, done)) => observations.push(Observation { list, seen, done }),
-                None => findings.unknown("unfit", || {
+                None => findings.unknown("unsupported", || {
                     let (event, f) = (list.invoke_index, self.list);
-                    format!("event {event}: expected {f} to complete with a list of owners")
+                    message!("{}: expected {f} to complete with a list of owners", wording::event(event))
                 }),
             }
         }
@@ -204,12 +204,10 @@ impl Presence {
                 judged += 1;
                 if !observation.seen.contains(stay.who) {
                     findings.broken("missing", || {
-                        let (of, what, then) = (of_key(key), describe(observation.list), ended(stay.entered));
+                        let (of, what, then) = (of_key(key), wrong(observation.list), ended(stay.entered));
                         let (who, when, until) = (stay.who, seconds(observation.done), seconds(stay.until));
                         let enter = self.enter;
-                        format!(
-                            "{of}{what} did not show {who} at {when}, which was present from {enter} {then} until at least {until}"
-                        )
+                        message!("{}{} did not show {who} at {when}, which was present from {enter} {} until at least {until}", of, what, then)
                     });
                 }
             }
@@ -254,18 +252,21 @@ impl Presence {
                 let own = ends.get(who).map_or(&[][..], Vec::as_slice);
                 let begun = own.partition_point(|(entered, _)| *entered <= observation.done);
                 let Some((_, gone)) = begun.checked_sub(1).and_then(|last| own.get(last)) else {
-                    let (list, enter) = (describe(observation.list), self.enter);
+                    let (list, enter) = (wrong(observation.list), self.enter);
                     findings.broken("made_up", || {
-                        format!("{}{list} showed {who}, which never invoked {enter}", of_key(key))
+                        message!("{}{} showed {who}, which never invoked {enter}", of_key(key), list)
                     });
                     continue;
                 };
                 if let Some((by, why)) = gone.filter(|(by, _)| calm && *by < begin) {
                     findings.broken("lingering", || {
-                        let (of, list, when) = (of_key(key), describe(observation.list), seconds(begin));
-                        let (why, by) = (why.describe(), seconds(by));
-                        format!(
-                            "{of}{list} still showed {who} at {when}, although {why}; expected it to be gone by {by}"
+                        let (of, list, when) = (of_key(key), wrong(observation.list), seconds(begin));
+                        let (why, by) = (why.to_message(), seconds(by));
+                        message!(
+                            "{}{} still showed {who} at {when}, although {}; expected it to be gone by {by}",
+                            of,
+                            list,
+                            why
                         )
                     });
                 }
@@ -311,11 +312,11 @@ impl Presence {
 }
 
 impl Why<'_> {
-    fn describe(self) -> String {
+    fn to_message(self) -> Message {
         match self {
-            Self::Left(leave) => format!("it had left {}", ended(leave)),
-            Self::Over(time) => format!("its session had ended at {}", seconds(time)),
-            Self::Renewed(time) => format!("it had a new session from {}", seconds(time)),
+            Self::Left(leave) => message!("it had left {}", ended(leave)),
+            Self::Over(time) => message!("its session had ended at {}", at(time)),
+            Self::Renewed(time) => message!("it had a new session from {}", at(time)),
         }
     }
 }

@@ -15,8 +15,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_checker::wording::listed;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{at, listed, node};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::node_events::{NodeEvents, Place, Step, end_ns, number, seconds};
@@ -111,7 +111,8 @@ impl Progress {
                 let steps = last_steps(node_events, since.saturating_add(bound));
                 findings.broken_at("stuck", &places(&steps), || {
                     let text = stuck(gap, bound, since, last, round, since == healed);
-                    format!("{text}{}", describe_steps(&steps))
+                    let sensors = places(&steps).into_iter().filter_map(|place| place.sensor).map(node);
+                    message!("{}{}", text, describe_steps(&steps)).with(sensors)
                 });
             }
             (since, last) = (time.max(since), round.or(last));
@@ -162,21 +163,22 @@ fn describe_steps(steps: &BTreeMap<&str, LastStep<'_>>) -> String {
         alike.entry((one.step.round, what)).or_default().push(who);
     }
     let parts =
-        alike.iter().rev().map(|((round, what), who)| format!("{} {what} round {round}", listed(who)));
+        alike.iter().rev().map(|((round, what), who)| format!("{} {what} round {round}", listed(who).text()));
     let parts: Vec<String> = parts.collect();
     if parts.is_empty() { String::new() } else { format!("; by then {}", parts.join(", and ")) }
 }
 
-fn stuck(gap: u64, bound: u64, since: u64, last: Option<u64>, next: Option<u64>, healed: bool) -> String {
+fn stuck(gap: u64, bound: u64, since: u64, last: Option<u64>, next: Option<u64>, healed: bool) -> Message {
     let from = match (healed, last) {
         (true, _) => format!("from the start of the time without faults at {}", seconds(since)),
         (false, Some(round)) => format!("after round {round} at {}", seconds(since)),
         (false, None) => format!("after {}", seconds(since)),
     };
     let until = next.map_or("until the end of the test".to_owned(), |round| format!("until round {round}"));
-    format!(
+    message!(
         "no round was reached for {} {from}, {until}; expected one within {}",
         seconds(gap),
         seconds(bound)
     )
+    .with([at(since), at(since.saturating_add(gap))])
 }

@@ -17,7 +17,7 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, fault_windows};
 
 use super::node_events::{
@@ -89,16 +89,17 @@ fn owner(one: &Operation) -> &str {
     text(one, "sensor").or_else(|| text(one, "owner")).or(one.node.as_deref()).unwrap_or("a client")
 }
 
-fn early(one: &Operation, place: Place<'_>, silent: u64, timeout: u64) -> String {
+fn early(one: &Operation, place: Place<'_>, silent: u64, timeout: u64) -> Message {
     let (who, when, round) = (owner(one), begun(one), in_round(place));
     let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
     let (silent, timeout) = (seconds(silent), seconds(timeout));
-    format!(
-        "{who} learned {when}{round} that its session{session} had expired, {silent} after its last confirmed heartbeat; expected {timeout}"
+    message!(
+        "{who} learned {}{round} that its session{session} had expired, {silent} after its last confirmed heartbeat; expected {timeout}",
+        when
     )
 }
 
-fn lost(one: &Operation, place: Place<'_>, from: u64, faults: &[FaultWindow]) -> String {
+fn lost(one: &Operation, place: Place<'_>, from: u64, faults: &[FaultWindow]) -> Message {
     let who = owner(one);
     let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
     let last = faults
@@ -111,5 +112,5 @@ fn lost(one: &Operation, place: Place<'_>, from: u64, faults: &[FaultWindow]) ->
         format!("the last fault ({label}) was healed at {}", seconds(end))
     });
     let (when, round) = (begun(one), in_round(place));
-    format!("{who} learned {when}{round} that its session{session} had expired, although {since}")
+    message!("{who} learned {}{round} that its session{session} had expired, although {since}", when)
 }

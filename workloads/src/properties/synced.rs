@@ -14,8 +14,8 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::wording::{by_key, describe, of_key};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{by_key, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{begun, ended};
@@ -112,11 +112,9 @@ fn check_read(
         return;
     }
     findings.broken("stale", || {
-        let (of, what, node) = (of_key(key), describe(read), read.node.as_deref().unwrap_or("a node"));
+        let (of, what, node) = (of_key(key), wrong(read), read.node.as_deref().unwrap_or("a node"));
         let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));
         let (synced, wrote) = (begun(sync), ended(write));
-        format!(
-            "{of}{what} found {found} at {node}, which had answered a sync begun {synced}; version {version} had been acknowledged {wrote}"
-        )
+        message!("{}{} found {found} at {node}, which had answered a sync begun {}; version {version} had been acknowledged {}", of, what, synced, wrote)
     });
 }

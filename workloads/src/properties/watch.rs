@@ -19,8 +19,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_checker::wording::{OfKey, by_key, describe, listed, of_key};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{OfKey, by_key, describe, listed, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{ended, quiet, seconds, text};
@@ -99,7 +99,12 @@ fn logs_of<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
             Some((versions, owner)) => logs.push(Log { operation, owner, versions }),
             None => {
                 let event = operation.invoke_index;
-                findings.unknown("unfit", || format!("event {event}: watch expected watch_log with an owner to complete with a list of versions"));
+                findings.unknown("unsupported", || {
+                    message!(
+                        "{}: watch expected watch_log with an owner to complete with a list of versions",
+                        wording::event(event)
+                    )
+                });
             }
         }
     }
@@ -137,10 +142,10 @@ impl Watch {
         for log in logs {
             if let Some(pair) = log.versions.windows(2).find(|pair| pair[0].checked_add(1) != Some(pair[1])) {
                 findings.broken("out_of_order", || {
-                    format!(
+                    message!(
                         "{}{} of {} has version {} directly after {}",
                         of_key(of.key),
-                        describe(log.operation),
+                        wrong(log.operation),
                         log.owner,
                         pair[1],
                         pair[0]
@@ -164,10 +169,10 @@ impl Watch {
             };
             if !log.versions.starts_with(&last.versions) {
                 findings.broken("rewritten", || {
-                    format!(
+                    message!(
                         "{}{} of {} does not continue {}, which had the versions {}",
                         of_key(of.key),
-                        describe(log.operation),
+                        wrong(log.operation),
                         log.owner,
                         describe(last.operation),
                         listed(last.versions.iter().map(u64::to_string))
@@ -207,11 +212,7 @@ impl Watch {
             findings.broken("lost", || {
                 let (key, since, written) = (of_key(of.key), seconds(set), ended(write));
 let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));
-format!(
-"{key}a change was never reported: {} lacks version {number}, written {written}, although the watch was set by {since}{}",
-describe(log.operation),
-if lost.len() > 1 { format!("; also missing: {others}") } else { String::new() }
-)
+message!("{}a change was never reported: {} lacks version {number}, written {}, although the watch was set by {since}{}", key, wrong(log.operation), written, if lost.len() > 1 { message!("; also missing: {}", others) } else { Message::default() })
 });
         }
         required().count()

@@ -6,9 +6,10 @@
 use std::collections::HashSet;
 use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::wording::{OfKey, by_key, describe, of_key, show};
+use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, Verdict, View, models,
+    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, Unit, Verdict, View, message,
+    models,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::kv::Guarantee;
@@ -73,20 +74,15 @@ fn anomalies<'a>(of: &OfKey<'a>, guarantee: Guarantee) -> Vec<Anomaly<'a>> {
     found
 }
 
-fn sentence((read, witness): Anomaly<'_>) -> String {
-    let start = format!(
-        "{}{} at {} returned {}",
-        of_key(read.key.as_ref()),
-        describe(read),
-        read.node.as_deref().unwrap_or("a node"),
-        show(value(read))
-    );
+fn sentence((read, witness): Anomaly<'_>) -> Message {
+    let start = message!("{}{} returned {}", of_key(read.key.as_ref()), wrong(read), found(value(read)));
     match witness {
-        None => format!("{start}, which nobody had written"),
-        Some(witness) => format!(
-            "{start}, although the earlier {} had the newer value {}",
+        None => message!("{}, which nobody had written", start),
+        Some(witness) => message!(
+            "{}, although the earlier {} had the newer value {}",
+            start,
             describe(witness),
-            show(value(witness))
+            expected(value(witness))
         ),
     }
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Budget, Checker, Figure, Judgement, Measured, Scope, View};
+use ordalia_checker::{Budget, Checker, Figure, Judgement, Measured, Scope, View, message, wording};
 use ordalia_history::{Name, Operation, Value};
 
 use super::final_reads;
@@ -31,24 +31,24 @@ impl Checker for AtEachNode {
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
         let nodes: BTreeSet<&Name> =
             final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
-        let at = |one: &Operation, f: &str, node: &Name| {
+        let at = |one: &Operation, node: &Name| {
             let key = Some(Value::from(node.as_str()));
-            Operation { f: f.into(), key, ..one.clone() }
+            Operation { key, ..one.clone() }
         };
         let operations = seen.operations.iter().flat_map(|one| match one.f.as_str() {
-            "broadcast" | "add" => nodes.iter().map(|node| at(one, "add", node)).collect(),
-            "read" => nodes
-                .iter()
-                .filter(|of| one.node.as_ref() == Some(**of))
-                .map(|of| at(one, "read", of))
-                .collect(),
+            "broadcast" | "add" => nodes.iter().map(|node| at(one, node)).collect(),
+            "read" => {
+                nodes.iter().filter(|of| one.node.as_ref() == Some(**of)).map(|of| at(one, of)).collect()
+            }
             _ => Vec::new(),
         });
         let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
         let mut judgement = self.0.judge(&view, budget);
-        if seen.operations.iter().any(|one| one.f == "broadcast") {
-            for reason in &mut judgement.reasons {
-                *reason = reason.replace(": add by ", ": broadcast by ");
+        for finding in &mut judgement.findings {
+            // The keys are nodes here.
+            if let Some(Value::String(name)) = finding.facts.key.take() {
+                let view = message!("in the view of {}: ", wording::node(&name));
+                finding.message.splice(..1, view.parts);
             }
         }
         judgement

@@ -9,10 +9,9 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use ordalia_checker::wording::events;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::wording::{at, events, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::text::time;
 
 use crate::properties::outages::Outages;
 
@@ -41,10 +40,11 @@ impl Checker for CausalOrder {
                     inversion(history, &places, |message| senders.get(message) == Some(sender))
                 {
                     findings.broken("out_of_order", || {
-                        let cited = |one: Option<&Operation>| one.map_or(String::new(), |one| format!(" ({})", events(one)));
-                        let read = cited(named("read").rfind(|one| one.node.as_deref() == Some(node) && one.output.is_array()));
+                        let cited = |one: Option<&Operation>| one.map(events).unwrap_or_default();
+                        let read = named("read").rfind(|one| one.node.as_deref() == Some(node) && one.output.is_array());
+let read = cited(read).with(read.map(wrong));
                         let [first, second] = [cause, effect].map(|message| cited(named("broadcast").find(|one| one.input == *message)));
-                        format!("{node} delivered message {effect} before {cause}{read}, but {sender} had delivered {cause}{first} when it sent {effect}{second}; a cause must be delivered before its effect")
+                        message!("{node} delivered message {effect} before {cause}{}, but {sender} had delivered {cause}{} when it sent {effect}{}; a cause must be delivered before its effect", read, first, second)
                     });
                 }
             }
@@ -71,7 +71,7 @@ fn check_causes(seen: &View<'_>, findings: &mut Findings) {
             });
             let Some((sender, effect, cause)) = missing else { continue };
             findings.broken("cause_missing", || {
-                format!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", time(one.invoked_ns))
+                message!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", at(one.invoked_ns)).with([wrong(one), wording::node(sender)])
             });
         } else if let Some(node) = one.node.as_deref().filter(|_| one.f == "broadcast")
             && let Some((read, causes)) = last_reads.get(node)

@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::wording::events;
-use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View};
+use ordalia_checker::wording::{events, expected, found, wrong};
+use ordalia_checker::{
+    Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View, message, wording,
+};
 use ordalia_history::Outcome;
 
 use super::final_reads;
@@ -40,12 +42,13 @@ impl Checker for FinalSum {
             if !whole(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong_sum", || {
                     let own = final_reads(&seen.operations).filter(|read| read.node.as_deref() == Some(node) && read.output == **value);
-                    let read = own.last().map(events).unwrap_or_default();
-                    format!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once ({read})", text(&sums))
+                    let own = own.last();
+let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(value)]);
+                    message!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once{}", text(&sums), read)
                 });
             } else if whole(value) != whole(agreed) {
                 findings.broken("diverged", || {
-                    format!("at the end the counter of {node} is {value} and that of {first} is {agreed}; all copies must converge")
+                    message!("at the end the counter of {node} is {value} and that of {first} is {agreed}; all copies must converge").with([wording::node(node), wording::node(first), found(value), expected(agreed)])
                 });
             }
         }

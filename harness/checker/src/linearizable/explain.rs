@@ -1,11 +1,10 @@
 //! Explains in words why a history is not linearizable.
 
-use std::time::Duration;
-
 use ordalia_history::{Operation, Outcome, Value};
+use ordalia_verdict::wording::{actor, at_event, events, expected, found, of_key, span, wrong};
+use ordalia_verdict::{Finding, Message, Verdict, message};
 use serde_json::json;
 
-use super::judgement::show_object;
 use super::partition::KeyTask;
 use super::{Call, Counterexample, Failure, Model, Parsed};
 
@@ -62,7 +61,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
     /// The explanation of the failure.
     pub(super) fn failure(&self) -> Failure {
         Failure {
-            sentence: self.sentence(),
+            finding: self.finding(),
             shown: self.shown(self.counterexample.stuck),
             states: self.states(),
             legal: self.legal(),
@@ -99,19 +98,26 @@ impl<'a, M: Model> FailureContext<'a, M> {
         (0..begun).rev().filter(overlaps)
     }
 
-    /// The failure in one sentence, with the most specific reason that applies.
-    pub(super) fn sentence(&self) -> String {
-        let stuck = self.stuck();
-        let claim = brief(self.model.claim(&self.call(self.counterexample.stuck).op, &self.key.values));
-        let (object, f, process) = (show_object(&self.key.key), &stuck.f, stuck.process);
-        let why = self.never_written().or_else(|| self.read_too_early()).or_else(|| self.overwritten());
-        let why = why.or_else(|| self.by_model()).unwrap_or_else(|| self.every_order());
-        format!("{object}{f} by process {process} ({}) {claim}, but {why}", events(stuck))
+    /// The failure, with the most specific reason that applies.
+    pub(super) fn finding(&self) -> Finding {
+        let (stuck, values) = (self.stuck(), &self.key.values);
+        let op = &self.call(self.counterexample.stuck).op;
+        let claim = brief(self.model.claim(op, values));
+        let (kind, why) = (self.never_written().map(|why| ("never-written", why)))
+            .or_else(|| Some(("future-read", self.read_too_early()?)))
+            .or_else(|| Some(("stale-read", self.overwritten()?)))
+            .unwrap_or_else(|| (Failure::UNEXPLAINED, self.by_model().unwrap_or_else(|| self.every_order())));
+        let value = |state: &M::State| self.model.state_value(state, values);
+        let observed =
+            self.model.observes(op).as_ref().and_then(value).unwrap_or_else(|| stuck.output.clone());
+        let legal = self.counterexample.states.iter().filter_map(value).map(|state| expected(&state));
+        let message = message!("{}{} {claim}, but {}", of_key(self.key.key.as_ref()), wrong(stuck), why);
+        Finding::new(Verdict::Invalid, kind, message.with([found(&observed)]).with(legal))
     }
 
     /// The reason that the model gives.
-    fn by_model(&self) -> Option<String> {
-        self.model.why(&self.key.task.calls, self.counterexample.stuck, &self.key.values).map(brief)
+    fn by_model(&self) -> Option<Message> {
+        self.model.why(&self.key.task.calls, self.counterexample.stuck, &self.key.values)
     }
 
     /// The state that the operation observed. `None` unless it is known for each call which state it leaves:
@@ -132,19 +138,19 @@ impl<'a, M: Model> FailureContext<'a, M> {
         (0..self.key.task.calls.len()).filter(leaves)
     }
 
-    fn never_written(&self) -> Option<String> {
+    fn never_written(&self) -> Option<Message> {
         let (state, text) = self.seen()?;
         if state == self.key.task.init || self.producers(&state).next().is_some() {
             return None;
         }
         Some(match self.failed_producer(&state) {
-            Some(failed) => format!(
-                "{text} was written only by a {} by process {} that failed ({})",
-                failed.f,
-                failed.process,
+            Some(failed) => message!(
+                "{text} was written only by a {} by {} that failed{}",
+                &failed.f,
+                actor(failed),
                 events(failed)
             ),
-            None => format!("no operation ever wrote {text}"),
+            None => message!("no operation ever wrote {text}"),
         })
     }
 
@@ -162,7 +168,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
         })
     }
 
-    fn read_too_early(&self) -> Option<String> {
+    fn read_too_early(&self) -> Option<Message> {
         let (state, text) = self.seen()?;
         let first = self.producers(&state).next()?;
         let completed = self.call(self.counterexample.stuck).complete?;
@@ -171,28 +177,35 @@ impl<'a, M: Model> FailureContext<'a, M> {
         }
         let (stuck, writer) = (self.stuck(), self.operation(first));
         let later = between(stuck.completed_ns.unwrap_or(stuck.invoked_ns), writer.invoked_ns);
-        let (what, event) = (self.named(first), writer.invoke_index);
-        Some(format!(
-            "{text} was not written yet: {what} began at event {event}, {later} after this {} completed",
-            stuck.f
+        let (what, began) = (self.named(first), at_event(writer.invoke_index));
+        Some(message!(
+            "{text} was not written yet: {} began{} {} after this {} completed",
+            what,
+            began,
+            later,
+            &stuck.f
         ))
     }
 
-    fn overwritten(&self) -> Option<String> {
+    fn overwritten(&self) -> Option<Message> {
         let (state, text) = self.seen()?;
-        let by = self.overwriter(&state)?;
+        let (by, producer) = self.overwriter(&state)?;
         let (stuck, writer) = (self.stuck(), self.operation(by));
         let earlier = between(writer.completed_ns.unwrap_or(writer.invoked_ns), stuck.invoked_ns);
         let (what, event) = (self.named(by), writer.complete_index.unwrap_or(writer.invoke_index));
-        let f = &stuck.f;
-        Some(format!(
-            "the value {text} had been overwritten by {what}, which completed (event {event}) {earlier} before this {f} began"
-        ))
+        let message = message!(
+            "the value {text} had been overwritten by {}, which completed{} {} before this {} began",
+            what,
+            at_event(event),
+            earlier,
+            &stuck.f
+        );
+        Some(message.with(producer.map(|call| events(self.operation(call)))))
     }
 
     /// A call that certainly overwrote the state before the failing call began: of all such calls the first
-    /// to complete.
-    fn overwriter(&self, state: &M::State) -> Option<usize> {
+    /// to complete. With it comes the call whose state it overwrote, unless that was the initial state.
+    fn overwriter(&self, state: &M::State) -> Option<(usize, Option<usize>)> {
         let began = self.call(self.counterexample.stuck).invoke;
         // (invocation, earliest completion from here on, its call), in order of invocation.
         let mut others: Vec<(u64, u64, usize)> = Vec::new();
@@ -210,7 +223,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
         let after = |end: u64| others.get(others.partition_point(|(invoke, ..)| *invoke <= end)).copied();
         let mut latest = None;
         if *state == self.key.task.init {
-            latest = Some(others.first().copied()?);
+            latest = Some((others.first().copied()?, None));
         }
         let concurrent_end = self.call(self.counterexample.stuck).complete?;
         for producer in self.producers(state).filter(|call| *call != self.counterexample.stuck) {
@@ -219,19 +232,18 @@ impl<'a, M: Model> FailureContext<'a, M> {
                 break;
             }
             let found = after(call.complete?)?;
-            latest = Some(
-                latest
-                    .map_or(found, |known: (u64, u64, usize)| if found.1 > known.1 { found } else { known }),
-            );
+            if latest.is_none_or(|(known, _)| found.1 >= known.1) {
+                latest = Some((found, Some(producer)));
+            }
         }
-        latest.map(|(.., call)| call)
+        latest.map(|((.., call), producer)| (call, producer))
     }
 
-    fn every_order(&self) -> String {
+    fn every_order(&self) -> Message {
         let (object, states) = (self.model.object(), self.states());
         let states: Vec<String> = states.into_iter().map(brief).collect();
         let shown = match states.as_slice() {
-            [] => return "no operation that had begun by then explains it".to_owned(),
+            [] => return "no operation that had begun by then explains it".into(),
             many if many.len() >= Counterexample::<M::State>::MAX_STATES => {
                 format!("one of {} values or more", many.len())
             }
@@ -241,12 +253,12 @@ impl<'a, M: Model> FailureContext<'a, M> {
         let setter = self.setter().map(|call| {
             let operation = self.operation(call);
             let end = match (self.call(call).complete, operation.complete_index) {
-                (Some(_), Some(event)) => format!("completed at event {event}"),
-                _ => format!("invoked at event {}, never completed", operation.invoke_index),
+                (Some(_), Some(event)) => message!("completed{}", at_event(event)),
+                _ => message!("invoked{}, never completed", at_event(operation.invoke_index)),
             };
-            format!(" ({} {end})", self.named(call))
+            message!(" ({} {})", self.named(call), end)
         });
-        format!("the {object} must have been {shown} at that point{}", setter.unwrap_or_default())
+        message!("the {object} must have been {shown} at that point{}", setter.unwrap_or_default())
     }
 
     /// The call that produced the last state of the legal order.
@@ -257,9 +269,9 @@ impl<'a, M: Model> FailureContext<'a, M> {
     }
 
     /// `write 5 by process 3`
-    fn named(&self, call: usize) -> String {
+    fn named(&self, call: usize) -> Message {
         let what = brief(self.shown(call));
-        format!("{what} by process {}", self.operation(call).process)
+        message!("{what} by {}", actor(self.operation(call)))
     }
 
     /// The time window that shows the failure, in nanoseconds: from the operation that contradicts it to the
@@ -267,7 +279,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
     pub(super) fn window(&self) -> (u64, u64) {
         let stuck = self.stuck();
         let end = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
-        let seen = self.seen().and_then(|(state, _)| self.overwriter(&state));
+        let seen = self.seen().and_then(|(state, _)| Some(self.overwriter(&state)?.0));
         let witness = seen.or_else(|| self.setter()).map(|call| self.operation(call).invoked_ns);
         let start = witness.map_or(stuck.invoked_ns, |witness| witness.min(stuck.invoked_ns));
         let margin = ((end - start.min(end)) / 10).max(MIN_MARGIN_NS);
@@ -289,22 +301,10 @@ fn brief(text: String) -> String {
     head.chain(['…']).chain(tail).collect()
 }
 
-/// `events 340–345`
-fn events(operation: &Operation) -> String {
-    match operation.complete_index {
-        Some(complete) => format!("events {}–{complete}", operation.invoke_index),
-        None => format!("event {}", operation.invoke_index),
-    }
-}
-
-/// A duration as text, with about three digits: `12.3 ms`.
-fn between(start_ns: u64, end_ns: u64) -> String {
-    let span = Duration::from_nanos(end_ns.saturating_sub(start_ns));
-    match span.as_nanos() {
-        0 => "just".to_owned(),
-        1..1_000 => format!("{} ns", span.as_nanos()),
-        1_000..1_000_000 => format!("{:.1} µs", span.as_secs_f64() * 1e6),
-        1_000_000..1_000_000_000 => format!("{:.1} ms", span.as_secs_f64() * 1e3),
-        _ => format!("{:.2} s", span.as_secs_f64()),
+/// The time between two events: `12.3 ms`, or `just`.
+fn between(start_ns: u64, end_ns: u64) -> Message {
+    match end_ns.saturating_sub(start_ns) {
+        0 => "just".into(),
+        ns => span(ns),
     }
 }

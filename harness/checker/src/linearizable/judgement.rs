@@ -6,7 +6,8 @@ use serde_json::json;
 use super::explain::{FailureContext, show_key};
 use super::partition::KeyTask;
 use super::{Failure, Finding, Model, Reached};
-use crate::{Judgement, Verdict};
+use crate::wording::{at_event, of_key};
+use crate::{Judgement, Message, message};
 
 /// The most keys that are listed by name.
 const MAX_KEYS: usize = 20;
@@ -35,7 +36,7 @@ pub(super) fn conclude<M: Model>(
     if observed == 0 {
         let object = model.object();
         let reason = format!("nothing was observed: no completed operation shows the state of the {object}");
-        judgement.because(Verdict::Unknown, reason);
+        judgement.unknown("nothing", reason);
     }
     explain_first(model, operations, keys, findings, judgement);
     unknowns(keys, findings, judgement);
@@ -88,12 +89,12 @@ fn explain_first<M: Model>(
     judgement.detail("failing_key_count", failing.len());
     let Some((key, counterexample)) = failing.first() else { return };
     let context = FailureContext { model, key, operations, counterexample };
-    judgement.because(Verdict::Invalid, context.sentence());
+    judgement.add(context.finding());
     if failing.len() > 1 {
         let others: Vec<String> = failing[1..].iter().map(|(key, _)| show_key(&key.key)).collect();
         let keys = if others.len() == 1 { "key" } else { "keys" };
         let reason = format!("also not linearizable: {keys} {}", listed(&others));
-        judgement.because(Verdict::Invalid, reason);
+        judgement.broken(Failure::UNEXPLAINED, reason);
     }
     let names: Vec<&Option<Value>> = failing.iter().take(MAX_KEYS).map(|(key, _)| &key.key).collect();
     judgement.detail("failing_keys", names);
@@ -135,28 +136,25 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
         let Finding::Exhausted { limit, placed, at } = finding else { continue };
         names.push(&key.key);
         if names.len() <= MAX_KEYS {
-            let (of, total) = (show_object(&key.key), key.task.completed());
-            let stood = at.map_or_else(String::new, |Reached { event, configurations }| {
-                format!(", at event {event} with {configurations} configurations")
+            let (of, total) = (of_key(key.key.as_ref()), key.task.completed());
+            let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
+                message!(",{} with {configurations} configurations", at_event(event))
             });
-            let reason = format!(
-                "{of}undecided, because {limit} after {placed} of {total} operations were placed{stood}"
+            let reason = message!(
+                "{}undecided, because {limit} after {placed} of {total} operations were placed{}",
+                of,
+                stood
             );
-            judgement.because(Verdict::Unknown, reason);
+            judgement.unknown("exhausted", reason);
         }
     }
     if names.len() > MAX_KEYS {
         let reason = format!("{} more keys are undecided for the same reasons", names.len() - MAX_KEYS);
-        judgement.because(Verdict::Unknown, reason);
+        judgement.unknown("exhausted", reason);
     }
     judgement.detail("unknown_key_count", names.len());
     names.truncate(MAX_KEYS);
     judgement.detail("unknown_keys", names);
-}
-
-/// The start of a sentence about a key: `key k7: `, or nothing in a test of a single object.
-pub(super) fn show_object(key: &Option<Value>) -> String {
-    key.as_ref().map_or_else(String::new, |_| format!("key {}: ", show_key(key)))
 }
 
 fn listed(names: &[String]) -> String {

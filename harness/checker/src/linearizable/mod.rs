@@ -119,8 +119,8 @@ impl<M: Model> Linearizable<M> {
         let keys = match partition(model, operations) {
             Ok(keys) => keys,
             Err(unsupported) => {
-                judgement.because(Verdict::Unknown, unsupported.to_string());
-                return Examination { judgement, keys: Vec::new() };
+                judgement.add(unsupported.finding());
+                return Examination { judgement: judgement.of_property(self.name()), keys: Vec::new() };
             }
         };
         progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
@@ -134,7 +134,7 @@ impl<M: Model> Linearizable<M> {
             failure,
             ..found(key, finding, algorithm)
         });
-        Examination { judgement, keys: keys.collect() }
+        Examination { judgement: judgement.of_property(self.name()), keys: keys.collect() }
     }
 }
 

@@ -3,7 +3,8 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use ordalia_history::Operation;
+use ordalia_history::{Operation, Value};
+use ordalia_verdict::Message;
 
 use super::{Call, DecisionProcedure, Reachable, Unsupported, ValueId, Values};
 
@@ -89,8 +90,14 @@ pub trait Model: Send + Sync {
 
     /// Why the call at this position is illegal in every order, as the end of a sentence: `7 was never
     /// enqueued`. For explanations only.
-    fn why(&self, calls: &[Call<Self::Op>], stuck: usize, values: &Values) -> Option<String> {
+    fn why(&self, calls: &[Call<Self::Op>], stuck: usize, values: &Values) -> Option<Message> {
         let _ = (calls, stuck, values);
+        None
+    }
+
+    /// A state as a value of the history, if it is one. Findings give it as the expected value.
+    fn state_value(&self, state: &Self::State, values: &Values) -> Option<Value> {
+        let _ = (state, values);
         None
     }
 

@@ -10,6 +10,8 @@ use std::hash::Hash;
 use std::marker::PhantomData;
 
 use ordalia_history::{Operation, Outcome, Value};
+use ordalia_verdict::wording::at_event;
+use ordalia_verdict::{Message, message};
 
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief};
@@ -197,7 +199,7 @@ impl<D: Discipline> Model for Buffer<D> {
     }
 
     /// Finds a value that was taken more often than it was put in.
-    fn why(&self, calls: &[Call<BufferOp>], stuck: usize, values: &Values) -> Option<String> {
+    fn why(&self, calls: &[Call<BufferOp>], stuck: usize, values: &Values) -> Option<Message> {
         let BufferOp::Take(value) = calls.get(stuck)?.op else { return None };
         let end = calls[stuck].complete?;
         if !self.initial.is_empty() {
@@ -212,10 +214,10 @@ impl<D: Discipline> Model for Buffer<D> {
         let taken = calls.iter().filter(taken_by).count();
         let ([_, put_in, _], shown) = (D::WORDS, values.text(value));
         match (puts.first(), put) {
-            (None, _) => Some(format!("{shown} was never {put_in}")),
-            (Some(first), 0) => Some(format!("{shown} was not {put_in} before event {first}")),
-            (_, 1) if taken > 1 => Some(format!("{shown} was {put_in} once and returned {taken} times")),
-            _ if taken > put => Some(format!("{shown} was {put_in} {put} times and returned {taken} times")),
+            (None, _) => Some(message!("{shown} was never {put_in}")),
+            (Some(first), 0) => Some(message!("{shown} was {put_in} only later{}", at_event(*first))),
+            (_, 1) if taken > 1 => Some(message!("{shown} was {put_in} once and returned {taken} times")),
+            _ if taken > put => Some(message!("{shown} was {put_in} {put} times and returned {taken} times")),
             _ => None,
         }
     }

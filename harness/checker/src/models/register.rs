@@ -203,6 +203,10 @@ impl Model for Register {
         }
     }
 
+    fn state_value(&self, state: &ValueId, values: &Values) -> Option<Value> {
+        Some(values.value(*state).clone())
+    }
+
     fn show_state(&self, state: &ValueId, values: &Values) -> String {
         values.text(*state)
     }

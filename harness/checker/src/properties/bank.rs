@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, describe, listed, of_key, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, by_key, describe, found, listed, of_key, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks the total and the balances.
 #[derive(Clone, Copy, Debug, Default)]
@@ -72,18 +72,20 @@ impl Bank {
                 Ok(None) => {}
                 Err(expected) => {
                     let event = operation.invoke_index;
-                    findings.unknown("unfit", || format!("event {event}: bank expected {expected}"));
+                    findings.unknown("unsupported", || {
+                        message!("{}: bank expected {}", wording::event(event), expected)
+                    });
                 }
             }
         }
         reads.sort_by_key(|(read, _)| read.complete_index);
         let Some((first, expected)) = reads.first() else { return 0 };
         for (read, balances) in &reads {
-            let mut broken = |kind, what: String| {
-                findings.broken(kind, || format!("{}{} {what}", of_key(of.key), describe(read)));
+            let mut broken = |kind, what: Message| {
+                findings.broken(kind, || message!("{}{} {}", of_key(of.key), wrong(read), what));
             };
             if let Some(what) = other_accounts(balances, expected) {
-                broken("wrong_accounts", format!("{what} (as {} did)", describe(first)));
+                broken("wrong_accounts", message!("{} (as {} did)", what, describe(first)));
             }
             if let Some(what) = self.other_total(balances, first, expected) {
                 broken("wrong_total", what);
@@ -95,55 +97,65 @@ impl Bank {
         reads.len()
     }
 
-    fn other_total(&self, balances: &Balances, first: &Operation, expected: &Balances) -> Option<String> {
+    fn other_total(&self, balances: &Balances, first: &Operation, expected: &Balances) -> Option<Message> {
         let source = match self.total {
-            Some(_) => "the given total".to_owned(),
-            None => format!("the total of the first {}", describe(first)),
+            Some(_) => "the given total".into(),
+            None => message!("the total of the first {}", describe(first)),
         };
         let total = self.total.map_or_else(|| expected.values().sum(), i128::from);
-        let found: i128 = balances.values().sum();
-        (found != total)
-            .then(|| format!("found a sum of {found} over all accounts, expected {total}, {source}"))
+        let sum: i128 = balances.values().sum();
+        let number =
+            |number: i128| i64::try_from(number).map_or_else(|_| number.to_string().into(), Value::from);
+        (sum != total).then(|| {
+            message!(
+                "found a sum of {} over all accounts, expected {}, {}",
+                found(&number(sum)),
+                wording::expected(&number(total)),
+                source
+            )
+        })
     }
 
-    fn negative(&self, balances: &Balances) -> Option<String> {
+    fn negative(&self, balances: &Balances) -> Option<Message> {
         let below: Vec<String> = balances
             .iter()
             .filter(|(_, balance)| **balance < 0 && !self.allow_negative)
             .map(|(account, balance)| format!("account {account} at {balance}"))
             .collect();
-        (!below.is_empty()).then(|| format!("found {}, expected no balance below 0", listed(below)))
+        (!below.is_empty()).then(|| message!("found {}, expected no balance below 0", listed(below)))
     }
 }
 
 /// The difference to the accounts of the first read.
-fn other_accounts(balances: &Balances, expected: &Balances) -> Option<String> {
+fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
     let lacking = |of: &Balances, other: &Balances| -> Vec<String> {
         other.keys().filter(|account| !of.contains_key(*account)).cloned().collect()
     };
     let (missing, strange) = (lacking(balances, expected), lacking(expected, balances));
     match (missing.is_empty(), strange.is_empty()) {
         (true, true) => None,
-        (false, _) => Some(format!("found no balance of {}, expected the same accounts", listed(missing))),
-        (_, false) => Some(format!("found the accounts {} too, expected the same accounts", listed(strange))),
+        (false, _) => Some(message!("found no balance of {}, expected the same accounts", listed(missing))),
+        (_, false) => {
+            Some(message!("found the accounts {} too, expected the same accounts", listed(strange)))
+        }
     }
 }
 
 /// The balances that an operation returned; `None` if it returns none.
-fn part(operation: &Operation) -> Result<Option<Balances>, String> {
+fn part(operation: &Operation) -> Result<Option<Balances>, Message> {
     match operation.f.as_str() {
         "read" if operation.outcome == Outcome::Ok => balances(&operation.output)
             .map(Some)
-            .ok_or_else(|| format!("a map from accounts to integers, found {}", show(&operation.output))),
+            .ok_or_else(|| message!("a map from accounts to integers, found {}", show(&operation.output))),
         "transfer" => match operation.input.get("from").zip(operation.input.get("to")) {
             Some(_) => Ok(None),
             None => {
                 let found = show(&operation.input);
-                Err(format!("transfer with {{\"from\", \"to\", \"amount\"}}, found {found}"))
+                Err(message!("transfer with {{\"from\", \"to\", \"amount\"}}, found {}", found))
             }
         },
         "read" => Ok(None),
-        other => Err(format!("read or transfer, found {other:?}")),
+        other => Err(message!("read or transfer, found {other:?}")),
     }
 }
 

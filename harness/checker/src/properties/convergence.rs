@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, events, listed, of_key, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, at_event, by_key, events, found, listed, of_key};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that the last reads of all nodes agree.
 #[derive(Clone, Copy, Debug, Default)]
@@ -71,7 +71,7 @@ impl Convergence {
         };
         let end = changes().map(|change| change.complete_index.unwrap_or(change.invoke_index)).max();
         let Some(end) = end else {
-            findings.unknown("unchanged", || format!("{}nothing was written", of_key(of.key)));
+            findings.unknown("unchanged", || message!("{}nothing was written", of_key(of.key)));
             return false;
         };
         let mut last = LastReads::new();
@@ -84,7 +84,7 @@ impl Convergence {
         if !unread.is_empty() {
             findings.unknown("unread", || {
                 let (key, names) = (of_key(of.key), listed(&unread));
-                format!("{key}not read after the last write (event {end}): {names}")
+                message!("{}not read after the last write ({}): {}", key, wording::event(end), names)
             });
         }
         let mut shown: Vec<(Value, Vec<&str>)> = Vec::new();
@@ -100,11 +100,15 @@ impl Convergence {
         }
         let crashed: Vec<&Value> =
             changes().filter(|change| change.outcome == Outcome::Info).map(|change| &change.input).collect();
-        let sentence =
-            || format!("{}after the last write (event {end}) {}", of_key(of.key), differences(&shown, &last));
+        let sentence = || {
+            message!("{}after the last write{} {}", of_key(of.key), at_event(end), differences(&shown, &last))
+        };
         if explained(&shown, &crashed) {
             findings.unknown("perhaps_diverged", || {
-                format!("{}; writes with unknown outcome may have taken effect between the reads", sentence())
+                message!(
+                    "{}; writes with unknown outcome may have taken effect between the reads",
+                    sentence()
+                )
             });
         } else {
             findings.broken("diverged", sentence);
@@ -126,11 +130,11 @@ impl Convergence {
 }
 
 /// Describes the differences: each value with its nodes, or for lists the missing elements of each node.
-fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> String {
+fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> Message {
     let reads = |nodes: &[&str]| {
         listed(nodes.iter().map(|node| match last.get(node) {
-            Some(read) => format!("{node} ({})", events(read)),
-            None => (*node).to_owned(),
+            Some(read) => message!("{node}{}", events(read)),
+            None => node.into(),
         }))
     };
     let lists: Option<Vec<BTreeSet<String>>> = shown.iter().map(|(value, _)| elements(value)).collect();
@@ -138,12 +142,12 @@ fn differences(shown: &[(Value, Vec<&str>)], last: &LastReads<'_>) -> String {
     let parts = shown.iter().enumerate().map(|(at, (value, nodes))| match &lists {
         Some(lists) if lists.iter().any(|list| *list != all) => {
             let lacks: Vec<&String> = all.difference(&lists[at]).collect();
-            let what = if lacks.is_empty() { "nothing".to_owned() } else { listed(lacks) };
-            format!("{} lacks {what}", reads(nodes))
+            let what = if lacks.is_empty() { "nothing".into() } else { listed(lacks) };
+            message!("{} lacks {}", reads(nodes), what)
         }
-        _ => format!("{} shows {}", reads(nodes), show(value)),
+        _ => message!("{} shows {}", reads(nodes), found(value)),
     });
-    format!("the nodes differ: {}", listed(parts))
+    message!("the nodes differ: {}", listed(parts))
 }
 
 /// The elements of a list.

@@ -17,8 +17,8 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
-use crate::wording::{OfKey, by_key, describe, of_key, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, by_key, of_key, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks the bounds of all reads.
 #[derive(Clone, Copy, Debug, Default)]
@@ -99,7 +99,9 @@ impl Counter {
         for (at, operation) in operations.iter().enumerate() {
             let part = part(operation).unwrap_or_else(|expected| {
                 let event = operation.invoke_index;
-                findings.unknown("unfit", || format!("event {event}: counter expected {expected}"));
+                findings.unknown("unsupported", || {
+                    message!("{}: counter expected {}", wording::event(event), expected)
+                });
                 Parsed::Ignored
             });
             parts.push(part);
@@ -148,24 +150,26 @@ impl Counter {
                 } else {
                     "this is more than everything that was added before it completed"
                 };
-                let (of, what) = (of_key(key), describe(read));
-                format!("{of}{what} returned {found}, expected {low} to {high}: {why}")
+                let (of, what) = (of_key(key), wrong(read));
+                message!("{}{} returned {found}, expected {low} to {high}: {why}", of, what)
+                    .with([wording::found(&read.output)])
             });
         }
     }
 }
 
 /// Parses an operation. The error says what was expected.
-fn part(operation: &Operation) -> Result<Parsed, String> {
+fn part(operation: &Operation) -> Result<Parsed, Message> {
     let (f, ok) = (&operation.f, operation.outcome == Outcome::Ok);
     let sum = |value: &Value| {
-        integer(value).ok_or_else(|| format!("{f} with an integer of at most 64 bits, found {}", show(value)))
+        integer(value)
+            .ok_or_else(|| message!("{f} with an integer of at most 64 bits, found {}", show(value)))
     };
-    let wrong = |expected: &str| format!("{f} with {expected}, found {}", show(&operation.input));
-    match change(operation).map_err(wrong)? {
+    let misshapen = |expected: &str| message!("{f} with {expected}, found {}", show(&operation.input));
+    match change(operation).map_err(misshapen)? {
         Some(_) if operation.outcome == Outcome::Fail => Ok(Parsed::Ignored),
         Some(delta) => Ok(Parsed::Counted(delta, returned(operation).map(sum).transpose()?)),
-        None if f != "read" => Err(format!("add, increment, decrement or read, found {f:?}")),
+        None if f != "read" => Err(message!("add, increment, decrement or read, found {f:?}")),
         None if ok => Ok(Parsed::Counted(0, Some(sum(&operation.output)?))),
         None => Ok(Parsed::Ignored),
     }

@@ -19,8 +19,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{describe, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{describe, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that any two reads of a group are comparable.
 #[derive(Clone, Copy, Debug, Default)]
@@ -57,9 +57,9 @@ impl Checker for LongFork {
                         groups.entry(group).or_default().push((operation, reads));
                     }
                 }
-                Err(found) => findings.unknown("unfit", || {
+                Err(found) => findings.unknown("unsupported", || {
                     let event = operation.invoke_index;
-                    format!("event {event}: long-fork expected a list of [\"r\", key, value] and [\"w\", key, value], found {found}")
+                    message!("{}: long-fork expected a list of [\"r\", key, value] and [\"w\", key, value], found {}", wording::event(event), found)
                 }),
             }
         }
@@ -91,10 +91,12 @@ impl<'a> Written<'a> {
             return;
         }
         match self.0.get(&key) {
-            Some((first, _)) => findings.unknown("unfit", || {
+            Some((first, _)) => findings.unknown("unsupported", || {
                 let (what, first) = (describe(operation), describe(first));
-                format!(
-                    "key {key}: {what} writes the key again after {first}; expected one write for each key"
+                message!(
+                    "key {key}: {} writes the key again after {}; expected one write for each key",
+                    what,
+                    first
                 )
             }),
             None => drop(self.0.insert(key, (operation, value))),
@@ -105,8 +107,8 @@ impl<'a> Written<'a> {
     fn expect(&self, read: &Operation, seen: &Seen<'_>, findings: &mut Findings) {
         for (key, value) in seen.iter().filter(|(_, value)| !value.is_null()) {
             if self.0.get(key).is_none_or(|(_, written)| written != value) {
-                findings.unknown("unfit", || {
-                    format!("key {key}: {} saw {}, which nobody wrote", describe(read), show(value))
+                findings.unknown("unsupported", || {
+                    message!("key {key}: {} saw {}, which nobody wrote", describe(read), show(value))
                 });
             }
         }
@@ -128,14 +130,14 @@ fn compare(first: &(&Operation, Seen<'_>), second: &(&Operation, Seen<'_>), find
     };
     if let (Some(one), Some(other)) = (only_in(&first.1, &second.1), only_in(&second.1, &first.1)) {
         findings.broken("fork", || {
-            let (a, b) = (describe(first.0), describe(second.0));
-            format!("{a} saw the write of key {one} but not that of key {other}, while {b} saw that of {other} but not that of {one}")
+            let (a, b) = (describe(first.0), wrong(second.0));
+            message!("{} saw the write of key {one} but not that of key {other}, while {} saw that of {other} but not that of {one}", a, b)
         });
     }
 }
 
 /// The writes and the reads of a transaction. The values of reads are taken from the completion.
-fn parts(operation: &Operation) -> Result<Parts<'_>, String> {
+fn parts(operation: &Operation) -> Result<Parts<'_>, Message> {
     let txn = if operation.outcome == Outcome::Ok { &operation.output } else { &operation.input };
     let steps = txn.as_array().ok_or_else(|| show(txn))?;
     let (mut writes, mut reads) = (Vec::new(), Seen::new());

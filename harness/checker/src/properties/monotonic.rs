@@ -18,8 +18,8 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::wording::{OfKey, by_key, describe, of_key, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that nothing goes backwards.
 #[derive(Clone, Copy, Debug)]
@@ -72,16 +72,26 @@ fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<
             Ok(Some(numbers)) => {
                 if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
                     findings.broken("backwards_in_list", || {
-                        let (key, what) = (of_key(of.key), describe(operation));
-                        format!("{key}{what} lists {} before {}; expected increasing numbers", pair[0], pair[1])
+                        let (key, what) = (of_key(of.key), wrong(operation));
+                        message!(
+                            "{}{} lists {} before {}; expected increasing numbers",
+                            key,
+                            what,
+                            pair[0],
+                            pair[1]
+                        )
                     });
                 }
                 observations.push((*operation, numbers.into_iter().max()));
             }
             Ok(None) => {}
-            Err(found) => findings.unknown("unfit", || {
+            Err(found) => findings.unknown("unsupported", || {
                 let event = operation.invoke_index;
-                format!("event {event}: monotonic expected add, insert, increment, write or read with integers, found {found}")
+                message!(
+                    "{}: monotonic expected add, insert, increment, write or read with integers, found {}",
+                    wording::event(event),
+                    found
+                )
             }),
         }
     }
@@ -89,12 +99,12 @@ fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<
 }
 
 /// The numbers that an operation saw, in order; `None` if it shows nothing.
-fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, String> {
+fn observation(operation: &Operation) -> Result<Option<Vec<i128>>, Message> {
     let value = match operation.f.as_str() {
         "read" => &operation.output,
         "add" | "insert" | "increment" | "write" if operation.output.is_i64() => &operation.output,
         "add" | "insert" | "increment" | "write" => &operation.input,
-        other => return Err(format!("{other:?}")),
+        other => return Err(message!("{other:?}")),
     };
     if operation.outcome != Outcome::Ok {
         return Ok(None);
@@ -145,11 +155,20 @@ fn raise<'a, 'b>(greatest: &mut Option<&'b Observation<'a>>, observation: &'b Ob
     }
 }
 
-fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation<'_>, who: &str) -> String {
+fn backwards(key: Option<&Value>, later: &Observation<'_>, earlier: &Observation<'_>, who: &str) -> Message {
     let number = |observation: &Observation<'_>| {
-        observation.1.map_or("nothing".to_owned(), |number| number.to_string())
+        observation.1.and_then(|number| i64::try_from(number).ok()).map(Value::from)
     };
-    let (of, what, before) = (of_key(key), describe(later.0), describe(earlier.0));
-    let (found, least) = (number(later), number(earlier));
-    format!("{of}{what} saw {found} after {who} had seen {least} in {before}; expected {least} or more")
+    let (of, what, before) = (of_key(key), wrong(later.0), describe(earlier.0));
+    let seen = number(later).map_or("nothing".into(), |number| found(&number));
+    let least = number(earlier).map_or("nothing".into(), |number| expected(&number));
+    message!(
+        "{}{} saw {} after {who} had seen {} in {}; expected {} or more",
+        of,
+        what,
+        seen,
+        least.clone(),
+        before,
+        least
+    )
 }

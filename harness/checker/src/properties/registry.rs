@@ -99,7 +99,7 @@ mod tests {
             assert_eq!(checker.name(), info.name);
             let judgement = checker.check(&nothing, &Budget::default());
             assert_eq!(judgement.valid, Verdict::Unknown, "{}", info.name);
-            assert!(!judgement.reasons.is_empty(), "{}", info.name);
+            assert!(!judgement.reasons().is_empty(), "{}", info.name);
         }
     }
 }

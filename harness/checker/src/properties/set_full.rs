@@ -24,8 +24,8 @@ use ordalia_history::{Operation, Outcome, Value};
 use ordalia_verdict::quantile;
 use serde::Serialize;
 
-use crate::wording::{OfKey, by_key, describe, of_key, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that no element is lost, duplicated or made up.
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,9 +97,8 @@ impl Checker for SetFull {
             stale += self.check_key(&of, &mut counts, &mut findings);
         }
         if counts.stable == 0 && findings.count("lost") == 0 {
-            findings.unknown("nothing", || {
-                "no element is in the last reads, so nothing shows that any stays".into()
-            });
+            findings
+                .unknown("nothing", || "no element is in the last reads, so nothing shows that any stays");
         }
         findings.detail("stale_count", stale);
         findings.detail("elements", &counts);
@@ -117,7 +116,7 @@ impl SetFull {
         let mut reads: Vec<&Operation> = Vec::new();
         for operation in &of.operations {
             match operation.f.as_str() {
-                "add" => {
+                "add" | "broadcast" => {
                     let element = elements.entry(&operation.input).or_insert_with(|| {
                         in_order.push(&operation.input);
                         Element::default()
@@ -128,9 +127,13 @@ impl SetFull {
                     reads.push(operation);
                 }
                 "read" if operation.outcome != Outcome::Ok => {}
-                other => findings.unknown("unfit", || {
+                other => findings.unknown("unsupported", || {
                     let (event, found) = (operation.invoke_index, show(&operation.output));
-                    format!("event {event}: set-full expected add, or read with a list, found {other:?} with {found}")
+                    message!(
+                        "{}: set-full expected add, or read with a list, found {other:?} with {}",
+                        wording::event(event),
+                        found
+                    )
                 }),
             }
         }
@@ -173,7 +176,7 @@ impl SetFull {
             counts.stable_ns.push(latency(absent));
             if let (Some(read), true) = (missing, self.linearizable) {
                 findings.broken("stale", || {
-                    lacking("does not show it, although later reads do", key, value, added, read)
+                    lacking("does not show it, although later reads do".into(), key, value, added, read)
                 });
             }
             return missing.is_some();
@@ -181,11 +184,11 @@ impl SetFull {
         match missing {
             Some(read) => {
                 counts.lost_ns.push(latency(present));
-                let seen = present.map_or("no read ever showed it".to_owned(), |at| {
-                    format!("the last read that showed it was {}", describe(reads[at]))
+                let seen = present.map_or("no read ever showed it".into(), |at| {
+                    message!("the last read that showed it was {}", describe(reads[at]))
                 });
                 findings.broken("lost", || {
-                    lacking(&format!("does not show it, and {seen}"), key, value, added, read)
+                    lacking(message!("does not show it, and {}", seen), key, value, added, read)
                 });
             }
             None => counts.never_read += 1,
@@ -194,13 +197,19 @@ impl SetFull {
     }
 }
 
-fn lacking(what: &str, key: Option<&Value>, value: &Value, added: &Operation, read: &Operation) -> String {
+fn lacking(
+    what: Message,
+    key: Option<&Value>,
+    value: &Value,
+    added: &Operation,
+    read: &Operation,
+) -> Message {
     let known = match added.outcome {
         Outcome::Ok => "acknowledged",
         _ => "shown by a read",
     };
-    let (of, value, added, read) = (of_key(key), show(value), describe(added), describe(read));
-    format!("{of}element {value}: {added} was {known}, but the later {read} {what}")
+    let (of, value, added, read) = (of_key(key), expected(value), describe(added), wrong(read));
+    message!("{}element {}: {} was {known}, but the later {} {}", of, value, added, read, what)
 }
 
 fn note_addition<'a>(element: &mut Element<'a>, operation: &'a Operation) {
@@ -228,7 +237,7 @@ fn note_read<'a>(
         let element = elements.entry(value).or_default();
         if element.shown_by.last() == Some(&at) {
             findings.broken("duplicated", || {
-                format!("{}{} shows element {} more than once", of_key(key), describe(read), show(value))
+                message!("{}{} shows element {} more than once", of_key(key), wrong(read), found(value))
             });
             continue;
         }
@@ -238,11 +247,11 @@ fn note_read<'a>(
         if element.added.filter(begun).is_none() {
             findings.broken("made_up", || {
                 let why = match (element.added, element.failed) {
-                    (Some(added), _) => format!("{} began only later", describe(added)),
-                    (None, Some(failed)) => format!("{} failed", describe(failed)),
-                    (None, None) => "nobody added it".to_owned(),
+                    (Some(added), _) => message!("{} began only later", describe(added)),
+                    (None, Some(failed)) => message!("{} failed", describe(failed)),
+                    (None, None) => "nobody added it".into(),
                 };
-                format!("{}{} shows element {}, but {why}", of_key(key), describe(read), show(value))
+                message!("{}{} shows element {}, but {}", of_key(key), wrong(read), found(value), why)
             });
         }
     }

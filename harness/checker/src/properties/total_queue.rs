@@ -17,8 +17,8 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{OfKey, by_key, describe, listed, of_key, show, values};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{OfKey, by_key, describe, expected, found, listed, of_key, show, values, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that no value is lost, unexpected or duplicated.
 #[derive(Clone, Copy, Debug, Default)]
@@ -48,7 +48,7 @@ struct Queue<'a> {
     values: HashMap<&'a Value, ValueHistory<'a>>,
     in_order: Vec<&'a Value>,
     /// The invocation of the last operation after which the queue was empty.
-    last_empty: Option<u64>,
+    last_empty: Option<&'a Operation>,
     /// The number of crashed dequeues, each of which may have taken one value.
     crashed: usize,
     /// Whether there is a crashed drain, which may have taken any number of values.
@@ -65,7 +65,7 @@ impl<'a> Queue<'a> {
     }
 
     /// Adds an operation. The error says what was expected.
-    fn add(&mut self, operation: &'a Operation) -> Result<(), String> {
+    fn add(&mut self, operation: &'a Operation) -> Result<(), Message> {
         match (operation.f.as_str(), operation.outcome) {
             ("enqueue", Outcome::Fail) | ("drain", Outcome::Fail) => {}
             ("enqueue", outcome) => {
@@ -77,18 +77,18 @@ impl<'a> Queue<'a> {
             ("dequeue", Outcome::Ok) => self.of(&operation.output).taken.push(operation),
             ("dequeue", Outcome::Fail) => {
                 let empty = operation.error.as_ref().is_none_or(|error| error.kind.contains("empty"));
-                self.last_empty = self.last_empty.max(empty.then_some(operation.invoke_index));
+                self.last_empty = empty.then_some(operation).or(self.last_empty);
             }
             ("dequeue", Outcome::Info) => self.crashed += 1,
             ("drain", Outcome::Info) => self.crashed_drain = true,
             ("drain", Outcome::Ok) => {
                 let taken = operation.output.as_array();
                 let taken =
-                    taken.ok_or_else(|| format!("drain with a list, found {}", show(&operation.output)))?;
+                    taken.ok_or_else(|| message!("drain with a list, found {}", show(&operation.output)))?;
                 taken.iter().for_each(|value| self.of(value).taken.push(operation));
-                self.last_empty = self.last_empty.max(Some(operation.invoke_index));
+                self.last_empty = Some(operation);
             }
-            (other, _) => return Err(format!("enqueue, dequeue or drain, found {other:?}")),
+            (other, _) => return Err(message!("enqueue, dequeue or drain, found {other:?}")),
         }
         Ok(())
     }
@@ -131,7 +131,9 @@ fn read<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Queue<'a> {
     for operation in &of.operations {
         if let Err(expected) = queue.add(operation) {
             let event = operation.invoke_index;
-            findings.unknown("unfit", || format!("event {event}: total-queue expected {expected}"));
+            findings.unknown("unsupported", || {
+                message!("{}: total-queue expected {}", wording::event(event), expected)
+            });
         }
     }
     queue
@@ -153,15 +155,15 @@ impl TotalQueue {
             let Some(history) = queue.values.get(value) else { continue };
             let Some(taker) = history.taken.iter().min_by_key(|taker| taker.complete_index) else { continue };
             let why = match history.first_attempt {
-                None => Some("nobody enqueued".to_owned()),
+                None => Some("nobody enqueued".into()),
                 Some(first) if taker.complete_index < Some(first.invoke_index) => {
-                    Some(format!("{} added only later", describe(first)))
+                    Some(message!("{} added only later", describe(first)))
                 }
                 Some(_) => None,
             };
             if let Some(why) = why {
                 findings.broken("unexpected", || {
-                    format!("{}{} returned {}, which {why}", of_key(key), describe(taker), show(value))
+                    message!("{}{} returned {}, which {}", of_key(key), wrong(taker), found(value), why)
                 });
             }
             if duplicated_of(history) > 0 && !self.at_least_once {
@@ -171,11 +173,14 @@ impl TotalQueue {
     }
 }
 
-fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> String {
+fn twice(key: Option<&Value>, value: &Value, history: &ValueHistory<'_>) -> Message {
     let takers = listed(history.taken.iter().map(|taker| describe(taker)));
-    let (of, value, times, allowed) = (of_key(key), show(value), history.taken.len(), history.attempts);
-    format!(
-        "{of}{value} was dequeued {times} times, expected at most {allowed}, as often as it was enqueued: {takers}"
+    let (of, value, times, allowed) = (of_key(key), found(value), history.taken.len(), history.attempts);
+    message!(
+        "{}{} was dequeued {times} times, expected at most {allowed}, as often as it was enqueued: {}",
+        of,
+        value,
+        takers
     )
 }
 
@@ -192,30 +197,38 @@ impl TotalQueue {
             // A missing one of several equal values is lost only if all were enqueued before the queue was
             // empty.
             for enqueue in enqueues.iter().rev().take(missing) {
-                let gone = enqueue.complete_index < queue.last_empty;
+                let gone = enqueue.complete_index < queue.last_empty.map(|empty| empty.invoke_index);
                 if gone { lost.push((*value, *enqueue)) } else { waiting.push(*value) }
             }
         }
         if lost.len() > queue.crashed && !queue.crashed_drain {
             for (value, enqueue) in lost {
                 findings.broken("lost", || {
-                let (of, value, what) = (of_key(key), show(value), describe(enqueue));
-                format!("{of}{value} of {what} was acknowledged and never dequeued, although the queue was empty later")
-            });
+                    let (of, value, what) = (of_key(key), expected(value), describe(enqueue));
+                    message!(
+                        "{}{} of {} was acknowledged and never dequeued, although the queue was empty later",
+                        of,
+                        value,
+                        what
+                    )
+                    .with(queue.last_empty.map(wrong))
+                });
             }
         } else if !lost.is_empty() && !self.crashed_take {
             findings.unknown("perhaps_lost", || {
                 let names = values(lost.iter().map(|(value, _)| *value));
                 let of = of_key(key);
-                format!(
-                    "{of}{names}: acknowledged and never dequeued, unless by a dequeue with unknown outcome"
+                message!(
+                    "{}{}: acknowledged and never dequeued, unless by a dequeue with unknown outcome",
+                    of,
+                    names
                 )
             });
         }
         if !waiting.is_empty() {
             findings.unknown("not_drained", || {
             let (of, names) = (of_key(key), values(waiting.iter().copied()));
-            format!("{of}{names}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards")
+            message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
         });
         }
     }

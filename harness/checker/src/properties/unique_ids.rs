@@ -13,8 +13,8 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::wording::{describe, show};
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::wording::{describe, found, wrong};
+use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 
 /// Checks that all generated identifiers are distinct.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,9 +35,9 @@ impl Checker for UniqueIds {
         let mut acknowledged = 0u64;
         for operation in seen.operations.iter() {
             if operation.f != "generate" {
-                findings.unknown("unfit", || {
+                findings.unknown("unsupported", || {
                     let (event, found) = (operation.invoke_index, &operation.f);
-                    format!("event {event}: unique-ids expected generate, found {found:?}")
+                    message!("{}: unique-ids expected generate, found {found:?}", wording::event(event))
                 });
             } else if operation.outcome == Outcome::Ok {
                 acknowledged += 1;
@@ -57,7 +57,7 @@ impl Checker for UniqueIds {
     }
 }
 
-fn twice(earlier: &Operation, later: &Operation) -> String {
-    let (what, earlier, id) = (describe(later), describe(earlier), show(&later.output));
-    format!("{what} returned {id}, which {earlier} had returned too; every identifier must be new")
+fn twice(earlier: &Operation, later: &Operation) -> Message {
+    let (what, earlier, id) = (wrong(later), describe(earlier), found(&later.output));
+    message!("{} returned {}, which {} had returned too; every identifier must be new", what, id, earlier)
 }

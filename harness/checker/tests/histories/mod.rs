@@ -99,8 +99,8 @@ pub fn assert_judged(folder: &str, checker: MakeChecker) {
         let golden = parse(&std::fs::read_to_string(&path).unwrap());
         let judgement = judge(checker(&golden).as_ref(), golden.events.clone());
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
-        if judgement.valid.to_string() != golden.expect || judgement.reasons != golden.because {
-            wrong.push(format!("{name}: {} {:#?}", judgement.valid, judgement.reasons));
+        if judgement.valid.to_string() != golden.expect || judgement.reasons() != golden.because {
+            wrong.push(format!("{name}: {} {:#?}", judgement.valid, judgement.reasons()));
         }
         for (detail, value) in &golden.details {
             let found = judgement.details.get(detail);

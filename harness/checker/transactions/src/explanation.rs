@@ -1,6 +1,6 @@
 //! An anomaly for people: a sentence, its transactions, and the reason of each edge.
 
-use ordalia_history::fault_windows;
+use ordalia_history::{Process, fault_windows};
 use serde::{Deserialize, Serialize};
 
 use crate::finding::{Edge, Evidence, Finding, Proof, Step};
@@ -32,8 +32,12 @@ pub struct Example {
 pub struct Shown {
     /// `T` and the index of its completion.
     pub name: String,
-    /// Its process, node and outcome.
-    pub about: String,
+    /// The process that performed it.
+    pub process: Process,
+    /// The node that served it, if that is known.
+    pub node: Option<String>,
+    /// `committed`, `aborted` or `outcome unknown`.
+    pub outcome: String,
     /// The times of its invocation and its completion in nanoseconds, if the history has times.
     pub times: Option<[u64; 2]>,
     /// Its micro-operations, each with whether it forces an edge.
@@ -119,12 +123,13 @@ impl Analysis<'_> {
             (key, value) if history.is_list(op.key) => format!("append {value} to {key}"),
             (key, value) => format!("write {value} to {key}"),
         };
-        let node =
-            history.nodes[usize::from(txn.node)].as_ref().map_or(String::new(), |node| format!(" at {node}"));
+
         let outcome = ["committed", "aborted", "outcome unknown"][txn.outcome as usize];
         Shown {
             name: history.name(id),
-            about: format!("process {}{node}, {outcome}", history.processes[txn.process as usize]),
+            process: history.processes[txn.process as usize],
+            node: history.nodes[usize::from(txn.node)].as_ref().map(ToString::to_string),
+            outcome: outcome.to_owned(),
             times: Some(txn.times).filter(|times| *times != txn.events.map(u64::from)),
             operations: history.ops.get(id).iter().map(|op| (operation(op), matters(op.version))).collect(),
         }

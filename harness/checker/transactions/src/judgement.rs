@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_verdict::text::many;
-use ordalia_verdict::{Budget, Checker, Judgement, Scope, Verdict, View};
+use ordalia_verdict::{Budget, Checker, Judgement, Scope, Verdict, View, message, wording};
 
 use crate::history::Access;
 use crate::{Analysis, Builder, Example, Level};
@@ -33,7 +33,7 @@ impl Checker for Isolation {
         Builder::of(seen.events).map_or_else(
             |(event, why)| {
                 let mut judgement = Judgement::new(Verdict::Unknown);
-                judgement.because(Verdict::Unknown, format!("event {event}: {why}"));
+                judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));
                 judgement
             },
             |history| Analysis::of(&history, self.0, budget).judgement(),
@@ -67,17 +67,13 @@ impl Analysis<'_> {
         let mut anomalies: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
         for finding in self.findings() {
             let example = self.explain(finding);
-            if self.level.implies(finding.level) && !judgement.kinds.contains(&finding.name) {
+            if self.level.implies(finding.level) && !judgement.kinds().contains(&finding.name.as_str()) {
                 judgement.broken(&finding.name, format!("{}: {}", finding.name, example.sentence));
             }
             anomalies.entry(&finding.name).or_default().push(example);
         }
         let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
-        doubts
-            .iter()
-            .map(String::as_str)
-            .chain(gave_up)
-            .for_each(|why| judgement.because(Verdict::Unknown, why));
+        doubts.iter().map(String::as_str).chain(gave_up).for_each(|why| judgement.unknown("undecided", why));
         let verdict = |level| {
             self.verdict(level).max(if doubts.is_empty() { Verdict::Valid } else { Verdict::Unknown })
         };

@@ -220,7 +220,7 @@ fn compared(entry: Entry) -> ComparedRun {
 pub(crate) fn why(verdict: &TestVerdict) -> String {
     let worst = verdict.checkers.iter().filter(|(_, judged)| judged.valid != Verdict::Valid);
     let worst = worst.max_by_key(|(_, judged)| judged.valid);
-    worst.map_or_else(String::new, |(checker, judged)| match judged.reasons.first() {
+    worst.map_or_else(String::new, |(checker, judged)| match judged.main_finding() {
         Some(reason) => format!("{checker}: {reason}"),
         None => checker.clone(),
     })

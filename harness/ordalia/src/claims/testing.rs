@@ -108,7 +108,7 @@ fn outcome(tests: &SimTests, verdicts: &Verdicts, checker: &str) -> Outcome {
     let unknown =
         verdicts.values().filter(|verdict| !holds(verdict) && violation(verdict, checker).is_none());
     let example = |(seed, verdict): (&u64, &TestVerdict)| {
-        let reason = violation(verdict, checker)?.reasons.first().cloned().unwrap_or_default();
+        let reason = violation(verdict, checker)?.main_finding().map(ToString::to_string).unwrap_or_default();
         Some(Example { seed: *seed, command: tests.test(*seed).command.unwrap_or_default(), reason })
     };
     Outcome {

@@ -49,7 +49,7 @@ fn check(catalog: &Catalog, run: &RunFolder) -> Outcome {
     let reasons = verdict
         .checkers
         .values()
-        .flat_map(|judgement| &judgement.reasons)
+        .flat_map(|judgement| judgement.reasons())
         .map(|reason| format!("  {reason}\n"))
         .collect();
     let valid = verdict.valid;

@@ -70,7 +70,7 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
         @match (story(site, run), verdict, state) {
             (Some(story), ..) => section.verdict.invalid { (story) },
             (_, Ok(verdict), _) => @for (name, judgement) in &verdict.checkers {
-                @if let Some(reason) = judgement.reasons.first() { p.reason { b { (name) } ": " (shorten(reason, 500)) } }
+                @if let Some(reason) = judgement.main_finding() { p.reason { b { (name) } ": " (shorten(&reason.to_string(), 500)) } }
             },
             (.., "running") => p.quiet { "This page follows the run." },
             (.., "unfinished") => p.missing { "The run ended without a verdict. The command " code { "report" } " checks what was recorded." },

@@ -17,7 +17,7 @@ pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgem
         return Some(judgement);
     }
     let Some(heal) = &info.heal else {
-        judgement.because(Verdict::Unknown, "the run ended before the faults were healed");
+        judgement.unknown("ended-early", "the run ended before the faults were healed");
         return Some(judgement);
     };
     judgement.detail("settled_ms", heal.took_ms);
@@ -47,7 +47,7 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
 /// Checks that operations of the final phase, in which there are no faults, were answered in time.
 fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &mut Judgement) {
     let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else {
-        return judgement.because(Verdict::Unknown, "the run ended before its final phase");
+        return judgement.unknown("ended-early", "the run ended before its final phase");
     };
     let of_phase = |op: &&Operation| op.is_client() && op.invoked_ns >= phase.start_ns;
     let mut operations = history.operations.iter().filter(of_phase).peekable();
@@ -68,8 +68,7 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &m
                 took_ns / 1_000_000
             ),
         ),
-        None if waited_ns < limit_ns => judgement.because(
-            Verdict::Unknown,
+        None if waited_ns < limit_ns => judgement.unknown("too-short",
             format!("the final phase ended after {waited_ms} ms without an answer; the limit is {limit_ms} ms"),
         ),
         None => judgement.broken(

@@ -8,8 +8,10 @@ mod folder;
 mod liveness;
 mod run;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+use ordalia_history::fault_windows;
 use ordalia_node::Assertions;
 use ordalia_schedule::Schedule;
 use ordalia_verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
@@ -80,6 +82,7 @@ fn conclude(
     }
     add_findings(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
+    add_context(run, &mut verdict);
     verdict
 }
 
@@ -107,10 +110,20 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
     if info.beyond_assumptions.is_empty() {
         return;
     }
-    let faults = info.beyond_assumptions.join(", ");
-    for judgement in verdict.checkers.values_mut().filter(|judged| judged.valid == Verdict::Invalid) {
-        if let Some(first) = judgement.reasons.first_mut() {
-            *first = format!("outside of what the target assumes ({faults}), so to be expected: {first}");
+    let findings = verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings);
+    for violation in findings.filter(|finding| finding.valid == Verdict::Invalid) {
+        violation.beyond_assumptions.clone_from(&info.beyond_assumptions);
+    }
+}
+
+/// Adds what only the run knows to all findings: the number of its clients, and the faults that can have caused a violation.
+fn add_context(run: &Recorded<'_>, verdict: &mut TestVerdict) {
+    let windows = LazyCell::new(|| fault_windows(&run.history.events));
+    for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
+        finding.concurrency = Some(run.info.concurrency as u64);
+        if finding.valid == Verdict::Invalid {
+            let causes = windows.iter().filter(|fault| finding.can_be_caused_by(fault));
+            finding.faults = causes.map(|fault| fault.fault).collect();
         }
     }
 }
@@ -120,7 +133,7 @@ fn add_findings(info: &RunInfo, verdict: &mut TestVerdict) {
     for finding in &info.findings {
         let judged = verdict.checkers.remove(&finding.property);
         let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
-        judgement.broken(&finding.kind, finding.reason.clone());
+        judgement.add(finding.clone());
         verdict.add(&finding.property, judgement);
     }
 }
@@ -137,7 +150,7 @@ mod tests {
             let info = RunInfo { beyond_assumptions, ..RunInfo::default() };
             let mut verdict = TestVerdict::compose([("linearizable".to_owned(), broken.clone())].into());
             mark_expected(&info, &mut verdict);
-            verdict.checkers["linearizable"].reasons[0].clone()
+            verdict.checkers["linearizable"].reasons()[0].clone()
         };
         assert_eq!(judged(Vec::new()), "n2 read an old value");
         let expected = "outside of what the target assumes (clock), so to be expected: n2 read an old value";

@@ -4,12 +4,12 @@ use ordalia_history::{FaultWindow, Operation};
 use ordalia_schedule::Injection;
 use serde::Deserialize;
 
-use super::{Finding, end};
+use super::{Explanation, end};
 use crate::format;
 
 const MOST_FAULTS: usize = 3;
 
-impl<'a> Finding<'a> {
+impl<'a> Explanation<'a> {
     /// All faults that began before it was evident. A skipped fault has no duration.
     fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
         self.loaded

@@ -7,7 +7,7 @@ use ordalia_node::{NodeId, Status};
 use ordalia_record::{Happened, LogMark, last_lines, read_json_lines};
 use ordalia_schedule::{ClusterView, Leader};
 
-use super::Finding;
+use super::Explanation;
 use crate::format;
 use crate::page::scrolling;
 
@@ -15,7 +15,7 @@ use crate::page::scrolling;
 const LINES: usize = 5;
 const MESSAGES: usize = 14;
 
-impl Finding<'_> {
+impl Explanation<'_> {
     /// The last sample of each node.
     fn statuses_at(&self, ns: u64) -> BTreeMap<NodeId, Option<&Status>> {
         self.loaded

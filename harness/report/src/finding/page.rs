@@ -2,11 +2,11 @@
 
 use maud::{Markup, html};
 
-use super::Finding;
+use super::Explanation;
 use crate::Reporter;
 
 /// The commands, and what the nodes were doing.
-pub(crate) fn details(finding: &Finding<'_>, reporter: &Reporter<'_>) -> Markup {
+pub(crate) fn details(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Markup {
     html! {
         section #next {
             @for (verb, command) in &reporter.commands {

@@ -5,7 +5,7 @@ use std::fmt;
 use maud::{Markup, Render, html};
 use serde::{Deserialize, Serialize};
 
-use super::Finding;
+use super::Explanation;
 use crate::{Reporter, format};
 
 /// The sentences with which the report of an invalid run begins.
@@ -25,7 +25,7 @@ impl Story {
     /// Where it is in the folder of a run, as JSON. Its readers need not load the history.
     pub const FILE: &str = "report/finding.json";
 
-    pub(crate) fn of(finding: &Finding<'_>, reporter: &Reporter<'_>) -> Self {
+    pub(crate) fn of(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {
         Self {
             checker: finding.checker.to_owned(),
             promised: finding.promise(reporter),

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use ordalia_history::{Operation, Outcome};
 
-use super::{Finding, end};
+use super::{Explanation, end};
 use crate::bands::text_width;
 use crate::palette::{self, Ink};
 use crate::plots::frame::{RIGHT, px, svg};
@@ -30,7 +30,7 @@ struct Row {
     is_fault: bool,
 }
 
-pub(crate) fn draw(finding: &Finding<'_>) -> Plot {
+pub(crate) fn draw(finding: &Explanation<'_>) -> Plot {
     let rows = rows(finding);
     let moments = Vec::from_iter(
         rows.iter().flat_map(|row| [Some(row.start), row.end]).flatten().collect::<BTreeSet<u64>>(),
@@ -58,7 +58,7 @@ pub(crate) fn draw(finding: &Finding<'_>) -> Plot {
     }
 }
 
-fn rows(finding: &Finding<'_>) -> Vec<Row> {
+fn rows(finding: &Explanation<'_>) -> Vec<Row> {
     let mut faults = finding.faults();
     faults.sort_by_key(|fault| fault.start_ns);
     let faults = faults.into_iter().map(|fault| Row {
@@ -89,7 +89,7 @@ fn rows(finding: &Finding<'_>) -> Vec<Row> {
     rows
 }
 
-fn operation(finding: &Finding<'_>, one: &Operation) -> Row {
+fn operation(finding: &Explanation<'_>, one: &Operation) -> Row {
     let text = format::operation_within(one, 64);
     let (label, ink) = match one.outcome {
         _ if finding.failing().is_some_and(|failing| failing.invoke_index == one.invoke_index) => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_transactions::{Arrow, Example, Shown};
-use ordalia_verdict::Judgement;
+use ordalia_verdict::{Judgement, Verdict};
 use serde::Deserialize;
 
 use crate::names::Names;
@@ -40,7 +40,7 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
             body { main {
                 p.under { (title) }
                 h1 { (level) ": " span.tone.(judgement.valid) { (judgement.valid) } }
-                @for reason in judgement.reasons.iter().skip(judgement.kinds.len()) { p.because { (reason) } }
+                @for reason in judgement.findings.iter().filter(|finding| finding.valid == Verdict::Unknown) { p.because { (reason) } }
                 (section(judgement, Names::default()))
             } }
         }
@@ -49,17 +49,17 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
 }
 
 /// The first example of each anomaly, those that the level forbids first, and then the levels.
-pub(crate) fn section(judgement: &Judgement, names: Names<'_>) -> Markup {
+pub(crate) fn section(judgement: &Judgement, names: Names) -> Markup {
     let Ok(details) = Details::deserialize(&judgement.details) else { return html! {} };
     let mut anomalies: Vec<_> =
         details.anomalies.iter().filter_map(|(name, examples)| Some((name, examples.first()?))).collect();
-    anomalies
-        .sort_by_key(|(name, _)| judgement.kinds.iter().position(|kind| kind == *name).unwrap_or(usize::MAX));
+    let kinds = judgement.kinds();
+    anomalies.sort_by_key(|(name, _)| kinds.iter().position(|kind| kind == *name).unwrap_or(usize::MAX));
     html! {
         style { (PreEscaped(STYLE)) }
         section #isolation {
             @for (at, (name, example)) in anomalies.into_iter().enumerate() {
-                @let is_forbidden = judgement.kinds.contains(name);
+                @let is_forbidden = kinds.contains(&name.as_str());
                 details.anomaly open[at == 0 && is_forbidden] {
                     summary { b { (name) } " rules out " (example.violates) @if !is_forbidden { "; " (details.level) " allows it" } }
                     (picture(example, names))
@@ -74,7 +74,7 @@ pub(crate) fn section(judgement: &Judgement, names: Names<'_>) -> Markup {
     }
 }
 
-fn picture(example: &Example, names: Names<'_>) -> Markup {
+fn picture(example: &Example, names: Names) -> Markup {
     let Example { sentence, transactions, cycle, faults, .. } = example;
     let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
     let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
@@ -91,12 +91,12 @@ fn picture(example: &Example, names: Names<'_>) -> Markup {
     }
 }
 
-fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names<'_>) -> Markup {
+fn transaction(txn: &Shown, [first, last]: [u64; 2], names: Names) -> Markup {
     let percent = |from: u64, to: u64| 100.0 * to.saturating_sub(from) as f64 / (last - first).max(1) as f64;
     html! {
         div.txn {
             div {
-                b { (txn.name) } " " span.quiet { (names.reason(&txn.about)) }
+                b { (txn.name) } " " span.quiet { (names.at(txn.process, txn.node.as_deref())) ", " (txn.outcome) }
                 div.ops {
                     @for (at, (text, matters)) in txn.operations.iter().enumerate() {
                         @if *matters || at < MOST_OPERATIONS { code.forces[*matters] { (text) } } @else if at == MOST_OPERATIONS { "…" }

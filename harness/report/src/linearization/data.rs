@@ -137,7 +137,7 @@ impl Key {
             stuck: place(key.stuck),
             setter: place(failure.and_then(|failure| failure.setter)),
             initial: initial.map_or(-1, |text| texts.number(text.as_str())),
-            sentence: failure.map_or_else(String::new, |failure| page.reason(&failure.sentence)),
+            sentence: failure.map_or_else(String::new, |failure| page.reason(&failure.finding)),
             shown: failure.map_or_else(String::new, |failure| format::abridge(&failure.shown, 200)),
             states: failure.map_or_else(Vec::new, |failure| short(&failure.states)),
             legal: failure.map_or_else(Vec::new, |failure| short(&failure.legal)),

@@ -12,7 +12,7 @@ mod rows;
 mod selection;
 
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_verdict::Visualization;
+use ordalia_verdict::{Finding, Visualization};
 
 use crate::format;
 use crate::names::Names;
@@ -35,12 +35,12 @@ pub struct LinearizationPage<'a> {
 }
 
 impl LinearizationPage<'_> {
-    fn names(&self) -> Names<'_> {
-        Names { operations: self.operations, clients: self.clients }
+    fn names(&self) -> Names {
+        Names { concurrency: self.clients.map(|clients| clients as u64) }
     }
 
-    fn reason(&self, text: &str) -> String {
-        format::abridge(&format::unpadded(&self.names().reason(text)), 600)
+    fn reason(&self, finding: &Finding) -> String {
+        format::abridge(&Finding { concurrency: self.names().concurrency, ..finding.clone() }.sentence(), 600)
     }
 
     /// The page as HTML.

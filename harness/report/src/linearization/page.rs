@@ -69,8 +69,8 @@ fn header(page: &LinearizationPage<'_>) -> Markup {
             p.kicker { "Ordalia · linearizability" @if let Some(back) = page.back { " · " a href=(back) { "full report" } } }
             h1 { span.word { span aria-hidden="true" { (sign) " " } (verdict) } " " span.title { (page.title) } }
             p.under { (scope(page)) }
-            @for reason in page.visualization.reasons.iter().take(3) { p.because { (page.reason(reason)) } }
-            @if verdict == Verdict::Valid && page.visualization.reasons.is_empty() {
+            @for reason in page.visualization.findings.iter().take(3) { p.because { (page.reason(reason)) } }
+            @if verdict == Verdict::Valid && page.visualization.findings.is_empty() {
                 p.because { "Every operation can take effect at one point between its invocation and its completion. The timeline shows the linearization that was found." }
             }
         }

@@ -15,7 +15,7 @@ mod violation;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_transactions::Isolation;
 
-use crate::finding::{self, Finding};
+use crate::finding::{self, Explanation};
 use crate::format;
 use crate::load::Loaded;
 use crate::palette;
@@ -42,7 +42,7 @@ pub(crate) fn render(
     sections: &[Shown],
 ) -> Markup {
     let find = |file: &str| plots.iter().find(|plot| plot.file == file);
-    let (title, finding) = (title(loaded), Finding::of(loaded));
+    let (title, finding) = (title(loaded), Explanation::of(loaded));
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
     html! {

@@ -78,8 +78,8 @@ fn first_reason(loaded: &Loaded) -> String {
     };
     let judgements = by_severity(verdict);
     let worst = judgements.iter().find(|(_, judgement)| judgement.valid == verdict.valid);
-    match worst.and_then(|(name, judgement)| Some((name, judgement.reasons.first()?))) {
-        Some((name, reason)) => format!("{name}: {}", format::shorten(reason, 400)),
+    match worst.and_then(|(name, judgement)| Some((name, judgement.main_finding()?))) {
+        Some((name, reason)) => format!("{name}: {}", format::shorten(&reason.to_string(), 400)),
         None if verdict.valid == Verdict::Valid => {
             let held = held_invariants(loaded);
             let checkers =
@@ -130,7 +130,7 @@ fn longest_gap(loaded: &Loaded) -> Option<String> {
 /// Every checker's judgement with its reasons, the worst first.
 pub(super) fn section(loaded: &Loaded) -> Markup {
     let (held, shown) =
-        (held_invariants(loaded), crate::finding::Finding::of(loaded).map(|finding| finding.checker));
+        (held_invariants(loaded), crate::finding::Explanation::of(loaded).map(|finding| finding.checker));
     html! {
         section #why {
             h2 { "Checkers" }
@@ -166,7 +166,7 @@ fn article(loaded: &Loaded, name: &str, judgement: &Judgement, is_shown: bool) -
     html! {
         article.judgement.(class) {
             h3 { (name) " " (pill(judgement.valid)) }
-            @for reason in &judgement.reasons { p.reason { (loaded.names().reason(reason)) } }
+            @for reason in judgement.reasons() { p.reason { (reason) } }
             (details::list(judgement))
             @if judgement.valid == Verdict::Invalid {
                 p.note {

@@ -52,7 +52,7 @@ impl Plot {
 /// All plots for which the run has data, in the order of the page.
 pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
     let plots = [
-        crate::finding::Finding::of(loaded).as_ref().map(crate::finding::timeline::draw),
+        crate::finding::Explanation::of(loaded).as_ref().map(crate::finding::timeline::draw),
         raw_latency::draw(loaded)?,
         latency_over_time::draw(loaded, Basis::Invocation)?,
         latency_over_time::draw(loaded, Basis::Intended)?,

@@ -9,7 +9,7 @@ use super::data::extent;
 use super::diagram::Diagram;
 use super::window::Focus;
 use super::{PAGE, SHIVIZ, shiviz};
-use crate::finding::{Finding, Story};
+use crate::finding::{Explanation, Story};
 use crate::format::{self, many};
 use crate::load::Loaded;
 use crate::palette;
@@ -71,7 +71,7 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
     };
     let reason = loaded.verdict.as_ref().and_then(|verdict| {
         let mut all = verdict.checkers.iter().filter(|(_, judgement)| Some(judgement.valid) == valid);
-        all.find_map(|(name, judgement)| Some((name, judgement.reasons.first()?)))
+        all.find_map(|(name, judgement)| Some((name, judgement.main_finding()?)))
     });
     html! {
         header class=(class) {
@@ -86,9 +86,9 @@ fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, ti
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                 }
             }
-            @if let Some(finding) = Finding::of(loaded) {
+            @if let Some(finding) = Explanation::of(loaded) {
                 div.because { (Story::of(&finding, reporter)) }
-            } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(reason, 600)) } }
+            } @else if let Some((name, reason)) = reason { p.because { (name) ": " (format::abridge(&reason.to_string(), 600)) } }
         }
     }
 }

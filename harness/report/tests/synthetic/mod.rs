@@ -286,7 +286,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
         failing.key.as_ref().and_then(Value::as_str).unwrap_or("k"),
         failing.process
     );
-    linearizable.because(Verdict::Invalid, reason);
+    linearizable.broken("stale-read", reason);
     linearizable.detail("model", "cas-register");
     linearizable.detail("keys_checked", 8);
     linearizable.detail("operations", operations.len());
@@ -311,7 +311,7 @@ fn verdict(operations: &[Operation], stale: u64) -> TestVerdict {
         ],
     );
     let mut stats = Judgement::new(Verdict::Valid);
-    stats.because(Verdict::Unknown, format!("only 3 transfer operations were ok; expected 10 {HOSTILE}"));
+    stats.unknown("too-few", format!("only 3 transfer operations were ok; expected 10 {HOSTILE}"));
     let checkers = [
         ("linearizable", linearizable),
         ("availability", availability),

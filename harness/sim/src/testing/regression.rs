@@ -43,7 +43,7 @@ pub fn check<N: Node>(
         run.judge(settings, workload.as_ref(), &Budget::default()).unwrap()
     };
     let reports = |judgement: &Judgement, words: &[String]| {
-        let reasons = judgement.reasons.join("\n");
+        let reasons = judgement.reasons().join("\n");
         judgement.valid == Verdict::Invalid
             && words.iter().all(|word| reasons.contains(word))
             && extra(judgement)

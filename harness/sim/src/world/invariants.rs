@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use ordalia_node::{Cluster, Effects, Env, Invariant, Node, NodeId, Violation};
-use ordalia_record::{ASSERTIONS, Finding};
+use ordalia_record::ASSERTIONS;
+use ordalia_verdict::{Finding, message, wording};
 
 use super::World;
 use super::clients::nanos;
@@ -90,7 +91,8 @@ impl<N: Node> World<'_, N> {
             return;
         }
         if let Err(violation) = self.check_each(true, |invariant, nodes| invariant.check(nodes, changed)) {
-            self.end_violated(violation.invariant.name, &violation.to_string());
+            let Violation { invariant, facts } = violation;
+            self.end_violated(invariant.name, &facts, Some(&invariant.rule()), Some(changed));
         }
     }
 
@@ -100,9 +102,9 @@ impl<N: Node> World<'_, N> {
         let check = |world: &mut Self| world.check_each(false, |invariant, nodes| invariant.check_end(nodes));
         self.wait_until(nanos(self.settings.liveness), |world| check(world).is_ok());
         if self.stop_reason.is_none()
-            && let Err(violation) = check(self)
+            && let Err(Violation { invariant, facts }) = check(self)
         {
-            self.end_violated(violation.invariant.name, &violation.to_string());
+            self.end_violated(invariant.name, &facts, Some(&invariant.rule()), None);
         }
     }
 
@@ -124,7 +126,10 @@ impl<N: Node> World<'_, N> {
         outcome.unwrap_or_else(|panic| {
             let names: Vec<&str> = self.invariants.list[checked].infos.iter().map(|info| info.name).collect();
             let text = format!("the check of {} failed, not the target: {panic}", names.join(", "));
-            self.end_with(HARNESS, "invariant-panicked", &text, "an invariant panicked".to_owned());
+            self.end_with(
+                self.finding(HARNESS, "invariant-panicked", &text, None),
+                "an invariant panicked".to_owned(),
+            );
             Ok(())
         })
     }
@@ -148,32 +153,35 @@ impl<N: Node> World<'_, N> {
             if assertion.is_violated() && !is_checked {
                 continue;
             }
-            if let Some(text) = asserted.violation() {
-                self.end_violated(&asserted.message, text);
+            if let Some((facts, rule)) = asserted.violation() {
+                self.end_violated(&asserted.message, facts, rule, Some(id));
                 continue;
             }
             self.assertions.add(&asserted.message, assertion);
             self.cover_assertion(&asserted.message, asserted.condition);
             if assertion.is_violated() {
-                let text = asserted.describe(id);
-                self.end_with(ASSERTIONS, &asserted.message, &text, format!("an assertion of {id} failed"));
+                let finding = self.finding(ASSERTIONS, &asserted.message, &asserted.describe(id), Some(id));
+                self.end_with(finding, format!("an assertion of {id} failed"));
             }
         }
     }
 
-    fn end_violated(&mut self, invariant: &str, text: &str) {
-        self.end_with(invariant, "broken", text, format!("invariant {invariant} was violated"));
+    /// Ends the run because an invariant is violated. `node` took the step that violated it.
+    fn end_violated(&mut self, invariant: &str, facts: &str, rule: Option<&str>, node: Option<NodeId>) {
+        let finding =
+            Finding { rule: rule.map(str::to_owned), ..self.finding(invariant, "broken", facts, node) };
+        self.end_with(finding, format!("invariant {invariant} was violated"));
+    }
+
+    /// A violation at the present time.
+    fn finding(&self, property: &str, kind: &str, text: &str, node: Option<NodeId>) -> Finding {
+        let node = node.map(|node| wording::node(&node.to_string()));
+        Finding::violation(property, kind, message!("at {} {text}", wording::at(self.load_ns())).with(node))
     }
 
     /// Ends the run with a finding.
-    fn end_with(&mut self, property: &str, kind: &str, text: &str, why: String) {
-        let time = self.load_ns();
+    fn end_with(&mut self, finding: Finding, why: String) {
         self.stop_reason = Some(why);
-        self.invariants.violation = Some(Finding {
-            property: property.to_owned(),
-            kind: kind.to_owned(),
-            time,
-            reason: format!("at {:.3} s {text}", time as f64 / 1e9),
-        });
+        self.invariants.violation = Some(finding);
     }
 }

@@ -3,6 +3,7 @@
 use ordalia_node::{Node, NodeId};
 use ordalia_record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
 use ordalia_verdict::MessageCounts;
+use ordalia_verdict::{Message, wording};
 use ordalia_workload::{Generator, generators};
 
 use super::World;
@@ -209,12 +210,7 @@ impl<'a, N: Node> World<'a, N> {
 
     /// The finding for a run that stopped early. The cluster is the cause.
     fn livelock(&self, why: &str) -> Finding {
-        Finding {
-            property: LIVENESS.to_owned(),
-            kind: "livelock".to_owned(),
-            time: self.load_ns(),
-            reason: why.to_owned(),
-        }
+        Finding::violation(LIVENESS, "livelock", Message::from(why).with([wording::at(self.load_ns())]))
     }
 
     fn into_sim_run(self, mut info: RunInfo) -> SimRun {

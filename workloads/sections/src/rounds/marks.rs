@@ -23,7 +23,7 @@ pub(crate) struct Mark {
 }
 
 impl Marks {
-    /// The marks of all invalid judgements. A judgement names rounds in its details: `findings` is a list of `{round,
+    /// The marks of all invalid judgements. A judgement names rounds in its details: `places` is a list of `{round,
     /// sensor?}`, `rounds` is a list of numbers, `round` is a number, possibly with `sensor`.
     pub(crate) fn of(verdict: &TestVerdict) -> Self {
         let mut marks = Self::default();
@@ -32,7 +32,7 @@ impl Marks {
                 continue;
             }
             let list = |member: &str| judgement.details.get(member).and_then(Value::as_array);
-            for finding in list("findings").into_iter().flatten().take(MOST) {
+            for finding in list("places").into_iter().flatten().take(MOST) {
                 marks.add(name, finding.get("round").and_then(Value::as_u64), finding.get("sensor"));
             }
             for round in list("rounds").into_iter().flatten().take(MOST) {
@@ -68,15 +68,15 @@ mod tests {
     fn only_the_details_of_invalid_judgements_are_marked() {
         let judgement = |valid, details: Value| {
             let mut judgement = Judgement::new(valid);
-            judgement.because(valid, "round 99: n9 passed");
+            judgement.add(ordalia_verdict::Finding::new(valid, "early_pass", "round 99: n9 passed"));
             judgement.details = details.as_object().cloned().unwrap_or_default();
             judgement
         };
-        let broken = json!({"findings": [{"round": 3, "sensor": "n2"}, {"round": "x"}, 7], "rounds": [5, null], "round": 6});
+        let broken = json!({"places": [{"round": 3, "sensor": "n2"}, {"round": "x"}, 7], "rounds": [5, null], "round": 6});
         let verdict = TestVerdict::compose(
             [
                 ("barrier-safety".to_owned(), judgement(Verdict::Invalid, broken)),
-                ("means".to_owned(), judgement(Verdict::Invalid, json!({"findings": 4, "rounds": {}}))),
+                ("means".to_owned(), judgement(Verdict::Invalid, json!({"places": 4, "rounds": {}}))),
                 ("progress".to_owned(), judgement(Verdict::Valid, json!({"rounds": [8]}))),
             ]
             .into(),

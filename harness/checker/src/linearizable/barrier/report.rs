@@ -1,13 +1,17 @@
 //! The verdict on barriers.
 
 use ordalia_history::{Operation, Value};
+use ordalia_verdict::Finding;
 use serde_json::json;
 
-use super::super::judgement::show_object;
 use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
 use super::generation::{Generation, TooEarly, Why};
 use super::{KeyVisits, NAME};
-use crate::{Judgement, Verdict};
+use crate::wording::{describe, of_key, wrong};
+use crate::{Judgement, Message, Verdict, message};
+
+/// The kind of all violations of a barrier.
+const KIND: &str = "early-pass";
 
 /// The most keys, parties and operations of an order that are listed.
 const MAX_KEYS: usize = 20;
@@ -20,7 +24,7 @@ const MIN_MARGIN_NS: u64 = 1_000_000;
 /// The verdict on a history that the model does not support.
 pub(super) fn unsupported(unsupported: &Unsupported) -> Examination {
     let mut judgement = begun();
-    judgement.because(Verdict::Unknown, unsupported.to_string());
+    judgement.add(unsupported.finding());
     Examination { judgement, keys: Vec::new() }
 }
 
@@ -29,7 +33,7 @@ pub(super) fn exhausted(keys: &[KeyVisits], limit: Limit) -> Examination {
     let mut judgement = begun();
     let total: usize = keys.iter().map(|key| key.completed).sum();
     let reason = format!("undecided, because {limit} after 0 of {total} operations were placed");
-    judgement.because(Verdict::Unknown, reason);
+    judgement.unknown("exhausted", reason);
     judgement.detail("keys_checked", keys.len());
     judgement.detail("unknown_key_count", keys.len());
     let names: Vec<&Option<Value>> = keys.iter().take(MAX_KEYS).map(|key| &key.key).collect();
@@ -68,7 +72,7 @@ impl Report<'_> {
         judgement.detail("operations", completed + crashed);
         judgement.detail("crashed", crashed);
         if observed == 0 {
-            judgement.because(Verdict::Unknown, "nothing was observed: nobody passed the barrier");
+            judgement.unknown("nothing", "nothing was observed: nobody passed the barrier");
         }
         let keys: Vec<KeyExamination> = keys.iter().map(|key| self.key(key)).collect();
         self.conclude(&keys, &mut judgement);
@@ -115,12 +119,15 @@ impl Report<'_> {
         };
         let margin_ns = (later_ns.saturating_sub(stuck.invoked_ns) / 10).max(MIN_MARGIN_NS);
         Failure {
-            sentence: format!(
-                "{}{} by process {} ({}) passed in generation {number}, but {why}",
-                show_object(key),
-                stuck.f,
-                stuck.process,
-                events(stuck),
+            finding: Finding::new(
+                Verdict::Invalid,
+                KIND,
+                message!(
+                    "{}{} passed in generation {number}, but {}",
+                    of_key(key.as_ref()),
+                    wrong(stuck),
+                    why
+                ),
             ),
             shown: format!("pass in generation {number}"),
             states: vec![arrived],
@@ -133,24 +140,18 @@ impl Report<'_> {
         }
     }
 
-    fn why(&self, why: Why) -> String {
+    fn why(&self, why: Why) -> Message {
         match why {
             Why::Later { arrival, party } => {
                 let later = &self.operations[arrival];
                 let party = self.values.text(party);
-                format!(
-                    "party {party} did not arrive before event {}: {} by process {} ({})",
-                    later.invoke_index,
-                    later.f,
-                    later.process,
-                    events(later)
-                )
+                message!("party {party} arrived only later: {}", describe(later))
             }
             Why::NotArrived { party } => {
-                format!("party {} had not arrived", self.values.text(party))
+                message!("party {} had not arrived", self.values.text(party))
             }
             Why::TooFew { arrived, parties } => {
-                format!("only {arrived} of {parties} parties can have arrived by then")
+                message!("only {arrived} of {parties} parties can have arrived by then")
             }
         }
     }
@@ -179,8 +180,8 @@ impl Report<'_> {
             judgement.detail("failing_keys", names);
             self.describe(first, judgement);
             if !others.is_empty() {
-                judgement.because(
-                    Verdict::Invalid,
+                judgement.broken(
+                    KIND,
                     format!(
                         "also not linearizable: {}",
                         ordalia_verdict::text::many(others.len(), "other key")
@@ -196,7 +197,7 @@ impl Report<'_> {
         let operations = self.operations;
         let last = &key.order[key.order.len().saturating_sub(MAX_PREFIX)..];
         let linearized: Vec<u64> = last.iter().map(|at| operations[*at].invoke_index).collect();
-        judgement.because(Verdict::Invalid, failure.sentence.clone());
+        judgement.add(failure.finding.clone());
         judgement.detail("key", &key.key);
         judgement.detail("operation", recorded(&operations[stuck]));
         judgement.detail("legal", &failure.legal);
@@ -214,12 +215,4 @@ fn recorded(stuck: &Operation) -> Value {
         "process": stuck.process, "f": stuck.f, "input": stuck.input, "output": stuck.output,
         "node": stuck.node, "invoked_ns": stuck.invoked_ns, "completed_ns": stuck.completed_ns,
     })
-}
-
-/// `events 340–345`
-fn events(operation: &Operation) -> String {
-    match operation.complete_index {
-        Some(complete) => format!("events {}–{complete}", operation.invoke_index),
-        None => format!("event {}", operation.invoke_index),
-    }
 }

@@ -27,7 +27,7 @@ use super::{Guarantee, SessionGuarantee};
 use crate::linearizable::{BudgetTracker, Model, Values};
 use crate::models::Register;
 use crate::wording::{describe, listed, of_key};
-use crate::{Budget, Checker, Judgement, Scope, Verdict, View};
+use crate::{Budget, Checker, Judgement, Message, Scope, Verdict, View, message};
 use search::{Answer, Program, Search};
 
 /// Checks sequential consistency against a model.
@@ -51,20 +51,22 @@ impl<M: Model> Sequential<M> {
     }
 
     /// The first violation of a session guarantee, if any.
-    fn broken_session(&self, seen: &View<'_>, budget: &Budget) -> Option<String> {
+    fn broken_session(&self, seen: &View<'_>, budget: &Budget) -> Option<Message> {
         let initial = self.sessions_of.as_ref()?;
         Guarantee::ALL.into_iter().find_map(|guarantee| {
             let checker = SessionGuarantee::new(guarantee).beginning_with(initial.clone());
             let judgement = checker.judge(seen, budget);
-            let reason = judgement.reasons.first().filter(|_| judgement.valid == Verdict::Invalid)?;
-            Some(format!(
-                "{reason} (this violates {}, which sequential consistency implies)",
+            let reason =
+                judgement.main_finding().filter(|found| found.valid == Verdict::Invalid)?.to_message();
+            Some(message!(
+                "{} (this violates {}, which sequential consistency implies)",
+                reason,
                 guarantee.name()
             ))
         })
     }
 
-    fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &Values) -> String {
+    fn explain(&self, program: &Program<'_, M>, search: &Search<'_, M>, values: &Values) -> Message {
         let (placed, total) = (search.deepest_placed(), program.required);
         let next = search.deepest();
         let stuck = next.iter().map(|(step, state)| {
@@ -72,9 +74,9 @@ impl<M: Model> Sequential<M> {
             let of = of_key(operation.key.as_ref());
             let claim = self.model.claim(&step.op, values);
             let held = self.model.show_state(state, values);
-            format!("{of}{} {claim} when the {} was {held}", describe(operation), self.model.object())
+            message!("{}{} {claim} when the {} was {held}", of, describe(operation), self.model.object())
         });
-        format!(
+        message!(
             "no order of the operations keeps the order of each process; the longest order has {placed} of {total} operations, and then: {}",
             listed(stuck)
         )
@@ -97,7 +99,7 @@ impl<M: Model> Checker for Sequential<M> {
         let program = match Program::read(&self.model, &seen.operations, &mut values) {
             Ok(program) => program,
             Err(unsupported) => {
-                judgement.because(Verdict::Unknown, unsupported.to_string());
+                judgement.add(unsupported.finding());
                 return judgement;
             }
         };
@@ -108,25 +110,23 @@ impl<M: Model> Checker for Sequential<M> {
             let reason = format!(
                 "nothing was observed: none of the {completed} completed operations shows the state of an object"
             );
-            judgement.because(Verdict::Unknown, reason);
+            judgement.unknown("nothing", reason);
             return judgement;
         }
         if let Some(reason) = self.broken_session(seen, budget) {
-            judgement.because(Verdict::Invalid, reason);
+            judgement.broken("session-order", reason);
             return judgement;
         }
         let tracker = BudgetTracker::new(budget);
         let mut search = Search::new(&self.model, &program, &tracker);
         match search.run() {
             Ok(Answer::Order) => {}
-            Ok(Answer::NoOrder) => {
-                judgement.because(Verdict::Invalid, self.explain(&program, &search, &values))
-            }
+            Ok(Answer::NoOrder) => judgement.broken("no-order", self.explain(&program, &search, &values)),
             Err(limit) => {
                 let (placed, total) = (search.deepest_placed(), program.required);
                 let reason =
                     format!("undecided, because {limit} after {placed} of {total} operations were placed");
-                judgement.because(Verdict::Unknown, reason);
+                judgement.unknown("exhausted", reason);
             }
         }
         judgement.detail("placed", search.deepest_placed());

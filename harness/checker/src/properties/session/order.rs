@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use super::constraints::{Constraint, Why};
 use super::traces::{Key, Traces};
 use crate::Findings;
-use crate::wording::{events, listed, of_key, show};
+use crate::wording::{actor, events, listed, of_key, show, wrong};
+use crate::{Message, message};
 
 /// Reports the constraints that cannot be satisfied.
 pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], findings: &mut Findings) {
@@ -101,27 +102,31 @@ impl Order<'_, '_> {
         acknowledged && earlier.complete_index.is_some_and(|end| end < later.invoke_index)
     }
 
-    fn before_the_first(&self, constraint: &Constraint<'_>) -> String {
+    fn before_the_first(&self, constraint: &Constraint<'_>) -> Message {
         let (of, why) = (of_key(self.key.name), self.why(constraint));
-        format!("{of}{why}: the register had its initial value again")
+        message!("{}{}: the register had its initial value again", of, why)
     }
 
-    fn reversed(&self, constraint: &Constraint<'_>) -> String {
-        let to = constraint.to.map_or_else(String::new, |to| self.value(Some(to)));
+    fn reversed(&self, constraint: &Constraint<'_>) -> Message {
+        let to = constraint.to.map_or_else(Message::default, |to| self.value(Some(to)));
         let (of, why, from) =
             (of_key(self.key.name), self.why(constraint), self.value(Some(constraint.from)));
-        format!(
-            "{of}{why}, although the write of {to} was acknowledged before that of {from} began: this is a violation if the store orders writes by real time"
+        message!(
+            "{}{}, although the write of {} was acknowledged before that of {} began: this is a violation if the store orders writes by real time",
+            of,
+            why,
+            to,
+            from
         )
     }
 
     /// Describes a shortest cycle with that constraint.
-    fn cycle(&self, constraint: &Constraint<'_>, component: &[usize]) -> String {
+    fn cycle(&self, constraint: &Constraint<'_>, component: &[usize]) -> Message {
         let mut reasons = vec![self.why(constraint)];
         reasons
             .extend(self.path_back(constraint, component).into_iter().map(|constraint| self.why(constraint)));
         let of = of_key(self.key.name);
-        format!("{of}no order of the writes explains what was seen: {}", listed_by(&reasons))
+        message!("{}no order of the writes explains what was seen: {}", of, listed_by(reasons))
     }
 
     /// A shortest path of constraints from the later version of `constraint` back to its earlier one.
@@ -151,29 +156,34 @@ impl Order<'_, '_> {
         path
     }
 
-    fn value(&self, version: Option<usize>) -> String {
-        version.map_or("the initial value".to_owned(), |version| show(self.key.writes[version].value))
+    fn value(&self, version: Option<usize>) -> Message {
+        version.map_or("the initial value".into(), |version| show(self.key.writes[version].value))
     }
 
     /// `process 2 read 5 (events 3–4) and later read 3 (events 7–8)`
-    fn why(&self, constraint: &Constraint<'_>) -> String {
+    fn why(&self, constraint: &Constraint<'_>) -> Message {
         let (from, to) = (self.value(Some(constraint.from)), self.value(constraint.to));
-        let did = |operation: &ordalia_history::Operation, value: &str| match operation.f.as_str() {
-            "cas" => format!("used {value} in a cas ({})", events(operation)),
-            "write" => format!("wrote {value} ({})", events(operation)),
-            _ => format!("read {value} ({})", events(operation)),
+        let did = |operation: &ordalia_history::Operation, value: Message| match operation.f.as_str() {
+            "cas" => message!("used {} in a cas{}", value, events(operation)),
+            "write" => message!("wrote {}{}", value, events(operation)),
+            _ => message!("read {}{}", value, events(operation)),
         };
         match constraint.why {
             Why::Did(first, then) => {
-                let process = first.process;
-                format!("process {process} {} and later {}", did(first, &from), did(then, &to))
+                let later = did(then, to).with([wrong(then)]);
+                message!("{} {} and later {}", actor(first), did(first, from), later)
             }
             Why::ReadFrom { earlier, saw, then } => {
-                let (process, writer) = (then.process, earlier.process);
-                let (had, saw) = (did(earlier, &from), events(saw));
-                format!(
-                    "process {writer} {had} before a write that process {process} read ({saw}), and process {process} later {}",
-                    did(then, &to)
+                let (process, writer) = (actor(then), actor(earlier));
+                let (had, saw) = (did(earlier, from), events(saw));
+                message!(
+                    "{} {} before a write that {} read{}, and {} later {}",
+                    writer,
+                    had,
+                    process.clone(),
+                    saw,
+                    process,
+                    did(then, to)
                 )
             }
         }
@@ -181,10 +191,8 @@ impl Order<'_, '_> {
 }
 
 /// Joins sentences, shortened.
-fn listed_by(reasons: &[String]) -> String {
-    match reasons {
-        [] => String::new(),
-        [one] => one.clone(),
-        [first, rest @ ..] => format!("{first}; but {}", listed(rest)),
-    }
+fn listed_by(reasons: Vec<Message>) -> Message {
+    let mut reasons = reasons.into_iter();
+    let first = reasons.next().unwrap_or_default();
+    if reasons.len() == 0 { first } else { message!("{}; but {}", first, listed(reasons)) }
 }

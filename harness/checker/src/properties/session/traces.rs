@@ -6,6 +6,7 @@ use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::Findings;
 use crate::wording::{describe, of_key, show};
+use crate::{message, wording};
 
 /// The writes and reads of one key.
 pub(super) struct Key<'a> {
@@ -132,8 +133,11 @@ impl<'a> Traces<'a> {
             _ => {
                 findings.unknown("unwritten", || {
                     let (of, what, value) = (of_key(key.name), describe(step.operation), show(step.value));
-                    format!(
-                        "{of}{what} returned {value}, which nobody wrote; the guarantee says nothing of that"
+                    message!(
+                        "{}{} returned {}, which nobody wrote; the guarantee says nothing of that",
+                        of,
+                        what,
+                        value
                     )
                 });
                 return;
@@ -160,10 +164,16 @@ impl<'a> Key<'a> {
             self.ambiguous = true;
             findings.unknown("ambiguous", || {
                 let (of, what, value) = (of_key(self.name), describe(step.operation), show(step.value));
-                let first = earlier.map_or("which is the initial value of the key".to_owned(), |first| {
-                    format!("as {} did", describe(first.operation))
+                let first = earlier.map_or("which is the initial value of the key".into(), |first| {
+                    message!("as {} did", describe(first.operation))
                 });
-                format!("{of}{what} writes {value}, {first}; expected unique values, so that each read shows which write it saw")
+                message!(
+                    "{}{} writes {}, {}; expected unique values, so that each read shows which write it saw",
+                    of,
+                    what,
+                    value,
+                    first
+                )
             });
         }
         self.writes.push(Write { operation: step.operation, value: step.value, session: step.session });
@@ -171,8 +181,8 @@ impl<'a> Key<'a> {
 }
 
 fn unfit(operation: &Operation, expected: &str, findings: &mut Findings) {
-    findings.unknown("unfit", || {
+    findings.unknown("unsupported", || {
         let (event, f, input) = (operation.invoke_index, &operation.f, show(&operation.input));
-        format!("event {event}: expected {expected}, found {f:?} with {input}")
+        message!("{}: expected {expected}, found {f:?} with {}", wording::event(event), input)
     });
 }

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use ordalia_history::Value;
+use ordalia_verdict::text;
 use ordalia_verdict::text::shorten;
-use ordalia_verdict::wording::show;
 
 /// An integer stands for itself. The lowest ones stand for nil and for all other values.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -59,6 +59,6 @@ impl Atoms {
 
     pub fn text(&self, atom: Atom) -> String {
         let value = self.value(atom);
-        shorten(&value.as_str().map_or_else(|| show(&value), str::to_owned), 24)
+        shorten(&value.as_str().map_or_else(|| text::value(&value), str::to_owned), 24)
     }
 }

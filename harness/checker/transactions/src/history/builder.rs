@@ -3,7 +3,7 @@
 use foldhash::HashMap;
 use ordalia_history::sessions::SessionTxn;
 use ordalia_history::{Event, EventType, Outcome, Process, Value};
-use ordalia_verdict::wording::show;
+use ordalia_verdict::text;
 
 use super::{Access, Atom, Atoms, Key, Op, Transactions, Txn, Version};
 use crate::groups::Groups;
@@ -35,8 +35,9 @@ enum Verb {
 }
 
 fn micro_op(op: &Value) -> Result<(Verb, &Value, &Value), String> {
-    let wrong =
-        || format!("expected [r key value], [w key value] or [append key element], found {}", show(op));
+    let wrong = || {
+        format!("expected [r key value], [w key value] or [append key element], found {}", text::value(op))
+    };
     let (name, key, value) = match op.as_array().map(Vec::as_slice) {
         Some([Value::String(name), key, value]) => (name, key, value),
         Some([Value::String(name), key]) => (name, key, &Value::Null),
@@ -210,7 +211,7 @@ impl Builder {
             EventType::Ok => {
                 return Err(format!(
                     "expected a list of micro-operations, found {}",
-                    show(&completion.value)
+                    text::value(&completion.value)
                 ));
             }
             EventType::Fail => Outcome::Fail,
@@ -271,7 +272,7 @@ impl Builder {
             Some(_) => {
                 let why = format!(
                     "{} is written twice, by {} and {}",
-                    show(value),
+                    text::value(value),
                     history.name(history.writer(version)),
                     history.name(txn)
                 );

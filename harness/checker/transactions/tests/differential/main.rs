@@ -25,7 +25,12 @@ fn compare(txns: &[Txn]) -> Vec<Level> {
     let analysis = Analysis::of(&history, Level::STRICT, &Budget::default());
     for (name, level) in Level::ALL {
         let expected = if holding.contains(&level) { Verdict::Valid } else { Verdict::Invalid };
-        assert_eq!(analysis.verdict(level), expected, "{name}: {txns:?}\n{:?}", analysis.judgement().reasons);
+        assert_eq!(
+            analysis.verdict(level),
+            expected,
+            "{name}: {txns:?}\n{:?}",
+            analysis.judgement().reasons()
+        );
     }
     holding
 }

@@ -53,8 +53,8 @@ pub fn too_little(operations: &[Operation]) -> Option<TestVerdict> {
     let words = Words::of(operations);
     let only = ["read", "add"].into_iter().find(|name| words.has(&[name], &[]))?;
     let mut judgement = Judgement::new(Verdict::Unknown);
-    judgement.because(
-        Verdict::Unknown,
+    judgement.unknown(
+        "ambiguous-model",
         format!("the only operation is {only}, which many models have; name the model with --model"),
     );
     Some(TestVerdict::compose([("model".to_owned(), judgement)].into()))

@@ -32,14 +32,14 @@ pub fn print(verdict: &TestVerdict, args: &CheckArgs) -> anyhow::Result<()> {
 fn text(judgement: &Judgement, hints: &[String]) -> String {
     let details = &judgement.details;
     let mut text = format!("{}{}\n", judgement.valid, scope(details));
-    let mut reasons = judgement.reasons.iter();
+    let mut reasons = judgement.reasons().into_iter();
     if judgement.valid == Verdict::Invalid
         && let Some(first) = reasons.next()
     {
-        let _ = writeln!(text, "\n{}\n\n{}", one_line(first), violation(details));
+        let _ = writeln!(text, "\n{}\n\n{}", one_line(&first), violation(details));
     }
     for reason in reasons {
-        let _ = writeln!(text, "  {}", one_line(reason));
+        let _ = writeln!(text, "  {}", one_line(&reason));
     }
     if let Some(effort) = effort(details) {
         let _ = writeln!(text, "{effort}");
@@ -249,7 +249,7 @@ mod tests {
     fn judgement(valid: Verdict, reasons: &[&str], details: Value) -> Judgement {
         let Value::Object(details) = details else { unreachable!("written as an object") };
         Judgement {
-            reasons: reasons.iter().map(|reason| (*reason).to_owned()).collect(),
+            findings: reasons.iter().map(|reason| ordalia_verdict::Finding::new(valid, "", reason)).collect(),
             details,
             ..Judgement::new(valid)
         }

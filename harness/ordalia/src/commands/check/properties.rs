@@ -97,7 +97,7 @@ pub fn add(
     for checker in checkers {
         let judgement = if progress.is_interrupted() {
             let mut judgement = Judgement::new(Verdict::Unknown);
-            judgement.because(Verdict::Unknown, "the check was interrupted");
+            judgement.unknown("interrupted", "the check was interrupted");
             judgement
         } else {
             checker.check(history, budget)

@@ -64,11 +64,15 @@ pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcom
     judgement.detail("seconds", begun.elapsed().as_secs_f64());
     if level.1 == Order::RealTime && !history.has_invocations {
         let why = format!("there are no invocations, so real time cannot be judged, only {}", analysis.level);
-        if args.level.is_some() { judgement.because(Verdict::Unknown, why) } else { note!("ordalia: {why}") }
+        if args.level.is_some() {
+            judgement.unknown("unsupported-level", why)
+        } else {
+            note!("ordalia: {why}")
+        }
     }
     if args.initial.is_none()
         && history.model() == "rw-register"
-        && judgement.kinds.iter().any(|kind| kind == "garbage-read")
+        && judgement.kinds().contains(&"garbage-read")
     {
         note!("ordalia: hint: if all keys have a value at first, name it, as in --initial 0");
     }
@@ -136,13 +140,15 @@ fn print(judgement: &Judgement) -> anyhow::Result<()> {
         text(&details["level"]),
         text(&details["model"])
     )?;
-    for (at, reason) in judgement.reasons.iter().enumerate() {
+    for (at, reason) in judgement.reasons().iter().enumerate() {
         writeln!(out, "{reason}\n")?;
-        let Some(kind) = judgement.kinds.first().filter(|_| at == 0) else { continue };
+        let Some(kind) = judgement.kinds().first().copied().filter(|_| at == 0) else { continue };
         let example = Example::deserialize(&details["anomalies"][kind][0])?;
         for (at, txn) in example.transactions.iter().take(PRINTED).enumerate() {
             let operations: Vec<&str> = txn.operations.iter().map(|(text, _)| text.as_str()).collect();
-            writeln!(out, "  {} ({}): {}", txn.name, txn.about, abridge(&operations.join(", "), 200))?;
+            let node = txn.node.as_ref().map_or(String::new(), |node| format!(" at {node}"));
+            let about = format!("process {}{node}, {}", txn.process, txn.outcome);
+            writeln!(out, "  {} ({about}): {}", txn.name, abridge(&operations.join(", "), 200))?;
             if let Some(arrow) = example.cycle.get(at) {
                 let next = &example.transactions[(at + 1) % example.transactions.len()].name;
                 writeln!(
@@ -180,7 +186,7 @@ fn print(judgement: &Judgement) -> anyhow::Result<()> {
     }
     let search = if details["searched"] == true { ", with a search for the order of versions" } else { "" };
     writeln!(out, "checked in {:.3} s{search}", details["seconds"].as_f64().unwrap_or(0.0))?;
-    if let Some(kind) = judgement.kinds.first() {
+    if let Some(kind) = judgement.kinds().first().copied() {
         writeln!(
             out,
             "`explain {kind}` describes it; --html, --minimal and --certificate write a picture, a small history and a proof"

@@ -3,10 +3,10 @@
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use crate::{Judgement, Verdict};
+use crate::{Finding, Judgement, Message, Verdict};
 
 /// The most findings of one kind that are described.
-const MAX_SENTENCES: usize = 5;
+const MAX_DESCRIBED: usize = 5;
 
 /// The most places that are listed. With more of them, the picture would mark everything.
 const PLACES: usize = 100;
@@ -16,7 +16,7 @@ const PLACES: usize = 100;
 struct Kind {
     name: &'static str,
     verdict: Verdict,
-    sentences: Vec<String>,
+    described: Vec<Finding>,
     count: usize,
 }
 
@@ -24,7 +24,7 @@ struct Kind {
 #[derive(Debug)]
 pub struct Findings {
     kinds: Vec<Kind>,
-    /// Where the property is broken, each place once; the detail `findings`.
+    /// Where the property is broken, each place once; the detail `places`.
     places: Vec<Value>,
     judgement: Judgement,
 }
@@ -33,23 +33,23 @@ impl Findings {
     /// Starts without findings. `kinds` are the violations that are always counted.
     pub fn of(kinds: &[&'static str]) -> Self {
         let kind =
-            |name: &&'static str| Kind { name, verdict: Verdict::Invalid, sentences: Vec::new(), count: 0 };
+            |name: &&'static str| Kind { name, verdict: Verdict::Invalid, described: Vec::new(), count: 0 };
         let kinds = kinds.iter().map(kind).collect();
         Self { kinds, places: Vec::new(), judgement: Judgement::new(Verdict::Valid) }
     }
 
     /// Adds a violation.
-    pub fn broken(&mut self, kind: &'static str, sentence: impl FnOnce() -> String) {
-        self.add(Verdict::Invalid, kind, sentence);
+    pub fn broken<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
+        self.add(Verdict::Invalid, kind, || message().into());
     }
 
     /// Adds a violation and its places: JSON objects of the checker's own form, which a section of the report can mark. An
     /// empty object is ignored.
-    pub fn broken_at(
+    pub fn broken_at<M: Into<Message>>(
         &mut self,
         kind: &'static str,
         places: &[impl Serialize],
-        sentence: impl FnOnce() -> String,
+        message: impl FnOnce() -> M,
     ) {
         for place in places.iter().filter_map(|place| serde_json::to_value(place).ok()) {
             let is_known = self.places.contains(&place) || place.as_object().is_none_or(Map::is_empty);
@@ -57,29 +57,29 @@ impl Findings {
                 self.places.push(place);
             }
         }
-        self.broken(kind, sentence);
+        self.broken(kind, message);
     }
 
     /// Adds a reason why the verdict is unknown.
-    pub fn unknown(&mut self, kind: &'static str, sentence: impl FnOnce() -> String) {
-        self.add(Verdict::Unknown, kind, sentence);
+    pub fn unknown<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
+        self.add(Verdict::Unknown, kind, || message().into());
     }
 
-    fn add(&mut self, verdict: Verdict, name: &'static str, sentence: impl FnOnce() -> String) {
+    fn add(&mut self, verdict: Verdict, name: &'static str, message: impl FnOnce() -> Message) {
         let known = self.kinds.iter().position(|kind| kind.name == name);
         let at = known.unwrap_or(self.kinds.len());
         if known.is_none() {
-            self.kinds.push(Kind { name, verdict, sentences: Vec::new(), count: 0 });
+            self.kinds.push(Kind { name, verdict, described: Vec::new(), count: 0 });
         }
         let kind = &mut self.kinds[at];
         kind.count += 1;
         kind.verdict = kind.verdict.max(verdict);
-        if kind.sentences.len() < MAX_SENTENCES {
-            kind.sentences.push(sentence());
+        if kind.described.len() < MAX_DESCRIBED {
+            kind.described.push(Finding::new(verdict, name, message()));
         }
     }
 
-    /// Adds a figure.
+    /// Adds something that was counted or measured.
     pub fn detail(&mut self, name: &str, value: impl Serialize) {
         self.judgement.detail(name, value);
     }
@@ -92,20 +92,14 @@ impl Findings {
     /// The judgement: violations first, then reasons for an unknown verdict.
     pub fn conclude(mut self) -> Judgement {
         if !self.places.is_empty() {
-            self.judgement.detail("findings", &self.places);
+            self.judgement.detail("places", &self.places);
         }
         self.kinds.sort_by_key(|kind| std::cmp::Reverse(kind.verdict));
-        for kind in self.kinds {
+        for mut kind in self.kinds {
             self.judgement.detail(&format!("{}_count", kind.name), kind.count);
-            let more = kind.count - kind.sentences.len();
-            if kind.count > 0 && kind.verdict == Verdict::Invalid {
-                self.judgement.kinds.push(kind.name.to_owned());
-            }
-            kind.sentences.into_iter().for_each(|sentence| self.judgement.because(kind.verdict, sentence));
-            if more > 0 {
-                let reason = format!("{more} more of this kind: {}", kind.name);
-                self.judgement.because(kind.verdict, reason);
-            }
+            let omitted = kind.count - kind.described.len();
+            kind.described.last_mut().into_iter().for_each(|last| last.omitted = omitted);
+            kind.described.into_iter().for_each(|finding| self.judgement.add(finding));
         }
         self.judgement
     }
@@ -125,13 +119,13 @@ mod tests {
         assert_eq!(findings.count("lost"), 9);
         let judgement = findings.conclude();
         assert_eq!(judgement.valid, Verdict::Invalid);
-        assert_eq!(judgement.reasons.len(), MAX_SENTENCES + 2);
-        assert_eq!(judgement.reasons[MAX_SENTENCES], "4 more of this kind: lost");
+        assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
+        assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of this kind: lost");
         assert_eq!(judgement.details["lost_count"], 9);
         let mut late = Findings::of(&[]);
         late.unknown("unread", || "nothing was read".to_owned());
         late.broken("torn", || "half was read".to_owned());
-        assert_eq!(late.conclude().reasons, ["half was read", "nothing was read"]);
+        assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
         assert_eq!(Findings::of(&["lost"]).conclude().details["lost_count"], 0);
     }
 
@@ -148,10 +142,10 @@ mod tests {
         let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
         let mut many = Findings::of(&["late"]);
         (0..1_000).for_each(|key| late(&mut many, json!({"key": key})));
-        assert_eq!(findings.conclude().details["findings"], sentences);
-        assert_eq!(many.conclude().details["findings"].as_array().map(Vec::len), Some(PLACES));
+        assert_eq!(findings.conclude().details["places"], sentences);
+        assert_eq!(many.conclude().details["places"].as_array().map(Vec::len), Some(PLACES));
         let mut unknown = Findings::of(&["late"]);
         unknown.unknown("unread", || "nothing was read".to_owned());
-        assert!(!unknown.conclude().details.contains_key("findings"));
+        assert!(!unknown.conclude().details.contains_key("places"));
     }
 }
