@@ -50,7 +50,7 @@ fn show(
     let failure = found.first_failure(history);
     let shrunk = failure.and_then(|key| linearizability_checker.shrink(history, key, budget));
     if let Some(shrunk) = &shrunk {
-        visualization.mark(&shrunk.proof);
+        visualization.mark(shrunk);
     }
     if history.operations.len() > MAX_DEPICTED {
         visualization.keep_failures();

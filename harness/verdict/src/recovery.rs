@@ -94,9 +94,9 @@ impl Recovery {
             );
             judgement.broken("not-recovered", reason);
         } else {
-            let bound = self.bound;
+            let bound = duration(u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX));
             let reason = format!(
-                "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound:?}"
+                "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound}"
             );
             judgement.unknown("not-tried", reason);
         }

@@ -3,7 +3,7 @@
 use ordalia_history::Value;
 use serde::{Deserialize, Serialize};
 
-use crate::{Core, Examination, Failure, Finding, KeyExamination, Verdict};
+use crate::{Examination, Failure, Finding, KeyExamination, Shrunk, Verdict};
 
 /// The result of a check with texts. It is stored with a run, so that the picture can be drawn without
 /// another check.
@@ -40,6 +40,9 @@ pub struct KeyVisualization {
     pub failure: Option<Failure>,
     /// The operations that prove the failure, if they were searched for.
     pub core: Vec<usize>,
+    /// The fewest operations that show the failure: those of `core`, or an illustration if that is long.
+    #[serde(default)]
+    pub minimal: Vec<usize>,
     /// All texts, without duplicates.
     pub texts: Vec<String>,
     /// The operations that the model uses, each with the position of its text in `texts`.
@@ -65,10 +68,11 @@ impl Visualization {
 }
 
 impl Visualization {
-    /// Adds the operations that prove the failure of a key.
-    pub fn mark(&mut self, proof: &Core) {
-        for key in self.keys.iter_mut().filter(|key| key.key == proof.key) {
-            key.core.clone_from(&proof.operations);
+    /// Adds the operations that prove the failure of a key, and those that show it.
+    pub fn mark(&mut self, shrunk: &Shrunk) {
+        for key in self.keys.iter_mut().filter(|key| key.key == shrunk.proof.key) {
+            key.core.clone_from(&shrunk.proof.operations);
+            key.minimal.clone_from(&shrunk.shown().operations);
         }
     }
 

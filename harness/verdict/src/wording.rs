@@ -78,7 +78,7 @@ pub fn event(index: u64) -> Message {
     Message::of(Part::Event(index))
 }
 
-/// When something happened, by the index of an event and with a leading space: ` at event 7`.
+/// When something happened, by the index of an event and with a leading space: ` (event 7)`.
 pub fn at_event(index: u64) -> Message {
     Message::of(Part::AtEvent(index))
 }

@@ -5,6 +5,7 @@ use ordalia_verdict::wording::{actor, at_event, events, expected, found, of_key,
 use ordalia_verdict::{Finding, Message, Verdict, message};
 use serde_json::json;
 
+use super::overwritten::{Overwritten, overwritten};
 use super::partition::KeyTask;
 use super::{Call, Counterexample, Failure, Model, Parsed};
 
@@ -189,54 +190,20 @@ impl<'a, M: Model> FailureContext<'a, M> {
 
     fn overwritten(&self) -> Option<Message> {
         let (state, text) = self.seen()?;
-        let (by, producer) = self.overwriter(&state)?;
-        let (stuck, writer) = (self.stuck(), self.operation(by));
-        let earlier = between(writer.completed_ns.unwrap_or(writer.invoked_ns), stuck.invoked_ns);
-        let (what, event) = (self.named(by), writer.complete_index.unwrap_or(writer.invoke_index));
+        let Overwritten { by, after } =
+            overwritten(self.model, &self.key.task, self.counterexample.stuck, &state)?;
+        let (stuck, newer) = (self.stuck(), self.operation(by));
+        let earlier = between(newer.completed_ns.unwrap_or(newer.invoked_ns), stuck.invoked_ns);
+        let completed = at_event(newer.complete_index.unwrap_or(newer.invoke_index));
+        let how = if self.model.produces(&self.call(by).op).is_some() { "by" } else { "before" };
         let message = message!(
-            "the value {text} had been overwritten by {}, which completed{} {} before this {} began",
-            what,
-            at_event(event),
+            "the value {text} had been overwritten {how} {}, which completed{} {} before this {} began",
+            self.named(by),
+            completed,
             earlier,
             &stuck.f
         );
-        Some(message.with(producer.map(|call| events(self.operation(call)))))
-    }
-
-    /// A call that certainly overwrote the state before the failing call began: of all such calls the first
-    /// to complete. With it comes the call whose state it overwrote, unless that was the initial state.
-    fn overwriter(&self, state: &M::State) -> Option<(usize, Option<usize>)> {
-        let began = self.call(self.counterexample.stuck).invoke;
-        // (invocation, earliest completion from here on, its call), in order of invocation.
-        let mut others: Vec<(u64, u64, usize)> = Vec::new();
-        for (at, call) in self.key.task.calls.iter().enumerate() {
-            let leaves_another = self.model.produces(&call.op).is_some_and(|left| left != *state);
-            if let Some(complete) = call.complete.filter(|complete| leaves_another && *complete < began) {
-                others.push((call.invoke, complete, at));
-            }
-        }
-        for at in (1..others.len()).rev() {
-            if others[at].1 < others[at - 1].1 {
-                (others[at - 1].1, others[at - 1].2) = (others[at].1, others[at].2);
-            }
-        }
-        let after = |end: u64| others.get(others.partition_point(|(invoke, ..)| *invoke <= end)).copied();
-        let mut latest = None;
-        if *state == self.key.task.init {
-            latest = Some((others.first().copied()?, None));
-        }
-        let concurrent_end = self.call(self.counterexample.stuck).complete?;
-        for producer in self.producers(state).filter(|call| *call != self.counterexample.stuck) {
-            let call = self.call(producer);
-            if call.invoke > concurrent_end {
-                break;
-            }
-            let found = after(call.complete?)?;
-            if latest.is_none_or(|(known, _)| found.1 >= known.1) {
-                latest = Some((found, Some(producer)));
-            }
-        }
-        latest.map(|((.., call), producer)| (call, producer))
+        Some(message.with(after.map(|call| events(self.operation(call)))))
     }
 
     fn every_order(&self) -> Message {
@@ -251,12 +218,8 @@ impl<'a, M: Model> FailureContext<'a, M> {
             [firsts @ .., last] => format!("{} or {last}", firsts.join(", ")),
         };
         let setter = self.setter().map(|call| {
-            let operation = self.operation(call);
-            let end = match (self.call(call).complete, operation.complete_index) {
-                (Some(_), Some(event)) => message!("completed{}", at_event(event)),
-                _ => message!("invoked{}, never completed", at_event(operation.invoke_index)),
-            };
-            message!(" ({} {})", self.named(call), end)
+            let outcome = if self.call(call).complete.is_some() { "" } else { ", whose outcome is unknown" };
+            message!(", after {}{}{outcome}", self.named(call), events(self.operation(call)))
         });
         message!("the {object} must have been {shown} at that point{}", setter.unwrap_or_default())
     }
@@ -279,7 +242,9 @@ impl<'a, M: Model> FailureContext<'a, M> {
     pub(super) fn window(&self) -> (u64, u64) {
         let stuck = self.stuck();
         let end = stuck.completed_ns.unwrap_or(stuck.invoked_ns);
-        let seen = self.seen().and_then(|(state, _)| Some(self.overwriter(&state)?.0));
+        let seen = self.seen().and_then(|(state, _)| {
+            Some(overwritten(self.model, &self.key.task, self.counterexample.stuck, &state)?.by)
+        });
         let witness = seen.or_else(|| self.setter()).map(|call| self.operation(call).invoked_ns);
         let start = witness.map_or(stuck.invoked_ns, |witness| witness.min(stuck.invoked_ns));
         let margin = ((end - start.min(end)) / 10).max(MIN_MARGIN_NS);

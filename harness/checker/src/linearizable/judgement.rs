@@ -6,7 +6,7 @@ use serde_json::json;
 use super::explain::{FailureContext, show_key};
 use super::partition::KeyTask;
 use super::{Failure, Finding, Model, Reached};
-use crate::wording::{at_event, of_key};
+use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};
 
 /// The most keys that are listed by name.
@@ -138,7 +138,7 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
         if names.len() <= MAX_KEYS {
             let (of, total) = (of_key(key.key.as_ref()), key.task.completed());
             let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
-                message!(",{} with {configurations} configurations", at_event(event))
+                message!(", at {} with {configurations} configurations", wording::event(event))
             });
             let reason = message!(
                 "{}undecided, because {limit} after {placed} of {total} operations were placed{}",

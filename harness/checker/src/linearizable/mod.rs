@@ -15,6 +15,7 @@ mod explain;
 mod frontier;
 mod judgement;
 mod model;
+mod overwritten;
 mod partition;
 mod portfolio;
 mod procedure;
@@ -115,6 +116,7 @@ impl<M: Model> Linearizable<M> {
         let model = &self.model;
         let mut judgement = Judgement::new(Verdict::Valid);
         judgement.detail("model", model.name());
+        judgement.detail("object", model.object());
         judgement.detail("algorithm", self.algorithm.name());
         let keys = match partition(model, operations) {
             Ok(keys) => keys,

@@ -92,6 +92,19 @@ pub fn files(folder: &str) -> Vec<PathBuf> {
     files
 }
 
+/// Replaces the expected reasons in a file. The expected verdict is never replaced.
+fn update(path: &std::path::Path, reasons: &[String]) {
+    let text = std::fs::read_to_string(path).unwrap();
+    let line = |line: &str| match line.split_once(':') {
+        Some(("because", _)) => String::new(),
+        Some(("expect", _)) => {
+            reasons.iter().fold(format!("{line}\n"), |text, why| text + "because: " + why + "\n")
+        }
+        _ => format!("{line}\n"),
+    };
+    std::fs::write(path, text.lines().map(line).collect::<String>()).unwrap();
+}
+
 /// Judges each history of a folder, and expects what its file says.
 pub fn assert_judged(folder: &str, checker: MakeChecker) {
     let mut wrong = Vec::new();
@@ -99,6 +112,9 @@ pub fn assert_judged(folder: &str, checker: MakeChecker) {
         let golden = parse(&std::fs::read_to_string(&path).unwrap());
         let judgement = judge(checker(&golden).as_ref(), golden.events.clone());
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();
+        if std::env::var_os("UPDATE_GOLDEN").is_some() && judgement.reasons() != golden.because {
+            update(&path, &judgement.reasons());
+        }
         if judgement.valid.to_string() != golden.expect || judgement.reasons() != golden.because {
             wrong.push(format!("{name}: {} {:#?}", judgement.valid, judgement.reasons()));
         }

@@ -33,7 +33,7 @@ pub enum Part {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         complete: Option<u64>,
     },
-    /// When something happened, by the index of an event: ` at event 7`. It is left out in a run.
+    /// When something happened, by the index of an event: ` (event 7)`. It is left out in a run.
     AtEvent(u64),
     /// An event by its index: `event 7`.
     Event(u64),
@@ -57,7 +57,7 @@ pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
         (Part::Events { .. } | Part::AtEvent(_), Some(_)) => String::new(),
         (Part::Events { invoke, complete: Some(complete) }, None) => format!(" (events {invoke}–{complete})"),
         (Part::Events { invoke, complete: None }, None) => format!(" (event {invoke})"),
-        (Part::AtEvent(index), None) => format!(" at event {index}"),
+        (Part::AtEvent(index), None) => format!(" (event {index})"),
         (Part::Event(index), _) => format!("event {index}"),
         (Part::Key(Value::String(name)), _) => format!("key {name}: "),
         (Part::Key(key), _) => format!("key {}: ", text::value(key)),

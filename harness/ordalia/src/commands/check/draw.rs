@@ -23,7 +23,7 @@ pub fn draw(
     if let Some(failed) = examination.first_failure(history)
         && let Some(shrunk) = checker.shrink(history, failed, &Budget::default())
     {
-        visualization.mark(&shrunk.proof);
+        visualization.mark(&shrunk);
     }
     let title = history_file.file_name().unwrap_or(history_file.as_os_str()).to_string_lossy().into_owned();
     let page = LinearizationPage {

@@ -1,0 +1,181 @@
+//! Finds the two or three operations that show a stale read.
+
+use super::{Call, Model, Task};
+
+/// The proof that a state was gone before a call began that observed it. Calls are named by their position in the task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Overwritten {
+    /// A call that left or observed another state, and completed before the stale call began.
+    pub by: usize,
+    /// The call that shows that the state was there before `by`: its write, or a read of it. Absent for the initial state.
+    pub after: Option<usize>,
+}
+
+/// Proves that the state which the call `stale` observed had been overwritten, if a few calls show this.
+///
+/// The model must know the state that each call leaves. A write is preferred as the proof, and then a read of a newer state.
+pub(super) fn overwritten<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    stale: usize,
+    state: &M::State,
+) -> Option<Overwritten> {
+    let search = Search { model, task, stale, state };
+    search
+        .by(|op| model.produces(op))
+        .or_else(|| search.by(|op| model.produces(op).or_else(|| model.observes(op))))
+}
+
+struct Search<'a, M: Model> {
+    model: &'a M,
+    task: &'a Task<M>,
+    stale: usize,
+    state: &'a M::State,
+}
+
+/// A call that shows another state: its invocation, and the earliest completion of it and the later ones, with that call.
+#[derive(Clone, Copy)]
+struct Other {
+    invoke: u64,
+    complete: u64,
+    call: usize,
+}
+
+impl<M: Model> Search<'_, M> {
+    /// Looks for a proof among the calls after which `leaves` knows the state. Every source of the stale state must have
+    /// been followed by one of them. The proof is that of the last source.
+    fn by(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Option<Overwritten> {
+        let others = self.others(leaves);
+        let first_after = |end: u64| others.get(others.partition_point(|other| other.invoke <= end));
+        let mut latest = None;
+        if *self.state == self.task.init {
+            latest = Some((others.first()?, None));
+        }
+        for (call, end) in self.sources()? {
+            let found = first_after(end)?;
+            if latest.is_none_or(|(known, _)| found.complete >= known.complete) {
+                latest = Some((found, Some(call)));
+            }
+        }
+        latest.map(|(other, after)| Overwritten { by: other.call, after })
+    }
+
+    /// The calls that show another state and completed before the stale call began, in order of invocation.
+    fn others(&self, leaves: impl Fn(&M::Op) -> Option<M::State>) -> Vec<Other> {
+        let began = self.task.calls[self.stale].invoke;
+        let other = |(call, one): (usize, &Call<M::Op>)| {
+            let complete = one.complete.filter(|complete| *complete < began)?;
+            (leaves(&one.op)? != *self.state).then_some(Other { invoke: one.invoke, complete, call })
+        };
+        let mut others: Vec<Other> = self.task.calls.iter().enumerate().filter_map(other).collect();
+        for at in (1..others.len()).rev() {
+            if others[at].complete < others[at - 1].complete {
+                others[at - 1] = Other { invoke: others[at - 1].invoke, ..others[at] };
+            }
+        }
+        others
+    }
+
+    /// For each write of the state that the stale call could have seen: a call that shows that it took effect, and the event
+    /// by which it had. `None` if one of them may take effect at any time.
+    fn sources(&self) -> Option<Vec<(usize, u64)>> {
+        let (calls, end) = (self.task.calls.iter().enumerate(), self.task.calls[self.stale].complete?);
+        let calls = calls.filter(|(at, call)| *at != self.stale && call.invoke <= end);
+        let is_state = |state: Option<M::State>| state.as_ref() == Some(self.state);
+        let completed = |(at, call): (usize, &Call<M::Op>)| Some((at, call.complete?));
+        let writes: Vec<_> =
+            calls.clone().filter(|(_, call)| is_state(self.model.produces(&call.op))).collect();
+        match writes[..] {
+            // Whoever saw the state has seen this write, even if its own outcome is unknown.
+            [write] if *self.state != self.task.init => {
+                let readers = calls.filter(|(_, call)| is_state(self.model.observes(&call.op)));
+                readers
+                    .chain([write])
+                    .filter_map(completed)
+                    .min_by_key(|(_, end)| *end)
+                    .map(|first| vec![first])
+            }
+            _ => writes.into_iter().map(completed).collect(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::{Operation, Outcome, Process, Value};
+
+    use crate::models::Register;
+    use crate::{Budget, Checker, Linearizable, View};
+
+    /// An operation between two events. Without an end, its outcome is unknown.
+    fn operation(f: &str, value: u64, invoke: u64, complete: Option<u64>) -> Operation {
+        Operation {
+            process: Process::Client(invoke),
+            f: f.into(),
+            key: None,
+            input: if f == "read" { Value::Null } else { value.into() },
+            output: value.into(),
+            outcome: complete.map_or(Outcome::Info, |_| Outcome::Ok),
+            error: None,
+            node: None,
+            invoked_ns: invoke,
+            intended_ns: None,
+            completed_ns: complete,
+            invoke_index: invoke,
+            complete_index: complete,
+        }
+    }
+
+    /// The kind of the finding, and its operations by their invocations.
+    fn found(operations: &[Operation]) -> (String, Vec<u64>) {
+        let seen = View { events: &[], operations: operations.into() };
+        let checker = Linearizable::new(Register::with_cas(Value::Null));
+        let mut finding = checker.judge(&seen, &Budget::default()).findings.remove(0);
+        finding.facts.operations.sort_unstable();
+        (finding.kind, finding.facts.operations)
+    }
+
+    #[test]
+    fn two_writes_and_the_read_show_a_stale_read() {
+        let writes = (1..=4).map(|value| operation("write", value, 2 * value, Some(2 * value + 1)));
+        let history: Vec<_> = writes.chain([operation("read", 2, 20, Some(21))]).collect();
+        assert_eq!(found(&history), ("stale-read".to_owned(), vec![4, 6, 20]));
+    }
+
+    #[test]
+    fn a_read_shows_that_a_write_of_unknown_outcome_took_effect() {
+        let history = [
+            operation("write", 1, 0, None),
+            operation("read", 1, 1, Some(2)),
+            operation("write", 2, 3, Some(4)),
+            operation("write", 3, 5, Some(6)),
+            operation("read", 1, 7, Some(8)),
+        ];
+        assert_eq!(found(&history), ("stale-read".to_owned(), vec![1, 3, 7]));
+    }
+
+    #[test]
+    fn a_read_of_a_newer_value_shows_that_the_old_one_was_gone() {
+        let history = [
+            operation("write", 1, 0, Some(1)),
+            operation("write", 2, 2, None),
+            operation("read", 2, 3, Some(4)),
+            operation("read", 1, 5, Some(6)),
+        ];
+        assert_eq!(found(&history), ("stale-read".to_owned(), vec![0, 3, 5]));
+    }
+
+    #[test]
+    fn a_read_proves_nothing_about_one_of_two_equal_writes() {
+        let history = [
+            operation("write", 1, 0, None),
+            operation("write", 1, 1, None),
+            operation("read", 1, 2, Some(3)),
+            operation("write", 2, 4, Some(5)),
+            operation("read", 1, 6, Some(7)),
+            operation("write", 3, 8, Some(9)),
+            operation("read", 1, 10, Some(11)),
+        ];
+        assert_eq!(found(&history).0, "not-linearizable");
+    }
+}
