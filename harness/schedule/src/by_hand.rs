@@ -26,7 +26,7 @@ impl Fault {
     /// Cuts some nodes off from the rest of a cluster of this size.
     pub fn cut(side: &[NodeId], nodes: u16) -> Self {
         let shape = if side.len() == 1 { PartitionShape::One } else { PartitionShape::Halves };
-        Partition { shape, links: around(side, nodes), mode: CutMode::Drop }.into()
+        Partition { shape, links: around(side, nodes), mode: CutMode::Drop, hub: None }.into()
     }
 
     /// Delays all messages from and to a node in a cluster of this size.

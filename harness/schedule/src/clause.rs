@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use ordalia_node::NodeId;
 
-use crate::label::{links_label, percent, sides};
+use crate::label::{isolated, links_label, percent, sides};
 use crate::{Injection, Link, LinkChange};
 
 /// `n2`, `n1 and n3`, `n1–n5`
@@ -23,15 +23,42 @@ fn named(nodes: &[NodeId]) -> String {
     }
 }
 
-fn were(nodes: &[NodeId], what: &str) -> String {
-    format!("{} {} {what}", named(nodes), if nodes.len() == 1 { "was" } else { "were" })
+/// What the words of a clause depend on, apart from the fault.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Surroundings<'a> {
+    /// All nodes of the cluster. It may be empty if they are not known.
+    pub nodes: &'a [NodeId],
+    /// The leader when the fault began, if there was one.
+    pub leader: Option<NodeId>,
 }
 
-fn of_links(links: &[Link], change: LinkChange) -> String {
+impl Surroundings<'_> {
+    /// `the leader n2 was killed`, `n1 and n3 were killed`
+    fn were(&self, nodes: &[NodeId], what: &str) -> String {
+        match nodes {
+            [one] if Some(*one) == self.leader => format!("the leader {one} was {what}"),
+            [one] => format!("{one} was {what}"),
+            _ => format!("{} were {what}", named(nodes)),
+        }
+    }
+
+    /// The clause for nodes of which no two reach each other. If one other node is left, it is the hub of a star.
+    fn star(&self, isolated: &[NodeId]) -> String {
+        match self.nodes.iter().filter(|node| !isolated.contains(node)).collect::<Vec<_>>()[..] {
+            [hub] => format!("all links were cut except those of {hub}"),
+            _ => self.were(isolated, "cut off from each other"),
+        }
+    }
+}
+
+fn of_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>) -> String {
+    if let (LinkChange::Cut(_), Some(isolated)) = (change, isolated(links)) {
+        return around.star(&isolated);
+    }
     let what = match (change, sides(links)) {
         (LinkChange::Cut(_), Some((mut sides, true))) => {
             sides.sort_by_key(Vec::len);
-            return were(&sides[0], &format!("cut off from {}", named(&sides[1])));
+            return around.were(&sides[0], &format!("cut off from {}", named(&sides[1])));
         }
         (LinkChange::Cut(_), Some(([from, to], false))) => {
             return format!("messages from {} did not reach {}", named(&from), named(&to));
@@ -50,18 +77,18 @@ fn of_links(links: &[Link], change: LinkChange) -> String {
 
 impl Injection {
     /// What it did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
-    pub fn clause(&self) -> String {
+    pub fn clause(&self, around: &Surroundings<'_>) -> String {
         match self {
-            Injection::Kill(nodes) => were(nodes, "killed"),
-            Injection::Pause(nodes) => were(nodes, "paused"),
-            Injection::CutClients(nodes) => were(nodes, "cut off from the clients"),
-            Injection::Crash { nodes, .. } => were(nodes, "killed in the middle of a step"),
+            Injection::Kill(nodes) => around.were(nodes, "killed"),
+            Injection::Pause(nodes) => around.were(nodes, "paused"),
+            Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
+            Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
             Injection::Lie { nodes, strategy } => {
                 format!("{} lied ({strategy:?})", named(nodes)).to_lowercase()
             }
             Injection::Clock { nodes, .. } => format!("{} had a wrong clock", named(nodes)),
             Injection::Disk { nodes, .. } => format!("{} had a faulty disk", named(nodes)),
-            Injection::Links { links, change } => of_links(links, *change),
+            Injection::Links { links, change } => of_links(links, *change, around),
         }
     }
 }
@@ -69,13 +96,18 @@ impl Injection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Fault, Roles};
+    use crate::links::all_links;
+    use crate::{CutMode, Fault, Roles};
 
     #[test]
     fn a_clause_names_the_nodes() {
         let all = NodeId::all(5);
-        assert_eq!(Injection::Kill(all.clone()).clause(), "n1–n5 were killed");
+        let around = Surroundings { nodes: &all, leader: Some(all[0]) };
+        assert_eq!(Injection::Kill(all.clone()).clause(&around), "n1–n5 were killed");
         let cut = Fault::cut(&all[2..3], 5).resolve(&Roles::default(), &all).unwrap();
-        assert_eq!(cut.clause(), "n3 was cut off from n1, n2, n4 and n5");
+        assert_eq!(cut.clause(&around), "n3 was cut off from n1, n2, n4 and n5");
+        assert_eq!(Injection::Pause(vec![all[0]]).clause(&around), "the leader n1 was paused");
+        let star = Injection::Links { links: all_links(&all[..4]), change: LinkChange::Cut(CutMode::Drop) };
+        assert_eq!(star.clause(&around), "all links were cut except those of n5");
     }
 }

@@ -57,7 +57,7 @@ mod tests {
     use crate::{Clock, CutMode, Disk, DiskFault, Kill, Link, LinkChange, Partition, PartitionShape};
 
     fn cut_leader(links: Vec<Link>) -> Fault {
-        Fault::from(Partition { shape: PartitionShape::Leader, links, mode: CutMode::Drop })
+        Fault::from(Partition { shape: PartitionShape::Leader, links, mode: CutMode::Drop, hub: None })
     }
 
     #[test]

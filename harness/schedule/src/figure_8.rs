@@ -67,7 +67,7 @@ fn join(groups: &[&[NodeId]]) -> Vec<NodeId> {
 }
 
 fn partition(shape: PartitionShape, links: Vec<Link>) -> Partition {
-    Partition { shape, links, mode: CutMode::Drop }
+    Partition { shape, links, mode: CutMode::Drop, hub: None }
 }
 
 impl Script<'_> {

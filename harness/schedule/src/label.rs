@@ -40,7 +40,7 @@ pub(crate) fn sides_label(cut: &[Link]) -> String {
             format!("{} {} {}", names(&near), if is_mutual { "|" } else { "-x->" }, names(&far))
         }
         None if cut.is_empty() => "nothing".to_owned(),
-        None => pairs_label(&cut.iter().copied().collect()),
+        None => among(cut),
     }
 }
 
@@ -77,7 +77,7 @@ pub(crate) fn links_label(links: &[Link]) -> String {
     }
     match center(links) {
         Some(node) => format!("links of {node}"),
-        None => pairs_label(&sorted),
+        None => among(links),
     }
 }
 
@@ -100,6 +100,20 @@ pub(crate) fn center(links: &[Link]) -> Option<NodeId> {
     })
 }
 
+/// The nodes of these links, if they are at least three and the links are all those among them.
+pub(crate) fn isolated(links: &[Link]) -> Option<Vec<NodeId>> {
+    let (nodes, sorted) = (mentioned(links), BTreeSet::from_iter(links.iter().copied()));
+    (nodes.len() >= 3 && sorted.into_iter().eq(all_links(&nodes))).then_some(nodes)
+}
+
+/// Links that have no sides and no center: `among n1 n2 n4`, or each pair.
+fn among(links: &[Link]) -> String {
+    isolated(links).map_or_else(
+        || pairs_label(&links.iter().copied().collect()),
+        |nodes| format!("among {}", names(&nodes)),
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -117,7 +131,7 @@ mod tests {
     }
 
     fn partition(shape: PartitionShape, links: Vec<Link>) -> String {
-        Fault::from(Partition { shape, links, mode: CutMode::Drop }).label(None)
+        Fault::from(Partition { shape, links, mode: CutMode::Drop, hub: None }).label(None)
     }
 
     #[test]
@@ -153,8 +167,12 @@ mod tests {
 
     #[test]
     fn a_leader_partition_names_the_leader_once_known() {
-        let fault =
-            Fault::from(Partition { shape: PartitionShape::Leader, links: vec![], mode: CutMode::Drop });
+        let fault = Fault::from(Partition {
+            shape: PartitionShape::Leader,
+            links: vec![],
+            mode: CutMode::Drop,
+            hub: None,
+        });
         assert_eq!(fault.label(None), "partition leader");
         let resolved = fault.resolve(&roles(node(3)), &NodeId::all(5));
         assert_eq!(fault.label(resolved.as_ref()), "partition leader (n3)");
@@ -197,5 +215,18 @@ mod tests {
         assert_eq!(replay.label(None), "replay 5% links of n2");
         let odd = Fault::from(Reorder { links: one_way(&[node(1)], &[node(4)]), probability: 0.125 });
         assert_eq!(odd.label(None), "reorder 12.5% n1→n4");
+    }
+
+    #[test]
+    fn a_star_is_named_by_its_hub() {
+        let nodes = NodeId::all(9);
+        let star = |hub| Partition {
+            shape: PartitionShape::Star,
+            links: all_links(&nodes[1..]),
+            mode: CutMode::Drop,
+            hub,
+        };
+        assert_eq!(Fault::from(star(Some(nodes[0]))).label(None), "partition star around n1");
+        assert_eq!(Fault::from(star(None)).label(None), "partition star: among n2 n3 n4 n5 n6 n7 n8 n9");
     }
 }

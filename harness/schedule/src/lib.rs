@@ -39,6 +39,7 @@ mod subject;
 mod table;
 
 pub use check::{SizeMismatch, ValidationError};
+pub use clause::Surroundings;
 pub use cluster_view::{ClusterView, Leader, is_new_leader};
 pub use families::*;
 pub use file::ScheduleError;

@@ -114,7 +114,7 @@ impl Script<'_> {
         let order = self.rng.shuffled(self.nodes);
         let (candidates, voters) = order.split_at(2);
         let for_ms = self.rng.between(1600, 1900);
-        let cut = |shape, links| Partition { shape, links, mode: CutMode::Drop };
+        let cut = |shape, links| Partition { shape, links, mode: CutMode::Drop, hub: None };
         self.add(at_ms, for_ms, cut(PartitionShape::One, all_links(candidates)));
         self.add(at_ms, for_ms, cut(PartitionShape::Star, all_links(voters)));
         let (links, delay_ms) = (both_ways(candidates, voters), self.rng.between(110, 135));

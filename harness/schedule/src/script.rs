@@ -34,6 +34,6 @@ impl Script<'_> {
 
     pub(crate) fn cut(&mut self, at_ms: u64, for_ms: u64, shape: PartitionShape) {
         let links = shape.cut(self.nodes, self.rng);
-        self.add(at_ms, for_ms, Partition { shape, links, mode: CutMode::Drop });
+        self.add(at_ms, for_ms, Partition { shape, links, mode: CutMode::Drop, hub: None });
     }
 }

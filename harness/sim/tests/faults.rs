@@ -173,7 +173,7 @@ fn some_messages_arrive_again_at_the_end_of_a_replay() {
 #[test]
 fn a_cut_can_begin_between_a_message_and_its_answer() {
     let links = vec![Link { from: N2, to: N1 }];
-    let cut = Partition { shape: PartitionShape::OneWay, links, mode: CutMode::Drop };
+    let cut = Partition { shape: PartitionShape::OneWay, links, mode: CutMode::Drop, hub: None };
     let run = run(vec![TimedFault::new(500, 2_000, cut).on(TimedFault::MESSAGE, 0)]);
     let at = run.trace.iter().position(|event| matches!(event.what, Happened::Fault { .. })).unwrap();
     assert!(

@@ -10,7 +10,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::family::{Family, FamilyInfo, Trait, Variant, swept, weighted};
-use crate::label::{center, sides_label};
+use crate::label::{center, isolated, sides_label};
 use crate::links::{all_links, both_ways, one_way};
 use crate::parts::union;
 use crate::rng::Rng;
@@ -28,6 +28,9 @@ pub struct Partition {
     /// Whether messages are held or connections are reset.
     #[serde(default)]
     pub mode: CutMode,
+    /// The node that reaches all others in a [`PartitionShape::Star`]. It only names the fault; `links` says what is cut.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hub: Option<NodeId>,
 }
 
 /// The shape of a partition. `links` lists the links that are cut.
@@ -97,7 +100,9 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
         let within = draw.divided(min_nodes);
         let links = shape.cut(&within, &mut draw.rng);
         let mode = if draw.rng.one_in(5) { CutMode::Reject } else { CutMode::Drop };
-        Partition { shape, links, mode }.into()
+        let is_free = |node: &NodeId| links.iter().all(|link| link.from != *node);
+        let hub = within.iter().copied().find(is_free).filter(|_| shape == PartitionShape::Star);
+        Partition { shape, links, mode, hub }.into()
     },
 };
 
@@ -126,6 +131,9 @@ impl Family for Partition {
             Some(Injection::Links { links, .. }) => links,
             _ => &self.links,
         };
+        if let Some(hub) = self.hub.filter(|hub| isolated(cut).is_some_and(|nodes| !nodes.contains(hub))) {
+            return format!("partition star around {hub}");
+        }
         match (self.shape, center(cut)) {
             (PartitionShape::Leader, _) if cut.is_empty() => "partition leader".to_owned(),
             (PartitionShape::Leader, Some(leader)) => format!("partition leader ({leader})"),
