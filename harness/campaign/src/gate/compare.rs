@@ -17,6 +17,8 @@ pub enum Concern {
     NewFinding {
         /// The cell.
         cell: String,
+        /// The name of the target in that cell.
+        target: String,
         /// The finding.
         finding: Finding,
         /// The number of runs of the cell.
@@ -194,7 +196,12 @@ impl GateReport {
                         violated.extend(&finding.seeds);
                     }
                     let (finding, runs) = (finding.clone(), ran.runs.len());
-                    self.concerns.push(Concern::NewFinding { cell: cell.clone(), finding, runs });
+                    self.concerns.push(Concern::NewFinding {
+                        cell: cell.clone(),
+                        target: ran.cell.cell.plan.target.clone(),
+                        finding,
+                        runs,
+                    });
                 }
             }
         }

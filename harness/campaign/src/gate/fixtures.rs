@@ -93,5 +93,5 @@ pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
     let first = First { seed: 7, why: why.to_owned(), repeat, folder: None };
     let (checker, verdict) = (checker.to_owned(), Verdict::Invalid);
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
-    Concern::NewFinding { cell: cell.to_owned(), finding, runs: 3 }
+    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, runs: 3 }
 }

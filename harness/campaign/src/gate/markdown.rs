@@ -58,9 +58,8 @@ pub fn markdown(report: &GateReport) -> String {
 /// The concerns. What one checker has found in several cells of one target is together.
 fn groups(report: &GateReport) -> Vec<Vec<&Concern>> {
     let kind = |concern: &Concern| {
-        // The name of a cell begins with its mode and its target.
-        let target = concern.cell().split(' ').nth(1).map(str::to_owned);
-        matches!(concern, Concern::NewFinding { .. }).then(|| (target, Words::of(concern).title))
+        let Concern::NewFinding { target, finding, .. } = concern else { return None };
+        Some((target.clone(), finding.checker.clone(), finding.verdict))
     };
     let mut groups: Vec<Vec<&Concern>> = Vec::new();
     for concern in &report.concerns {

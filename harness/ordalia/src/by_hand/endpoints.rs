@@ -58,14 +58,13 @@ async fn client_request(State((operator, node)): Node, headers: HeaderMap, body:
         Ok(Done::Completed(event)) => event,
         other => return refusal(StatusCode::BAD_REQUEST, &other.err().unwrap_or_default()),
     };
+    let is_refusal = event.is_answer();
     let why = event.error.map(|error| error.to_string()).unwrap_or_default();
     match event.kind {
         EventType::Ok => {
             answer(StatusCode::OK, &json!({"success": true, "key": event.key, "value": event.value}))
         }
-        EventType::Fail if why.starts_with("precondition") || why.starts_with("key-") => {
-            refusal(StatusCode::CONFLICT, &why)
-        }
+        EventType::Fail if is_refusal => refusal(StatusCode::CONFLICT, &why),
         EventType::Fail => refusal(StatusCode::SERVICE_UNAVAILABLE, &why),
         _ => refusal(StatusCode::GATEWAY_TIMEOUT, &format!("it may or may not take effect: {why}")),
     }

@@ -64,6 +64,9 @@ fn check(catalog: &Catalog, run: &RunFolder) -> Outcome {
     Ok(Some(valid))
 }
 
+/// The kinds of error with which a client says that it could not connect.
+const UNREACHABLE: [&str; 3] = ["connection-refused", "connect-timeout", "connect-failed"];
+
 fn completed(event: &Event) -> Outcome {
     let (node, why) = (
         event.node.as_deref().unwrap_or_default(),
@@ -77,7 +80,9 @@ fn completed(event: &Event) -> Outcome {
             (event.value.as_str().map_or_else(exact, str::to_owned), Verdict::Valid)
         }
         EventType::Ok => (format!("ok, at {node}"), Verdict::Valid),
-        EventType::Fail if why.starts_with("connect") => {
+        EventType::Fail
+            if event.error.as_ref().is_some_and(|error| UNREACHABLE.contains(&error.kind.as_str())) =>
+        {
             (format!("failed, because {node} is down: {why}"), Verdict::Invalid)
         }
         EventType::Fail => (format!("failed at {node}: {why}"), Verdict::Invalid),

@@ -1,6 +1,7 @@
 //! The lists of runs, campaigns and comparisons. Only the files of the rows on one page are read.
 
 use maud::{Markup, html};
+use ordalia_record::TargetSettings;
 use ordalia_record::{FolderLock, folders, read_json};
 use ordalia_verdict::Verdict;
 use ordalia_verdict::text::{many, shorten};
@@ -66,7 +67,7 @@ fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
         td { (pill(state(site, run))) }
         @if let Some(row) = row {
             td {
-                (link(&bugs_first(&row.target)))
+                (link(&bugs_first(&row.settings)))
                 div.quiet { (row.workload) ", " (many(row.nodes, "node")) @if row.simulated { ", simulated" } }
                 @if let Some(story) = story(site, run) { div { (shorten(&story.happened, 140)) } div.quiet { "Fault: " (shorten(&story.fault, 120)) } }
             }
@@ -82,10 +83,10 @@ fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
 }
 
 /// A long title is cut, and the planted bugs matter more than the options.
-fn bugs_first(target: &str) -> String {
-    let mut parts: Vec<&str> = target.split(" --").collect();
-    parts[1..].sort_by_key(|part| !part.starts_with("bug "));
-    parts.join(" --")
+fn bugs_first(target: &TargetSettings) -> String {
+    let bugs = target.bugs.iter().map(|bug| format!(" --bug {bug}"));
+    let options = target.options.iter().map(|(name, value)| format!(" --{name} {value}"));
+    std::iter::once(target.name.clone()).chain(bugs).chain(options).collect()
 }
 
 pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_record::{RecordError, RunInfo, each_line, folders, read_json};
+use ordalia_record::{RecordError, RunInfo, TargetSettings, each_line, folders, read_json};
 use serde::{Deserialize, Serialize};
 
 use crate::exit::Failure;
@@ -43,6 +43,9 @@ pub struct Row {
     pub started: String,
     /// The target with its options and planted bugs, as on the command line.
     pub target: String,
+    /// The name of the target, its options and its planted bugs, each apart.
+    #[serde(skip)]
+    pub settings: TargetSettings,
     /// The workload.
     pub workload: String,
     /// The seed.
@@ -120,6 +123,7 @@ impl StoredRun {
             run: self.name.clone(),
             started: info.started.clone(),
             target: target_of(&info.target).target_words(),
+            settings: info.target.clone(),
             workload: info.workload,
             seed: info.seed,
             nodes: info.nodes,

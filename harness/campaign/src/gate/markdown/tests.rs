@@ -25,7 +25,9 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
 fn the_summary_is_short() {
     let mut found = GateReport::default();
     found.concerns.extend(
-        (0..50).map(|nth| new_violation(&format!("sim t{nth}"), "linearizable", &"why ".repeat(5000))),
+        (0..50).map(|nth| {
+            new_violation(&format!("sim t{nth}"), &format!("checker-{nth}"), &"why ".repeat(5000))
+        }),
     );
     let text = markdown(&found);
     assert!(text.len() < 8000 && text.contains("… and 40 more."), "{}", text.len());
