@@ -132,7 +132,9 @@ impl<S: StateMachine> Stored<S> {
             return Err(format!("expected a term of at least {}, found {term}", self.term));
         }
         if term == self.term && self.voted_for.is_some() && vote != self.voted_for {
-            return Err(format!("a second vote in term {term}: {vote:?} after {:?}", self.voted_for));
+            let [first, second] =
+                [self.voted_for, vote].map(|vote| vote.map_or("nobody".to_owned(), |node| node.to_string()));
+            return Err(format!("a second vote in term {term}: {second} after {first}"));
         }
         self.term = term;
         self.voted_for = vote;

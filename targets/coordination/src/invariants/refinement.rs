@@ -8,7 +8,7 @@ use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
 use ordalia_raft::message::{Entry, Proposal, SessionId};
 use ordalia_raft::{Raft, StateMachine};
 
-use super::specification::{Notices, Specification, agrees, same};
+use super::specification::{Notices, Specification, agrees, outcome, same, shown};
 use crate::tree::Changes;
 use crate::tree::command::Command;
 use crate::{Ensemble, Tree};
@@ -96,7 +96,9 @@ impl Replica {
         let reply = self.twin.apply(&proposal.command);
         let reply = raft.response_to(proposal).unwrap_or(&reply);
         if !agrees(reply, &expected) {
-            return Err(format!("{action:?} returned {reply:?}, not {expected:?}"));
+            let found = outcome(reply.as_ref().map_err(|refusal| refusal.code));
+            let expected = outcome(expected.as_ref().map_err(|code| *code));
+            return Err(format!("the command {} returned {found}, not {expected}", shown(action)));
         }
         let (found, expected) = (notices(self.twin.take_changes()), &self.state.notices);
         same("the list of changed nodes", &found.changed_paths, &expected.changed_paths)
@@ -105,7 +107,7 @@ impl Replica {
             })
             .and_then(|()| same("the list of new sessions", &found.opened, &expected.opened))
             .and_then(|()| same("the list of ended sessions", &found.ended, &expected.ended))
-            .map_err(|difference| format!("after the command {action:?} {difference}"))
+            .map_err(|difference| format!("after the command {} {difference}", shown(action)))
     }
 }
 

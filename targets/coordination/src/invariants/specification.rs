@@ -11,6 +11,7 @@ use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
     Change, CoordinationAnswer as Answer, CreateMode, Event, SessionNumber, Stat, WatchMode, WriteOp, Zxid,
 };
+use serde::Serialize;
 
 use crate::Tree;
 use crate::tree::command::{Action, Query, Reply, View, Writer};
@@ -199,7 +200,12 @@ impl Specification {
         same("the number of sessions", &tree.sessions().len(), &self.sessions.len())?;
         for (path, view) in self.nodes.keys().flat_map(|path| [(path, View::Data), (path, View::Children)]) {
             let found = tree.query(&Query::Read(view, path.clone())).map_err(|refusal| refusal.code);
-            same(path, &found, &self.read(view, path))?;
+            let expected = self.read(view, path);
+            if found != expected {
+                let [found, expected] =
+                    [found, expected].map(|result| outcome(result.as_ref().map_err(|code| *code)));
+                return Err(format!("a read of {path} returns {found}, not {expected}"));
+            }
         }
         self.sessions.iter().try_for_each(|(number, session)| {
             session.compare(*number, tree).map_err(|difference| format!("in session {number} {difference}"))
@@ -236,12 +242,22 @@ impl Session {
     }
 }
 
-pub(super) fn same<T: PartialEq + std::fmt::Debug>(
-    what: &str,
-    found: &T,
-    expected: &T,
-) -> Result<(), String> {
-    if found == expected { Ok(()) } else { Err(format!("{what} is {found:?}, not {expected:?}")) }
+pub(super) fn same<T: PartialEq + Serialize>(what: &str, found: &T, expected: &T) -> Result<(), String> {
+    if found == expected {
+        Ok(())
+    } else {
+        Err(format!("{what} is {}, not {}", shown(found), shown(expected)))
+    }
+}
+
+/// A value as JSON, in the form in which clients see it.
+pub(super) fn shown(value: &impl Serialize) -> String {
+    serde_json::to_string(value).unwrap_or_default()
+}
+
+/// An answer as JSON, or the name of the error with which a request is refused.
+pub(super) fn outcome<T: Serialize>(result: Result<&T, ErrorCode>) -> String {
+    result.map_or_else(|code| format!("the error {}", code.name()), shown)
 }
 
 fn check_syntax(path: &str) -> Result<(), ErrorCode> {

@@ -111,8 +111,9 @@ fn compare(index: u64, new: &Known, first: &Known) -> Result<(), Violation> {
     }
     if *after_term != first.after_term {
         let (other, found) = (first.node, first.after_term);
+        let same = if other == *node { "it had before".to_owned() } else { other.to_string() };
         return INFO.violated(format!(
-            "at index {index} of term {term}, {node} has the same entry as {other}, but the entry before it is of term {after_term} and not of term {found}"
+            "at index {index} of term {term}, {node} has the same entry as {same}, but the entry before it is of term {after_term} and not of term {found}"
         ));
     }
     Ok(())

@@ -229,6 +229,13 @@ fn check_standing<S: StateMachine>(
     };
     let asked =
         step.sent().filter(|(_, sent)| matches!(sent, Message::RequestVote(sent) if *sent == request));
-    ensure!(ROLES, asked.count() == step.raft.peers.len(), "did not send {request:?} to all peers");
+    ensure!(
+        ROLES,
+        asked.count() == step.raft.peers.len(),
+        "did not ask all peers for their vote in term {}, with its last index {} of term {}",
+        request.term,
+        request.last_index,
+        request.last_term
+    );
     Ok(())
 }
