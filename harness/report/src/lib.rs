@@ -16,12 +16,14 @@
 mod bands;
 mod campaign;
 mod comparison;
+mod debug_text;
 pub mod drawing;
 mod finding;
 pub mod format;
 mod isolation;
 mod linearization;
 mod load;
+mod logs;
 mod names;
 mod packing;
 mod page;

@@ -6,6 +6,7 @@ use std::path::Path;
 use ordalia_verdict::TestVerdict;
 use serde_json::Value;
 
+use crate::finding::Explanation;
 use crate::format::{self, one_line};
 use crate::load::{Loaded, number};
 use crate::quantiles::Basis;
@@ -14,7 +15,8 @@ use crate::statistics;
 /// The whole text.
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Path) -> String {
     let mut lines = Vec::new();
-    verdict(loaded, &mut lines);
+    let explanation = Explanation::of(loaded);
+    verdict(loaded, explanation.as_ref(), &mut lines);
     lines.extend(isolation(loaded));
     let counts = statistics::counts(loaded.clients());
     lines.push(format!(
@@ -46,7 +48,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
         lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
-    if let Some(finding) = crate::finding::Explanation::of(loaded) {
+    if let Some(finding) = explanation {
         lines.push(format!("\nfinding     INVALID\n{}", crate::Story::of(&finding, reporter)));
     }
     if let Some(minimal) = &loaded.minimal {
@@ -57,21 +59,27 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
 }
 
 /// The verdict, then the reasons of every checker, the worst first.
-fn verdict(loaded: &Loaded, lines: &mut Vec<String>) {
+fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut Vec<String>) {
     let Some(verdict) = &loaded.verdict else {
         lines.push("verdict     none: the run was not judged".to_owned());
         return;
     };
     lines.push(format!("verdict     {}", verdict.valid.to_string().to_uppercase()));
     for (name, judgement) in by_severity(verdict) {
-        // Each node reports the same invariant, with the same long explanation.
+        let head = format!("  {name} ({})", judgement.valid);
+        let is_told = explanation.filter(|told| told.checker == name);
+        lines.extend(
+            is_told.map(|told| format!("{head}: see the finding below ({})", one_line(&told.finding.kind))),
+        );
+        let reasons = explanation.map_or_else(|| judgement.reasons(), |told| told.other_reasons(judgement));
+        if reasons.is_empty() && is_told.is_none() && !judgement.findings.is_empty() {
+            lines.push(format!("{head}: the same finding"));
+        }
+        // Each node reports the same invariant in nearly the same words.
         let is_invariant =
             loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);
-        let reasons = judgement.reasons();
-        let shown = if is_invariant { 1 } else { reasons.len() };
-        for reason in reasons.iter().take(shown) {
-            lines.push(format!("  {name} ({}): {}", judgement.valid, one_line(reason)));
-        }
+        let shown = if is_invariant { usize::from(is_told.is_none()) } else { reasons.len() };
+        lines.extend(reasons.iter().take(shown).map(|reason| format!("{head}: {}", one_line(reason))));
         if reasons.len() > shown {
             lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
         }

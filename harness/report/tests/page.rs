@@ -166,7 +166,11 @@ fn the_summary_has_verdict_latency_recovery_and_report() {
     let run = synthetic::write(folder.path());
     let text = Reporter::default().summary(&run);
     let starts: Vec<&str> = text.lines().map(|line| line.split("  ").next().unwrap()).collect();
-    assert!(text.starts_with("verdict     INVALID\n  linearizable (invalid): key k"), "{text}");
+    assert!(
+        text.starts_with("verdict     INVALID\n  linearizable (invalid): see the finding below"),
+        "{text}"
+    );
+    assert_eq!(text.matches("had been overwritten").count(), 1, "{text}");
     for line in ["operations", "latency", "recovery", "report"] {
         assert!(starts.contains(&line), "{text}");
     }

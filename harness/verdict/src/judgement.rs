@@ -1,5 +1,7 @@
 //! The result of one checker, and its form in `verdict.json`.
 
+use std::collections::BTreeSet;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -54,11 +56,25 @@ impl Judgement {
         self.findings.iter().find(|finding| finding.valid == self.valid).or(self.findings.first())
     }
 
-    /// The findings as sentences, for people. Findings that were only counted have one sentence for each kind.
+    /// The findings as sentences, for people. Each sentence is there once, and so is what all findings have in common.
+    /// Findings that were only counted have one sentence for each kind.
     pub fn reasons(&self) -> Vec<String> {
-        let more = |one: &Finding| format!("{} more of this kind: {}", one.omitted, one.kind);
-        let sentences = |one: &Finding| [Some(one.to_string()), (one.omitted > 0).then(|| more(one))];
-        self.findings.iter().flat_map(sentences).flatten().collect()
+        self.reasons_without(None)
+    }
+
+    /// The [reasons](Self::reasons) without the sentence of a finding that is shown elsewhere.
+    pub fn reasons_without(&self, shown: Option<&Finding>) -> Vec<String> {
+        let (mut reasons, mut said) = (Vec::new(), BTreeSet::from_iter(shown.map(Finding::sentence)));
+        for finding in &self.findings {
+            let (is_first, sentence) = (said.is_empty(), finding.sentence());
+            if said.insert(sentence.clone()) {
+                reasons.push(if is_first { finding.to_string() } else { sentence });
+            }
+            if finding.omitted > 0 {
+                reasons.push(format!("{} more of this kind: {}", finding.omitted, finding.kind));
+            }
+        }
+        reasons
     }
 
     /// The kinds of the violations, each once, in the order of the findings.
@@ -169,6 +185,19 @@ mod tests {
         assert_eq!(judgement.details["places"], json!([{"round": 3}]));
         let old = json!({"valid": "unknown", "reasons": ["nothing was read"]});
         assert_eq!(Judgement::deserialize(old).unwrap().reasons(), ["nothing was read"]);
+    }
+
+    #[test]
+    fn a_sentence_and_a_rule_are_said_once() {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        for text in ["n1 voted twice", "n1 voted twice", "n2 voted twice"] {
+            judgement.add(Finding {
+                rule: Some("nodes vote once".to_owned()),
+                ..Finding::violation("vote", "twice", text)
+            });
+        }
+        assert_eq!(judgement.reasons(), ["n1 voted twice; expected that nodes vote once", "n2 voted twice"]);
+        assert_eq!(judgement.reasons_without(judgement.main_finding()), ["n2 voted twice"]);
     }
 
     #[test]

@@ -32,17 +32,17 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     },
     CheckerInfo {
         name: "monotonic-at-node",
-        about: "if promised: a node never returns less than it has read or written",
+        about: "a node never returns less than it has read or written, if the target promises this",
         make: |_| Box::new(Promised(Guarantee::Monotonic)),
     },
     CheckerInfo {
         name: "regular",
-        about: "if promised: no read returns a value that was overwritten before it began",
+        about: "no read returns a value that was overwritten before it began, if the target promises this",
         make: |_| Box::new(Promised(Guarantee::Regular)),
     },
     CheckerInfo {
         name: "atomic",
-        about: "if promised: reads and writes are linearizable",
+        about: "reads and writes are linearizable, if the target promises this",
         make: |_| Box::new(Promised(Guarantee::Atomic)),
     },
 ];

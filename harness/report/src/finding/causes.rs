@@ -1,7 +1,7 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_schedule::Injection;
+use ordalia_schedule::{Injection, Surroundings};
 use serde::Deserialize;
 
 use super::{Explanation, end};
@@ -19,9 +19,12 @@ impl<'a> Explanation<'a> {
             .collect()
     }
 
-    /// All earlier faults if they are few. Otherwise those that overlap it, or the last one before it. The most likely cause is first.
+    /// The faults that can have caused it. The most likely cause is first.
+    ///
+    /// Of a real run or of many faults, only those are shown that overlap it, or else the last one before it.
     pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
         let mut faults = self.earlier_faults();
+        faults.retain(|fault| self.finding.can_be_caused_by(fault));
         let healed = |fault: &FaultWindow| fault.end_ns.unwrap_or(u64::MAX);
         let since = faults.iter().map(|fault| healed(fault)).max().unwrap_or(0).min(self.start_ns);
         if faults.len() > MOST_FAULTS || !self.loaded.info.as_ref().is_some_and(|info| info.simulated) {
@@ -46,19 +49,7 @@ impl<'a> Explanation<'a> {
     pub fn cause(&self) -> String {
         let faults = self.faults();
         if faults.is_empty() {
-            let later = |fault: &FaultWindow| {
-                format!(
-                    "None until then. The first came at {}: {}.",
-                    format::time(fault.start_ns),
-                    self.clause(fault)
-                )
-            };
-            return self
-                .loaded
-                .windows
-                .iter()
-                .find(|fault| fault.start_ns > self.end_ns)
-                .map_or("None: no fault was injected.".to_owned(), later);
+            return self.no_cause();
         }
         let (over, current): (Vec<_>, Vec<_>) = faults.into_iter().partition(|fault| self.is_over(fault));
         let before = if current.is_empty() { "" } else { "Earlier, " };
@@ -87,13 +78,32 @@ impl<'a> Explanation<'a> {
 
     pub(super) fn clause(&self, fault: &FaultWindow) -> String {
         let mut records = self.loaded.faults.iter().filter(|record| record.fault == fault.fault);
-        let clause = records
-            .find_map(|record| Injection::deserialize(&record.resolved).ok())
-            .map(|injection| injection.clause());
-        let clause = clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label));
-        let is_of_leader = |leader: &String| clause.starts_with(&format!("{leader} was "));
-        let leader = self.leader_at(fault.start_ns).map(|(node, _)| node.to_string()).filter(is_of_leader);
-        format::shorten(&format!("{}{clause}", if leader.is_some() { "the leader " } else { "" }), 110)
+        let (nodes, leader) = (self.loaded.nodes(), self.leader_at(fault.start_ns).map(|(node, _)| node));
+        let injection = records.find_map(|record| Injection::deserialize(&record.resolved).ok());
+        let clause = injection.map(|injection| injection.clause(&Surroundings { nodes: &nodes, leader }));
+        format::shorten(&clause.unwrap_or_else(|| format!("the fault “{}” was in force", fault.label)), 110)
+    }
+
+    /// The sentence for a finding that no fault can have caused.
+    fn no_cause(&self) -> String {
+        let earlier = self.earlier_faults();
+        if let Some(healed) = earlier.iter().filter_map(|fault| fault.end_ns).max() {
+            let (number, gap) = (
+                format::many(earlier.len(), "fault"),
+                format::duration(self.start_ns.saturating_sub(healed)),
+            );
+            return format!(
+                "None while this happened. The run had {number} before; the last was healed {gap} earlier."
+            );
+        }
+        match self.loaded.windows.iter().find(|fault| fault.start_ns > self.end_ns) {
+            Some(first) => format!(
+                "None until then. The first came at {}: {}.",
+                format::time(first.start_ns),
+                self.clause(first)
+            ),
+            None => "None: no fault was injected.".to_owned(),
+        }
     }
 
     /// What is left of a fault that is over.

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use ordalia_node::{NodeId, Status};
-use ordalia_record::{Happened, LogMark, last_lines, read_json_lines};
+use ordalia_record::Happened;
 use ordalia_schedule::{ClusterView, Leader};
 
 use super::Explanation;
 use crate::format;
+use crate::logs::Logs;
 use crate::page::scrolling;
 
 /// The lines of each node at each moment, and the messages.
@@ -37,8 +38,7 @@ impl Explanation<'_> {
         let (mut moments, mut nodes) = (vec![self.start_ns, self.end_ns], self.nodes());
         moments.dedup();
         nodes.extend(moments.iter().filter_map(|at| Some(self.leader_at(*at)?.0)));
-        let marks =
-            read_json_lines(&self.loaded.root.join(LogMark::FILE), "the length of a log").unwrap_or_default();
+        let files = Logs::of(self.loaded);
         let role = |status: &Status| {
             format!("{}{}", status.role, status.term.map_or(String::new(), |term| format!(", term {term}")))
         };
@@ -46,34 +46,38 @@ impl Explanation<'_> {
             table.moments {
                 thead { tr { th { "node" } th { "last known role" } th { "its log until about then" } } }
                 tbody { @for node in &nodes {
-                    @let logs: Vec<String> = moments.iter().map(|at| self.log(*node, *at, &marks)).collect();
+                    @let logs = self.logs(*node, &moments, &files);
                     @for (nth, at) in moments.iter().enumerate() {
                         tr {
                             th scope="row" { (node) div.quiet { (format::precise_time(*at)) } }
                             td { (self.statuses_at(*at).get(node).map_or("–".to_owned(), |status| status.map_or("no answer".to_owned(), role))) }
-                            td { @if logs[nth].is_empty() || logs[..nth].contains(&logs[nth]) { span.quiet { "nothing new" } } @else { pre { (logs[nth]) } } }
+                            td { @if logs[nth].is_empty() { span.quiet { "nothing new" } } @else { pre { (logs[nth]) } } }
                         }
                     }
                 } }
             }
         };
-        let messages = self.messages();
+        let messages = self.messages().join("\n");
         html! {
             @if !nodes.is_empty() { h3 { "The nodes at those moments" } (scrolling(&table)) }
             @if !messages.is_empty() { h3 { "Their last messages" } pre { (messages) } }
         }
     }
 
-    /// Logs have times in any format, or none. So their lengths were recorded.
-    fn log(&self, node: NodeId, at: u64, marks: &[LogMark]) -> String {
-        let own = marks
-            .iter()
-            .rfind(|mark| mark.node == node && mark.time <= at.saturating_add(LogMark::PERIOD_NS));
-        if let Some(mark) = own {
-            let lines = last_lines(&self.loaded.root.join(format!("nodes/{node}/log")), mark.bytes, LINES)
-                .unwrap_or_default();
-            return lines.iter().map(|line| format::abridge(line, 240)).collect::<Vec<_>>().join("\n");
-        }
+    /// The last lines of a node's log at each moment, without those that an earlier moment shows.
+    fn logs(&self, node: NodeId, moments: &[u64], files: &Logs<'_>) -> Vec<String> {
+        let mut shown: Vec<String> = Vec::new();
+        let new_lines = |at: &u64| {
+            let mut lines = files.until(node, *at, LINES).unwrap_or_else(|| self.traced_log(node, *at));
+            lines.retain(|line| !shown.contains(line));
+            shown.extend(lines.iter().cloned());
+            lines.join("\n")
+        };
+        moments.iter().map(new_lines).collect()
+    }
+
+    /// What a simulated node traced until then.
+    fn traced_log(&self, node: NodeId, at: u64) -> Vec<String> {
         self.traced(at, LINES, |what| match what {
             Happened::Traced { node: by, event, detail } if *by == node => Some(format!("{event}: {detail}")),
             Happened::Down { node: by, why } if *by == node => Some(format!("down: {why}")),
@@ -81,7 +85,7 @@ impl Explanation<'_> {
         })
     }
 
-    fn messages(&self) -> String {
+    fn messages(&self) -> Vec<String> {
         let nodes = self.nodes();
         let is_lost = |number: &u64| {
             self.loaded
@@ -98,7 +102,7 @@ impl Explanation<'_> {
     }
 
     /// The last events of the trace that have a text, as lines.
-    fn traced(&self, until_ns: u64, most: usize, text: impl Fn(&Happened) -> Option<String>) -> String {
+    fn traced(&self, until_ns: u64, most: usize, text: impl Fn(&Happened) -> Option<String>) -> Vec<String> {
         let zero = self.loaded.load_start();
         let earlier =
             self.loaded.trace.iter().rev().filter(|event| event.at <= zero.saturating_add(until_ns));
@@ -111,6 +115,6 @@ impl Explanation<'_> {
         });
         let mut lines: Vec<String> = lines.take(most).collect();
         lines.reverse();
-        lines.join("\n")
+        lines
     }
 }

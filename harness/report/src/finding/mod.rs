@@ -6,11 +6,13 @@ mod causes;
 mod context;
 pub(crate) mod page;
 mod story;
+#[cfg(test)]
+mod tests;
 pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
-use ordalia_history::Operation;
+use ordalia_history::{Operation, Value};
 use ordalia_node::NodeId;
 use ordalia_transactions::Isolation;
 use ordalia_verdict::{Failure, Finding, Interval, Judgement, Verdict};
@@ -21,6 +23,8 @@ pub use story::Story;
 
 /// The most operations that are shown.
 const MOST_OPERATIONS: usize = 7;
+/// The longest sentence of a story, in characters.
+const MOST_CHARACTERS: usize = 480;
 
 /// The main finding of a run, with the operations that it cites.
 pub(crate) struct Explanation<'a> {
@@ -48,7 +52,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let is_unexplained = finding.kind == Failure::UNEXPLAINED;
     let keys = loaded.visualization.iter().flat_map(|shown| &shown.keys);
     let key = keys.filter(|key| is_unexplained && key.key == finding.facts.key);
-    let minimal = key.flat_map(|key| key.core.iter().rev()).filter_map(|at| loaded.operations.get(*at));
+    let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.operations.get(*at));
     let mut seen = BTreeSet::new();
     let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal);
     let mut core: Vec<_> = all.filter(|one| seen.insert(one.invoke_index)).take(MOST_OPERATIONS).collect();
@@ -82,41 +86,29 @@ impl<'a> Explanation<'a> {
 
     /// What the checker demands, as a sentence.
     pub fn promise(&self, reporter: &Reporter<'_>) -> String {
-        let (object, level) = (
-            self.loaded.visualization.as_ref().map(|shown| &shown.object),
-            self.judgement.details.get("level"),
-        );
-        let text = match (self.checker, object, level) {
+        let shown = self.loaded.visualization.as_ref().map(|shown| shown.object.as_str());
+        let object = self.judgement.details.get("object").and_then(Value::as_str).or(shown);
+        let text = match (self.checker, object, self.judgement.details.get("level")) {
             (violation::CHECKER, Some(object), _) => format!(
                 "the cluster behaves like one single {object}: each operation sees all that completed before it began"
             ),
-            (violation::CHECKER, ..)
-                if self
-                    .judgement
-                    .details
-                    .get("model")
-                    .is_some_and(|model| format::value(model).contains("lock")) =>
-            {
-                "a lock has only one holder at a time".to_owned()
-            }
             (Isolation::NAME, _, Some(level)) => {
                 format!("transactions are isolated at the level {}", format::value(level))
             }
-            _ => reporter
-                .promises
-                .get(self.checker)
-                .copied()
-                .unwrap_or("this property holds")
-                .trim_start_matches("if promised: ")
-                .to_owned(),
+            _ => reporter.promises.get(self.checker).copied().unwrap_or("this property holds").to_owned(),
         };
-        // After a semicolon comes what the checker measures, or a hint.
-        format::sentence(&format!("{} ({})", text.split(';').next().unwrap_or_default(), self.checker))
+        format::sentence(&format!("{text} ({})", self.checker))
     }
 
     /// What happened, as a sentence.
     pub fn happened(&self) -> String {
-        format::sentence(&format::shorten(&self.finding.sentence(), 480))
+        format::sentence(&format::shorten(&self.finding.sentence(), MOST_CHARACTERS))
+    }
+
+    /// The reasons of a judgement that the story does not tell already.
+    pub fn other_reasons(&self, judgement: &Judgement) -> Vec<String> {
+        let is_whole = self.finding.sentence().chars().count() <= MOST_CHARACTERS;
+        judgement.reasons_without(Some(self.finding).filter(|_| is_whole))
     }
 
     /// The nodes that it is about, and those that served its operations.

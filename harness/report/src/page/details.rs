@@ -89,7 +89,7 @@ fn label(name: &str) -> String {
 fn text(name: &str, value: &Value) -> Option<String> {
     match value {
         // How a checker came to its result says nothing about the system.
-        _ if ["decided_by", "algorithm", "searched"].contains(&name) => None,
+        _ if ["decided_by", "algorithm", "searched", "object"].contains(&name) => None,
         _ if *value == 0 && (name.ends_with("_ns") || name.ends_with("_ms")) => None,
         Value::Number(number) => Some(match (number.as_u64(), number.as_f64()) {
             (Some(ns), _) if name.ends_with("_ns") => format::duration(ns),

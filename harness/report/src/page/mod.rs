@@ -1,5 +1,5 @@
-//! The page: one self-contained HTML file. It begins with the verdict and its reasons, then come the settings, the
-//! plots and the tables.
+//! The page: one self-contained HTML file. It begins with the verdict, the finding and the latency of all operations. Then
+//! come the checkers, the settings, the other plots and the tables.
 
 mod assertions;
 mod details;
@@ -31,6 +31,9 @@ pub(crate) const SCRIPT: &str = include_str!("script.js");
 /// The file of the plot that is shown under the finding.
 const VIOLATION_PLOT: &str = "violation.svg";
 
+/// The file of the plot that is shown right after the verdict and the finding.
+const LATENCY_PLOT: &str = "latency-raw.svg";
+
 /// The file of the plot that is shown in the section of leaders.
 const LEADERS_PLOT: &str = "leaders.svg";
 
@@ -58,19 +61,20 @@ pub(crate) fn render(
             body {
                 main {
                     (header(loaded, &title))
+                    (contents(loaded, finding.is_some(), sections))
                     (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
                     @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
                     @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
+                    @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
                     @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
-                    (contents(loaded, sections))
                     (violation::section(loaded))
                     @for section in sections { (section.markup()) }
-                    (verdict::section(loaded))
+                    (verdict::section(loaded, finding.as_ref()))
                     (figures::section(loaded))
                     (settings::section(loaded))
                     section #plots {
                         h2 { "Latency and throughput" }
-                        @let special = |p: &&Plot| [VIOLATION_PLOT, LEADERS_PLOT].contains(&p.file);
+                        @let special = |p: &&Plot| [VIOLATION_PLOT, LATENCY_PLOT, LEADERS_PLOT].contains(&p.file);
                         @let general = plots.iter().filter(|p| !special(p));
                         @for plot in general { (plot.figure()) }
                         @if loaded.clients().is_empty() {
@@ -122,12 +126,14 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
 }
 
 /// Links to the sections of this page.
-fn contents(loaded: &Loaded, sections: &[Shown]) -> Markup {
+fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
     let violated = crate::violation::Violation::of(loaded).is_some();
     html! {
         nav {
-            a href="#why" { "Checkers" }
+            a href="#verdict" { "Verdict" }
+            @if has_finding { a href="#next" { "Repeat" } }
             @if violated { a href="#violation" { "Violation" } }
+            a href="#why" { "Checkers" }
             @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram ↗" } }
             a href="#settings" { "Settings" }
             @for section in sections { (section.link()) }

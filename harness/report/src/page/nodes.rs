@@ -7,6 +7,7 @@ use ordalia_record::NodeDeath;
 use super::{or_dash, scrolling};
 use crate::format;
 use crate::load::Loaded;
+use crate::logs::Logs;
 use crate::plots::Plot;
 use crate::terms::{Leadership, Outage, State, leaderships, outages, segments, terms_with_several_leaders};
 
@@ -60,7 +61,8 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
             h2 { "Nodes" }
             @for death in loaded.info.iter().flat_map(|info| &info.deaths) { (unexpected_exit(death)) }
             @if nodes.is_empty() { p.absent { "No nodes were recorded." } } @else { (scrolling(&table)) }
-            @for node in &nodes { (log_tail(*node, loaded)) }
+            @let logs = Logs::of(loaded);
+            @for node in &nodes { (log_tail(*node, &logs)) }
         }
     }
 }
@@ -134,10 +136,8 @@ fn terms_led(leaderships: &[Leadership]) -> String {
 }
 
 /// The last lines of a node's log, folded.
-fn log_tail(node: NodeId, loaded: &Loaded) -> Markup {
-    let tail = ordalia_record::last_lines(&loaded.root.join(log_path(node)), u64::MAX, LOG_LINES)
-        .unwrap_or_default();
-    let tail: String = tail.iter().map(|line| format::abridge(line, 600) + "\n").collect();
+fn log_tail(node: NodeId, logs: &Logs<'_>) -> Markup {
+    let tail = logs.tail(node, LOG_LINES).join("\n");
     if tail.is_empty() {
         return html! {};
     }

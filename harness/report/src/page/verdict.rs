@@ -5,6 +5,7 @@ use ordalia_verdict::{Judgement, Verdict};
 use serde_json::Value;
 
 use super::details;
+use crate::finding::Explanation;
 use crate::format;
 use crate::load::Loaded;
 use crate::quantiles::Basis;
@@ -45,7 +46,6 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                 span { (word(loaded)) }
                 @if loaded.visualization.is_some() { a href=(crate::LINEARIZATION) { "All operations" } }
                 @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram" } }
-                a href="#why" { "All checkers" }
             }
             @if let Some(finding) = finding {
                 (finding)
@@ -128,9 +128,8 @@ fn longest_gap(loaded: &Loaded) -> Option<String> {
 }
 
 /// Every checker's judgement with its reasons, the worst first.
-pub(super) fn section(loaded: &Loaded) -> Markup {
-    let (held, shown) =
-        (held_invariants(loaded), crate::finding::Explanation::of(loaded).map(|finding| finding.checker));
+pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Markup {
+    let held = held_invariants(loaded);
     html! {
         section #why {
             h2 { "Checkers" }
@@ -139,7 +138,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 None => p.absent { "This run was not judged." },
                 Some(verdict) => {
                     @for (name, judgement) in by_severity(verdict) {
-                        @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown == Some(name))) }
+                        @if !held.contains(&name.as_str()) { (article(loaded, name, judgement, shown)) }
                     }
                     @if !held.is_empty() {
                         article.judgement.valid {
@@ -161,17 +160,24 @@ fn held_invariants(loaded: &Loaded) -> Vec<&str> {
 }
 
 /// One judgement.
-fn article(loaded: &Loaded, name: &str, judgement: &Judgement, is_shown: bool) -> Markup {
+fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
+    let reasons = shown.map_or_else(|| judgement.reasons(), |shown| shown.other_reasons(judgement));
+    let own = shown.filter(|shown| shown.checker == name);
     let (class, _) = appearance(Some(judgement.valid));
     html! {
         article.judgement.(class) {
             h3 { (name) " " (pill(judgement.valid)) }
-            @for reason in judgement.reasons() { p.reason { (reason) } }
+            @if let Some(own) = own {
+                p.reason {
+                    a href="#verdict" { "The finding at the top" } " is of the kind " code { (own.finding.kind) } "."
+                    @if let Some(rule) = &own.finding.rule { " The rule is that " (rule) "." }
+                }
+            }
+            @for reason in reasons { p.reason { (reason) } }
             (details::list(judgement))
-            @if judgement.valid == Verdict::Invalid {
+            @if judgement.valid == Verdict::Invalid && own.is_none() {
                 p.note {
-                    @if is_shown { a href="#verdict" { "See the picture." } }
-                    @else if loaded.space_time { a href=(crate::spacetime::PAGE) { "See the space–time diagram." } }
+                    @if loaded.space_time { a href=(crate::spacetime::PAGE) { "See the space–time diagram." } }
                     @else { a href="#nodes" { "See the nodes and their logs." } }
                 }
             }

@@ -13,6 +13,7 @@ mod throughput_over_time;
 use maud::{Markup, PreEscaped, html};
 
 use crate::ReportError;
+use crate::finding::{Explanation, timeline};
 use crate::load::Loaded;
 use crate::palette;
 use crate::quantiles::Basis;
@@ -51,9 +52,10 @@ impl Plot {
 
 /// All plots for which the run has data, in the order of the page.
 pub(crate) fn all(loaded: &Loaded) -> Result<Vec<Plot>, ReportError> {
+    let finding = Explanation::of(loaded);
     let plots = [
-        crate::finding::Explanation::of(loaded).as_ref().map(crate::finding::timeline::draw),
-        raw_latency::draw(loaded)?,
+        finding.as_ref().map(timeline::draw),
+        raw_latency::draw(loaded, finding.as_ref())?,
         latency_over_time::draw(loaded, Basis::Invocation)?,
         latency_over_time::draw(loaded, Basis::Intended)?,
         throughput_over_time::draw(loaded)?,

@@ -4,8 +4,9 @@ use maud::{Markup, html};
 use ordalia_history::Outcome;
 
 use super::Plot;
-use super::frame::{Axis, Frame, Mark, cross, legend, px, triangle};
+use super::frame::{Axis, Frame, Mark, RIGHT, cross, legend, px, triangle};
 use crate::ReportError;
+use crate::finding::Explanation;
 use crate::format;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
@@ -21,8 +22,8 @@ const HEIGHT: f64 = 340.0;
 
 const OUTCOMES: [Outcome; 3] = [Outcome::Ok, Outcome::Fail, Outcome::Info];
 
-/// The plot, if any operation completed.
-pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
+/// The plot, if any operation completed. It marks the finding, if that has a time.
+pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result<Option<Plot>, ReportError> {
     let names = names(loaded.clients());
     let mut points: Vec<(Sample, usize)> = Vec::new();
     for operation in loaded.clients() {
@@ -44,17 +45,42 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
         true => " Of points on the same spot only one is drawn.",
         false => "",
     };
-    let svg = frame.compose("latency-raw.svg", y.axis(), |_| Ok(()), &above(&names, &kept))?;
+    let mark = finding.filter(|finding| finding.is_timed).map(|finding| mark(finding, &frame, &y));
+    let marked = if mark.is_some() { " The finding is marked in red." } else { "" };
+    let above = html! { (above(&names, &kept)) @if let Some(mark) = mark { (mark) } };
+    let svg = frame.compose("latency-raw.svg", y.axis(), |_| Ok(()), &above)?;
     Ok(Some(Plot {
         file: "latency-raw.svg",
         title: "Latency of every operation",
         caption: format!(
             "{} at the time of invocation; latency on a logarithmic scale. The colour shows the operation, the shape \
-             its outcome.{thinned}",
+             its outcome.{marked}{thinned}",
             format::many(dots.len(), "completed operation")
         ),
         svg,
     }))
+}
+
+/// A line at the time of the finding, and a ring around each of its operations. The wrong one has the thickest ring.
+fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
+    let wrong = finding.failing();
+    let x = frame.x(wrong.map_or(finding.end_ns, |one| one.invoked_ns) as f64);
+    let (ink, paper) = (palette::BAD.hex(), palette::SURFACE.hex());
+    let (anchor, label_x) = if x < RIGHT - 80.0 { ("start", x + 6.0) } else { ("end", x - 6.0) };
+    html! {
+        g.finding {
+            line x1=(px(x)) x2=(px(x)) y1=(px(frame.top())) y2=(px(frame.bottom())) stroke=(ink) stroke-width="1.5" stroke-dasharray="5 3" {}
+            text x=(px(label_x)) y=(px(frame.bottom() - 8.0)) text-anchor=(anchor) font-size="13" font-weight="700" fill=(ink)
+                stroke=(paper) stroke-width="3" paint-order="stroke" { "✕ finding" }
+            @for one in finding.core.iter().filter(|one| one.is_client()) {
+                @if let Some(sample) = sample(one, Basis::Invocation) {
+                    @let width = if wrong.is_some_and(|wrong| wrong.invoke_index == one.invoke_index) { "3" } else { "1.5" };
+                    circle cx=(px(frame.x(sample.at_ns as f64))) cy=(px(frame.bottom() - y.part(sample.latency_ns) * HEIGHT)) r="6.5"
+                        fill="none" stroke=(ink) stroke-width=(width) {}
+                }
+            }
+        }
+    }
 }
 
 /// The legend, and a path for each series. Rare outcomes are drawn last, on top.
@@ -192,7 +218,7 @@ mod tests {
         };
         let operations = (0..200_000).map(operation).collect();
         let loaded = Loaded { operations, end_ns: 20_100_000_000, ..Loaded::default() };
-        let plot = draw(&loaded).unwrap().unwrap();
+        let plot = draw(&loaded, None).unwrap().unwrap();
         assert!(plot.stand_alone().len() < 1_000_000, "{}", plot.stand_alone().len());
         assert!(plot.caption.starts_with("200,000 completed"));
     }

@@ -57,6 +57,7 @@ pub(crate) fn draw(
         return Ok(false);
     }
     loaded.trace = loaded.lines(&path, "an event of the trace");
+    crate::debug_text::simplify(&mut loaded.trace);
     if loaded.trace.is_empty() {
         return Ok(false);
     }

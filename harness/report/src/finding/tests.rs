@@ -1,0 +1,157 @@
+//! Findings from the checkers to the words and the picture of the page.
+
+use ordalia_checker::models::{FifoQueue, Register};
+use ordalia_checker::properties::{SetFull, TotalQueue, UniqueIds};
+use ordalia_checker::{Budget, Checker, History, Linearizable};
+use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value, fault_windows};
+use ordalia_record::{Recorded, RunInfo, judge};
+use ordalia_schedule::Schedule;
+use ordalia_transactions::Level;
+use proptest::prelude::*;
+use serde_json::json;
+
+use super::*;
+
+/// A history in which operations follow each other, a tenth of a second for each event.
+#[derive(Default)]
+struct Script(Vec<Event>);
+
+impl Script {
+    fn event(&mut self, process: Process, kind: EventType, f: &str, key: Option<&str>, value: Value) {
+        let (index, key) = (self.0.len() as u64, key.map(Value::from));
+        let node = process.is_client().then(|| format!("n{}", index / 2 % 3 + 1).into());
+        let (time, f) = (index * 100_000_000, f.into());
+        self.0.push(Event { index, time, process, kind, f, key, value, error: None, node, intended: None });
+    }
+
+    fn ok(mut self, f: &str, key: Option<&str>, input: Value, output: Value) -> Self {
+        let process = Process::Client(self.0.len() as u64 / 2 + 5);
+        self.event(process, EventType::Invoke, f, key, input);
+        self.event(process, EventType::Ok, f, key, output);
+        self
+    }
+
+    fn kill(mut self, fault: u64, label: &str) -> Self {
+        for phase in [FaultPhase::Start, FaultPhase::Healed] {
+            self.event(
+                Process::Nemesis,
+                EventType::Info,
+                "kill",
+                None,
+                fault_event_value(fault, phase, label),
+            );
+        }
+        self
+    }
+
+    /// The run of five clients, judged by one checker.
+    fn judged(self, checker: Box<dyn Checker>) -> Loaded {
+        let (history, info) =
+            (History::new(self.0).unwrap(), RunInfo { concurrency: 5, ..RunInfo::default() });
+        let schedule = Schedule::empty(3);
+        let run =
+            Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
+        Loaded {
+            verdict: Some(judge(&run, &[checker], &Budget::default())),
+            windows: fault_windows(&history.events),
+            end_ns: history.events.last().unwrap().time,
+            operations: history.operations,
+            info: Some(info),
+            ..Loaded::default()
+        }
+    }
+}
+
+/// A run with a violation for each of several checkers, with this key and these two values.
+fn violations(key: &str, [a, b]: [&str; 2]) -> Vec<Loaded> {
+    let (key, nil, start) = (Some(key), || Value::Null, || Script::default().kill(0, "kill n1"));
+    let put = |script: Script, f, value: &str| script.ok(f, key, json!(value), json!(value));
+    let ids = [b, a, a].iter().fold(start(), |script, id| script.ok("generate", None, nil(), json!(id)));
+    let register =
+        put(put(start(), "write", a).kill(1, "kill n2"), "write", b).ok("read", key, nil(), json!(a));
+    let set = put(put(start(), "add", a), "add", b).ok("read", key, nil(), json!([b]));
+    let queue = || put(start(), "enqueue", a).ok("dequeue", key, nil(), json!(b));
+    let txn = |script: Script, steps: Value| script.ok("txn", None, steps.clone(), steps);
+    let lists = txn(txn(start(), json!([["append", key, a]])), json!([["r", key, [a, b]]]));
+    vec![
+        ids.judged(Box::new(UniqueIds)),
+        register.judged(Box::new(Linearizable::new(Register::with_cas(nil())))),
+        set.judged(Box::new(SetFull::default())),
+        queue().judged(Box::new(TotalQueue::default())),
+        queue().judged(Box::new(Linearizable::new(FifoQueue::default()))),
+        lists.judged(Box::new(Isolation(Level::ALL[0].1))),
+    ]
+}
+
+/// All that is shown of a finding: its data, its story, and the operations and times of its picture.
+fn shown(loaded: &Loaded) -> String {
+    let found = Explanation::of(loaded).unwrap();
+    let operations: Vec<u64> = found.core.iter().map(|one| one.invoke_index).collect();
+    let picture = (
+        operations,
+        found.failing().map(|one| one.invoke_index),
+        found.nodes(),
+        found.start_ns,
+        found.end_ns,
+    );
+    json!([found.finding, Story::of(&found, &Reporter::default()), picture]).to_string()
+}
+
+/// Texts that look like parts of a finding. They are short enough that no checker cuts them.
+fn hostile() -> impl Strategy<Value = String> {
+    r"(process [0-9]|events? [0-9]{1,3}|\(events 2–3\)|at 1\.900 s|; expected that|so to be expected: |n[1-5]|T[0-9]|key n1: )"
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn hostile_values_keys_and_ids_change_only_their_own_text(key in hostile(), a in hostile(), b in hostile()) {
+        prop_assume!(a != b);
+        let harmless = violations("KEY", ["FIRST", "SECOND"]);
+        for (harmless, hostile) in harmless.iter().zip(violations(&key, [&a, &b])) {
+            let expected = shown(harmless).replace("KEY", &key).replace("FIRST", &a).replace("SECOND", &b);
+            prop_assert_eq!(shown(&hostile), expected);
+        }
+    }
+}
+
+#[test]
+fn a_stale_read_has_three_operations_and_only_the_fault_between_them() {
+    let loaded = &violations("k", ["old", "new"])[1];
+    let found = Explanation::of(loaded).unwrap();
+    assert_eq!(Vec::from_iter(found.core.iter().map(|one| one.invoke_index)), [2, 6, 8]);
+    assert_eq!((found.finding.facts.wrong, &found.finding.faults[..]), (Some(8), &[1][..]));
+    assert_eq!(
+        (&found.finding.facts.found[0], &found.finding.facts.expected[0]),
+        (&json!("old"), &json!("new"))
+    );
+    assert!(found.cause().contains("kill n2") && !found.cause().contains("kill n1"), "{}", found.cause());
+}
+
+#[test]
+fn a_kill_before_a_lost_write_is_not_named() {
+    let loaded = &violations("k", ["lost", "kept"])[2];
+    let cause = Explanation::of(loaded).unwrap().cause();
+    assert_eq!(
+        cause,
+        "None while this happened. The run had 1 fault before; the last was healed 100 ms earlier."
+    );
+}
+
+#[test]
+fn the_page_tells_a_finding_once_with_the_latency_plot_right_after_it() {
+    let loaded = &violations("k", ["old", "new"])[1];
+    let plots = crate::plots::all(loaded).unwrap();
+    let page = crate::page::render(loaded, &Reporter::default(), &plots, &[]).into_string();
+    assert_eq!(page.matches("had been overwritten").count(), 1);
+    let order = [
+        "<nav>",
+        "had been overwritten",
+        "What happened, in order",
+        "✕ finding",
+        "id=\"next\"",
+        "id=\"why\"",
+    ];
+    assert!(order.map(|part| page.find(part).expect(part)).is_sorted());
+}
