@@ -18,6 +18,13 @@ pub struct Exit {
     pub asked: bool,
 }
 
+impl Exit {
+    /// Whether it has one of the statuses with which a shell reports a program that is missing or cannot be executed.
+    pub fn is_missing_program(&self) -> bool {
+        matches!(self.code, Some(126 | 127))
+    }
+}
+
 impl fmt::Display for Exit {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.signal, self.code) {

@@ -31,13 +31,15 @@ mod proc_stat;
 mod process;
 mod reaper;
 mod spawner;
+mod traceback;
 
 pub use cluster::Cluster;
 pub use error::ClusterError;
 pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub use launch_spec::{LaunchSpec, Pipes};
-pub use log::RESTART_MARK;
-pub use loopback::{Listeners, installed_program, listening_process, own_address};
+pub use log::{RESTART_MARK, tail as log_tail};
+pub use loopback::{Listeners, has_running_listener, installed_program, listening_process, own_address};
 pub use port::{PortReservation, allow_many_files, reserve_port};
 pub use port_block::PortBlock;
 pub use process::ExitNotice;
+pub use traceback::first_traceback;

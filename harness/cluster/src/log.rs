@@ -37,7 +37,10 @@ fn ends_in_newline(file: &mut File) -> io::Result<bool> {
 
 /// The last lines of a log, oldest first. Invalid UTF-8 is replaced. The frames of a backtrace are left out: there are
 /// often a hundred, and the message that says what happened stands before them.
-pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
+///
+/// # Errors
+/// The log cannot be read.
+pub fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
     let mut file = File::open(path)?;
     let length = file.metadata()?.len();
     let start = length.saturating_sub(TAIL_BYTES);

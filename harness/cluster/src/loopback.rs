@@ -59,6 +59,16 @@ pub fn listening_process(address: SocketAddrV4) -> Option<u32> {
     })
 }
 
+/// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses. False if the listener
+/// belongs to another user.
+pub fn has_running_listener(address: SocketAddr) -> bool {
+    let SocketAddr::V4(address) = address else { return false };
+    let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, address.port());
+    let listener = listening_process(address).or_else(|| listening_process(anywhere));
+    let states = listener.and_then(|id| i32::try_from(id).ok()).map(crate::proc_stat::thread_states);
+    states.is_some_and(|states| !states.is_empty() && !states.contains(&'T'))
+}
+
 /// The inode of the listening socket, from the table of sockets in /proc/net/tcp (see `proc_net_tcp` in the kernel
 /// documentation). Addresses are in the byte order of the machine, ports in network byte order; the state 0A is LISTEN.
 fn listening_socket(table: &str, address: SocketAddrV4) -> Option<&str> {
