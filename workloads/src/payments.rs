@@ -166,6 +166,10 @@ impl Checker for LedgerGrows {
         "ledger-grows"
     }
 
+    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+        true
+    }
+
     fn scope(&self) -> Scope {
         Scope::Clients
     }

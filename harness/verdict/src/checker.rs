@@ -41,6 +41,12 @@ pub trait Checker: Send + Sync {
         self.judge(&history.view(self.scope()), budget).of_property(self.name())
     }
 
+    /// Whether one of its findings says only that the nodes missed a deadline. Such a finding is withdrawn if the harness
+    /// itself held them up.
+    fn is_about_time(&self, _finding: &crate::Finding) -> bool {
+        false
+    }
+
     /// The figures that it measures in a run. They do not affect the verdict.
     fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
         let _ = run;

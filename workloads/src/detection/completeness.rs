@@ -28,6 +28,10 @@ impl Checker for Completeness {
         "completeness"
     }
 
+    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+        true
+    }
+
     fn scope(&self) -> Scope {
         Scope::Clients
     }

@@ -45,6 +45,10 @@ impl Checker for Progress {
         "progress"
     }
 
+    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+        true
+    }
+
     fn scope(&self) -> Scope {
         Scope::Everyone
     }

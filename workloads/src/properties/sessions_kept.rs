@@ -43,6 +43,10 @@ impl Checker for SessionsKept {
         "sessions-kept"
     }
 
+    fn is_about_time(&self, finding: &ordalia_verdict::Finding) -> bool {
+        finding.kind == "lost"
+    }
+
     fn scope(&self) -> Scope {
         Scope::Everyone
     }

@@ -20,6 +20,10 @@ impl Checker for AtEachNode {
         self.0.name()
     }
 
+    fn is_about_time(&self, finding: &ordalia_verdict::Finding) -> bool {
+        finding.kind == "lost"
+    }
+
     fn scope(&self) -> Scope {
         Scope::Clients
     }

@@ -23,6 +23,10 @@ impl Checker for FinalSum {
         "final-sum"
     }
 
+    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+        true
+    }
+
     fn scope(&self) -> Scope {
         Scope::Clients
     }
