@@ -44,7 +44,12 @@ pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]
         name_missed(schedule.faults.iter().filter(missed), records, &mut judgement);
     }
     if schedule.seed.is_some() {
-        judge_kinds(info, schedule, &effective, &mut judgement);
+        // A fault that is shown to have had no effect has a better reason already.
+        let is_refuted = |kind| {
+            schedule.faults.iter().any(|one| one.fault.kind() == kind && shown.get(&one.id) == Some(&false))
+        };
+        let open = effective.iter().filter(|(kind, count)| **count > 0 || !is_refuted(**kind));
+        judge_kinds(info, schedule, &open.map(|(kind, count)| (*kind, *count)).collect(), &mut judgement);
     }
     judgement.detail("scheduled", schedule.faults.len());
     judgement.detail("effective", effective);
@@ -94,7 +99,7 @@ fn judge_kinds(
 /// Describes a fault that did not take effect.
 fn describe(record: &FaultRecord) -> String {
     let why = record.error.clone().unwrap_or_else(|| record.evidence.to_string());
-    format!("fault {} ({}) did not take effect: {why}", record.fault, record.label)
+    format!("fault {} ({}) had no effect: {why}", record.fault, record.label)
 }
 
 #[cfg(test)]

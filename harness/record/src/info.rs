@@ -8,6 +8,7 @@ use ordalia_verdict::{Budget, Finding, Message, wording};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::numbers::bounded;
+use crate::{Ending, NodeLog, Retry};
 
 /// The target and how it was started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,8 +84,8 @@ pub struct NodeDeath {
     pub time: u64,
     /// The node, by name.
     pub node: String,
-    /// How it ended: `ended with status 101`.
-    pub how: String,
+    /// Its exit status, signal or panic.
+    pub how: Ending,
     /// The last lines of its log.
     #[serde(default)]
     pub log_tail: Vec<String>,
@@ -160,6 +161,19 @@ pub struct RunInfo {
     /// Violations that were found during the run, and not by a checker of the history.
     #[serde(default, deserialize_with = "findings", skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
+    /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub stalls: Vec<ordalia_verdict::Interval>,
+    /// The requests that had timed out, and were sent again with more time. Only external systems get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub retries: Vec<Retry>,
+    /// The names of the nodes that still answered when their processes had been killed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub survivors: Vec<String>,
+    /// The logs of the nodes that accept connections and never answer, if the cluster never worked. Those with a traceback
+    /// come first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unresponsive: Vec<NodeLog>,
     /// Why the run ended early, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_early: Option<String>,

@@ -25,6 +25,7 @@
 mod assertions;
 mod compress;
 mod evidence;
+mod fits;
 mod folder;
 mod history;
 mod info;
@@ -32,6 +33,7 @@ mod judge;
 mod latest;
 mod lock;
 mod node_events;
+mod nodes;
 mod numbers;
 mod reading;
 mod samples;
@@ -41,15 +43,19 @@ mod trace;
 pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use evidence::judge_faults;
+pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 pub use folder::{
     RecordError, RunFolder, create_folder, folders, inside, write_history, write_json, write_json_lines,
 };
 pub use history::{read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, RunInfo, TargetSettings};
-pub use judge::{ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, Recorded, judge, judge_folder};
+pub use judge::{
+    ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, REQUIRED_AVAILABILITY, Recorded, judge, judge_folder,
+};
 pub use latest::link_latest;
 pub use lock::FolderLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
+pub use nodes::{Ending, NodeLog, Retry};
 pub use ordalia_verdict::Finding;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
 pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};

@@ -1,6 +1,6 @@
 //! The summary that the command line prints after a run.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use ordalia_verdict::TestVerdict;
@@ -17,6 +17,8 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Pat
     let mut lines = Vec::new();
     let explanation = Explanation::of(loaded);
     verdict(loaded, explanation.as_ref(), &mut lines);
+    let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
+    lines.extend(unresponsive.map(|logs| ordalia_record::NodeLog::describe_all(logs)));
     lines.extend(isolation(loaded));
     let counts = statistics::counts(loaded.clients());
     lines.push(format!(
@@ -65,16 +67,20 @@ fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut V
         return;
     };
     lines.push(format!("verdict     {}", verdict.valid.to_string().to_uppercase()));
+    let mut printed = BTreeSet::new();
     for (name, judgement) in by_severity(verdict) {
         let head = format!("  {name} ({})", judgement.valid);
         let is_told = explanation.filter(|told| told.checker == name);
         lines.extend(
             is_told.map(|told| format!("{head}: see the finding below ({})", one_line(&told.finding.kind))),
         );
-        let reasons = explanation.map_or_else(|| judgement.reasons(), |told| told.other_reasons(judgement));
+        let mut reasons =
+            explanation.map_or_else(|| judgement.reasons(), |told| told.other_reasons(judgement));
         if reasons.is_empty() && is_told.is_none() && !judgement.findings.is_empty() {
             lines.push(format!("{head}: the same finding"));
         }
+        // One cause, such as a stall of the controller, can make several judgements unknown.
+        reasons.retain(|reason| printed.insert(reason.clone()));
         // Each node reports the same invariant in nearly the same words.
         let is_invariant =
             loaded.info.iter().flat_map(|info| &info.findings).any(|found| found.property == *name);

@@ -13,10 +13,11 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use crate::client_cuts::ClientCuts;
+use crate::stopped::Stopped;
 use crate::world::World;
 
 /// An operation that is sent to a node.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Job {
     pub(crate) node: NodeId,
     pub(crate) op: Op,
@@ -51,7 +52,8 @@ impl Clients {
                 (*node, world.target.client(*node, *address, &format!("c{thread}")))
             };
             let clients = world.addresses.iter().map(connect).collect();
-            tasks.spawn(serve(thread, clients, receiver, report.clone(), world.client_cuts.clone(), timeout));
+            let (cuts, stopped) = (world.client_cuts.clone(), world.stopped.clone());
+            tasks.spawn(serve(thread, clients, receiver, report.clone(), cuts, stopped, timeout));
             jobs.push(sender);
         }
         Self { jobs, done, _tasks: tasks }
@@ -81,20 +83,28 @@ async fn serve(
     mut jobs: mpsc::Receiver<Job>,
     report: mpsc::UnboundedSender<Done>,
     cuts: ClientCuts,
+    stopped: Stopped,
     timeout: Duration,
 ) {
     while let Some(mut job) = jobs.recv().await {
         let Some(client) = clients.get_mut(&job.node) else { return };
-        let deadline = Instant::now() + timeout;
+        let sent = Instant::now();
         let reply = if cuts.drops(job.node) { None } else { Some(client.call(&job.request, timeout).await) };
         let reply = match reply.filter(|_| !cuts.drops(job.node)) {
             Some(reply) => reply,
             None => {
-                sleep_until(deadline).await;
+                sleep_until(sent + timeout).await;
                 Reply::Lost(OpError::with_text("timeout", "the client is cut off"))
             }
         };
-        job.node = client.redirected_to().filter(|_| reply.is_answered()).unwrap_or(job.node);
+        if reply.is_answered() {
+            // A redirect is an answer of the first node too.
+            let last = client.redirected_to();
+            for node in [job.node].into_iter().chain(last) {
+                stopped.note_answer(node, &job.request, sent.into_std());
+            }
+            job.node = last.unwrap_or(job.node);
+        }
         if report.send(Done { thread, job, reply }).is_err() {
             return;
         }

@@ -2,11 +2,12 @@
 
 use std::io;
 use std::path::PathBuf;
+use std::time::Duration;
 
-use ordalia_cluster::ClusterError;
+use ordalia_cluster::{ClusterError, Exit};
 use ordalia_node::NodeId;
 use ordalia_proxy::ProxyError;
-use ordalia_record::RecordError;
+use ordalia_record::{NodeLog, RecordError};
 use thiserror::Error;
 
 /// Why a test could not be completed. Everything that was recorded before is kept.
@@ -30,14 +31,12 @@ pub enum RunError {
     #[error(transparent)]
     Proxy(#[from] ProxyError),
     /// A node did not start.
-    #[error("node {node} did not come up{}: {why}{}", waited.map_or(String::new(), |time| format!(" within {time:?}")), log_lines(log_tail))]
+    #[error("node {node} did not come up{why}{}", log_lines(log_tail))]
     NotReady {
         /// The node.
         node: NodeId,
-        /// The time limit; `None` if the process ended before.
-        waited: Option<std::time::Duration>,
-        /// The last observation.
-        why: String,
+        /// What became of its process.
+        why: NotReady,
         /// The last lines of its log.
         log_tail: Vec<String>,
     },
@@ -49,6 +48,9 @@ pub enum RunError {
         /// The last lines of its log, with the message of the panic.
         log_tail: Vec<String>,
     },
+    /// Nodes run and listen, but their probes get no answer. Logs with a traceback come first.
+    #[error("{}\n{}", NodeLog::UNRESPONSIVE, NodeLog::describe_all(.0))]
+    Unresponsive(Vec<NodeLog>),
     /// The operating system refused something that the test needs.
     #[error("{what}: {source}")]
     System {
@@ -73,6 +75,22 @@ pub enum RunError {
     /// The settings are invalid.
     #[error("{0}")]
     Settings(String),
+}
+
+/// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
+#[derive(Debug, Error)]
+pub enum NotReady {
+    /// Its process ended.
+    #[error(": its process {0}{hint}", hint = if .0.code == Some(0) { "; a node must stay in the foreground" } else { "" })]
+    Exited(Exit),
+    /// It still runs.
+    #[error(" within {limit:?}: {last_seen}")]
+    TimedOut {
+        /// The time that a node may take.
+        limit: Duration,
+        /// Why it did not count as ready at the last look.
+        last_seen: String,
+    },
 }
 
 /// The last lines of a log, to be printed below an error.

@@ -5,8 +5,11 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_node::NodeId;
+use ordalia_plan::span;
 use ordalia_proxy::Network;
 use ordalia_record::HealInfo;
+use ordalia_verdict::text::many;
+use ordalia_verdict::wording::listed;
 use tokio::time::sleep;
 
 use crate::RunError;
@@ -24,19 +27,30 @@ pub(crate) async fn heal(world: &World<'_>, limit: Duration) -> Result<HealInfo,
     }
     let mut silent = Silent::since_now(world);
     start_all(world).await?;
+    // The links belong to the harness, so the wait for them is not the cluster's time.
+    let mut ready_after = None;
     loop {
         let problems = problems(world).await;
+        ready_after = problems.is_empty().then(|| ready_after.unwrap_or_else(|| begun.elapsed()));
         silent.update().await;
         if problems.is_empty() && silent.links.is_empty() || begun.elapsed() > limit {
-            let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
+            let took_ms = span::in_ms(ready_after.unwrap_or_else(|| begun.elapsed()));
+            let network_problems = [describe(silent.links.keys(), "messages"), closed_paths(world)];
             return Ok(HealInfo {
                 took_ms,
                 problems,
-                network_problems: [silent.problems(), closed_paths(world)].concat(),
+                network_problems: network_problems.into_iter().flatten().collect(),
             });
         }
         sleep(POLL_INTERVAL).await;
     }
+}
+
+/// One sentence for all links that deliver nothing; `None` if there are none.
+fn describe<'a>(links: impl ExactSizeIterator<Item = &'a (NodeId, NodeId)>, what: &str) -> Option<String> {
+    let count = links.len();
+    let names = listed(links.map(|(from, to)| format!("{from}→{to}"))).text();
+    (count > 0).then(|| format!("no {what} pass on {}: {names}", many(count, "link")))
 }
 
 /// Continues all nodes that run, and starts those that are down, whether or not a fault was the cause.
@@ -68,11 +82,11 @@ async fn problems(world: &World<'_>) -> Vec<String> {
 }
 
 /// The paths through the router that no test packet passes.
-fn closed_paths(world: &World<'_>) -> Vec<String> {
-    let Some(router) = &world.router else { return Vec::new() };
+fn closed_paths(world: &World<'_>) -> Option<String> {
+    let router = world.router.as_ref()?;
     let pairs = world.nodes.iter().flat_map(|from| world.nodes.iter().map(|to| (*from, *to)));
     let closed = pairs.filter(|(from, to)| !(0..3).any(|_| router.passes(*from, *to)));
-    closed.map(|(from, to)| format!("the link {from}→{to} delivers no packets")).collect()
+    describe(closed.collect::<Vec<_>>().iter(), "packets")
 }
 
 /// The links on which nothing was delivered since the heal.
@@ -104,10 +118,6 @@ impl<'a> Silent<'a> {
         for link in join_all(connections).await.into_iter().flatten() {
             self.links.remove(&link);
         }
-    }
-
-    fn problems(&self) -> Vec<String> {
-        self.links.keys().map(|(from, to)| format!("the link {from}→{to} delivers no messages")).collect()
     }
 }
 

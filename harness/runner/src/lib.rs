@@ -15,8 +15,10 @@
 //! | `monitor` | polls the status of the nodes |
 //! | `external/` | the external service that nodes call over HTTP |
 //! | `disks` | the number of fsync calls of the nodes |
+//! | `audit`, `stalls`, `stopped`, `timeouts`, `unresponsive` | evidence of who is to blame: the clients, the controller, or the nodes |
 //! | `heal` | heals all faults and checks that the cluster recovers |
 
+mod audit;
 mod builtin;
 mod by_hand;
 mod client_cuts;
@@ -36,14 +38,18 @@ mod node_state;
 mod observer;
 mod recorder;
 mod settings;
+mod stalls;
 mod stamp;
+mod stopped;
 mod test;
+mod timeouts;
+mod unresponsive;
 mod wires;
 mod world;
 
 pub use builtin::BuiltIn;
 pub use by_hand::{Done, Order, Orders, Remote};
-pub use error::RunError;
+pub use error::{NotReady, RunError};
 pub use live::Live;
 pub use node_state::{Health, NodeState};
 pub use observer::{Observer, Progress, Silent};

@@ -1,11 +1,14 @@
 //! A cluster without a workload or a schedule: the caller sends the requests and injects the faults.
 
 use std::net::SocketAddr;
+use std::time::{Duration, Instant};
 
-use ordalia_node::NodeId;
+use ordalia_node::{Body, NodeId};
 use ordalia_record::RunFolder;
 use ordalia_target::{Client, Target};
+use ordalia_workload::Reply;
 
+use crate::stopped::GRACE;
 use crate::world::World;
 use crate::{RunError, TestSettings};
 
@@ -50,7 +53,27 @@ impl<'t> Live<'t> {
         Ok(self.0.cluster.read().await.pause(node).await.map(drop)?)
     }
 
-    /// Lets it continue.
+    /// Sends a request to a node that is paused or killed. Returns the reply, and whether the node itself still answers: then
+    /// the fault had no effect.
+    pub async fn call_stopped(
+        &self,
+        node: NodeId,
+        client: &mut dyn Client,
+        request: &Body,
+        timeout: Duration,
+    ) -> (Reply, bool) {
+        self.0.stopped.begin(node);
+        tokio::time::sleep(GRACE).await;
+        let sent = Instant::now();
+        let (reply, is_probed) =
+            tokio::join!(client.call(request, timeout), self.0.target.answers_probes(node));
+        if reply.is_answered() {
+            self.0.stopped.note_answer(node, request, sent);
+        }
+        (reply, self.0.end_stop(node).await > 0 || is_probed)
+    }
+
+    /// Lets a paused node continue.
     pub async fn resume(&self, node: NodeId) -> Result<(), RunError> {
         Ok(self.0.cluster.read().await.resume(node).await.map(drop)?)
     }

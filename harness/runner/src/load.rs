@@ -10,8 +10,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::Recorder;
+use crate::audit::Audit;
 use crate::clients::{Clients, Done, Job};
 use crate::counts::Counts;
+use crate::timeouts::Timeouts;
 
 /// The clients of a test. They are used for all phases.
 pub(crate) struct Load<'a> {
@@ -21,6 +23,8 @@ pub(crate) struct Load<'a> {
     pub(crate) interpreter: Interpreter<'a>,
     pub(crate) clients: Clients,
     pub(crate) routing: Routing,
+    pub(crate) audit: Audit<'a>,
+    pub(crate) timeouts: Timeouts,
     /// Operations invoked so far.
     pub(crate) invoked: u64,
 }
@@ -99,8 +103,11 @@ impl<'a> Load<'a> {
         if !served {
             self.routing.failed(thread, now);
         }
-        let completion = self.workload.complete(&job.op, &job.request, reply);
-        self.counts.count(completion.kind, now.saturating_sub(job.invoked_ns));
+        let mut completion = self.workload.complete(&job.op, &job.request, reply);
+        let latency_ns = now.saturating_sub(job.invoked_ns);
+        self.audit.inspect(&job, &mut completion, now);
+        self.timeouts.note(&job, served, latency_ns);
+        self.counts.count(completion.kind, latency_ns);
         match self.interpreter.complete(now, thread, completion) {
             Some(event) => {
                 self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event }).map(|_| ())

@@ -3,22 +3,24 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use ordalia_cluster::{Cluster, LaunchSpec};
+use ordalia_cluster::{Cluster, Exit, LaunchSpec};
 use ordalia_namespaces::Router;
 use ordalia_node::{Group, NodeId};
 use ordalia_proxy::Network;
-use ordalia_record::{DiskTotals, LinkTotals, NodeDeath, RunFolder};
-use ordalia_target::{Companion, NodePlace, Target};
+use ordalia_record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
+use ordalia_target::{ClientKind, Companion, NodePlace, Target};
 use tokio::sync::RwLock;
 use tokio::time::sleep;
 
 use crate::client_cuts::ClientCuts;
 use crate::disks::DiskCounts;
 use crate::monitor::{SharedView, ask_all};
+use crate::stopped::Stopped;
 use crate::wires::Wires;
-use crate::{RunError, TestSettings};
+use crate::{NotReady, RunError, TestSettings};
 
 /// The time between two checks of a condition.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -27,7 +29,7 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The number of log lines that are shown with an error.
-const LOG_LINES: usize = 12;
+pub(crate) const LOG_LINES: usize = 12;
 
 /// The exit code of a node that panicked, as of any Rust program.
 pub const PANICKED: u8 = 101;
@@ -44,6 +46,9 @@ pub(crate) struct World<'t> {
     pub(crate) network: Option<Network>,
     pub(crate) router: Option<Router>,
     pub(crate) client_cuts: ClientCuts,
+    pub(crate) stopped: Stopped,
+    /// The first sign that the clients cannot work with this system. It ends the run.
+    pub(crate) client_error: OnceLock<String>,
     pub(crate) disks: DiskCounts,
     /// The file from which each node reads an order to lie.
     pub(crate) order_files: BTreeMap<NodeId, PathBuf>,
@@ -82,6 +87,8 @@ impl<'t> World<'t> {
         Ok(Self {
             target,
             electing,
+            stopped: Stopped::new(target, &for_clients),
+            client_error: OnceLock::new(),
             for_clients,
             nodes,
             addresses,
@@ -104,7 +111,12 @@ impl<'t> World<'t> {
                 self.cluster.write().await.start(*node).await?;
             }
             for node in stage {
-                self.wait_ready(node).await?;
+                match self.wait_ready(node).await {
+                    Err(error @ RunError::NotReady { why: NotReady::TimedOut { .. }, .. }) => {
+                        return Err(self.explain(error).await);
+                    }
+                    outcome => outcome?,
+                }
             }
         }
         self.target.set_up().await.map_err(RunError::Target)?;
@@ -113,24 +125,39 @@ impl<'t> World<'t> {
         while !self.cluster_view().await.settled() && begun.elapsed() < TestSettings::SETTLE_LIMIT {
             sleep(POLL_INTERVAL).await;
         }
-        // But probes that never pass are a mistake in the description.
+        self.wait_healthy(begun).await
+    }
+
+    /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.
+    async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
         while let Err(why) = self.target.health().await {
+            for node in &self.nodes {
+                let exit = self.cluster.read().await.try_exit(*node);
+                if let Some(exit) = exit {
+                    return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
+                }
+            }
             if begun.elapsed() > self.target.timing().start {
-                return Err(RunError::Target(format!(
-                    "the cluster does not work, although there was no fault: {why}"
-                )));
+                let why = format!("the cluster does not work, although there was no fault: {why}");
+                return Err(self.explain(RunError::Target(why)).await);
             }
             sleep(POLL_INTERVAL * 5).await;
         }
         Ok(())
     }
 
-    /// Fails if the target has a complaint.
-    pub(crate) fn check_target(&self) -> Result<(), RunError> {
-        self.target.complaint().map_or(Ok(()), |why| Err(RunError::Target(why)))
+    /// Whether the nodes are programs that were not built with their clients.
+    pub(crate) fn is_external(&self) -> bool {
+        self.nodes.iter().any(|node| self.target.client_kind(*node) != ClientKind::BuiltIn)
     }
 
-    /// Waits for one.
+    /// Fails if the target or its clients have a protocol error.
+    pub(crate) fn check_target(&self) -> Result<(), RunError> {
+        let error = self.target.complaint().or_else(|| self.client_error.get().cloned());
+        error.map_or(Ok(()), |why| Err(RunError::Target(why)))
+    }
+
+    /// Waits for a protocol error.
     pub(crate) async fn complaint(&self) -> Result<(), RunError> {
         loop {
             self.check_target()?;
@@ -153,30 +180,26 @@ impl<'t> World<'t> {
         let (begun, limit) = (Instant::now(), self.target.timing().start);
         loop {
             self.check_target()?;
-            let why = match self.is_ready(node).await {
-                Ok(()) => return Ok(()),
-                Err(why) => why,
-            };
+            let Err(last_seen) = self.is_ready(node).await else { return Ok(()) };
             let exit = self.cluster.read().await.try_exit(node);
-            if exit.as_ref().is_some_and(|exit| exit.asked) {
-                return Ok(());
-            }
-            if exit.is_some() || begun.elapsed() > limit {
-                let log_tail = self.cluster.read().await.log_tail(node, LOG_LINES);
-                if exit.as_ref().is_some_and(|exit| exit.code == Some(i32::from(PANICKED))) {
-                    return Err(RunError::Panicked { node, log_tail });
+            match exit {
+                Some(exit) if exit.asked => return Ok(()),
+                Some(exit) => return Err(self.not_ready(node, NotReady::Exited(exit)).await),
+                None if begun.elapsed() > limit => {
+                    return Err(self.not_ready(node, NotReady::TimedOut { limit, last_seen }).await);
                 }
-                let waited = exit.is_none().then_some(limit);
-                let why = match exit {
-                    Some(exit) if exit.code == Some(0) => {
-                        format!("its process {exit}; a node must stay in the foreground")
-                    }
-                    Some(exit) => format!("its process {exit}"),
-                    None => why,
-                };
-                return Err(RunError::NotReady { node, waited, why, log_tail });
+                None => sleep(POLL_INTERVAL).await,
             }
-            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn not_ready(&self, node: NodeId, why: NotReady) -> RunError {
+        let log_tail = self.cluster.read().await.log_tail(node, LOG_LINES);
+        match why {
+            NotReady::Exited(exit) if exit.code == Some(i32::from(PANICKED)) => {
+                RunError::Panicked { node, log_tail }
+            }
+            why => RunError::NotReady { node, why, log_tail },
         }
     }
 
@@ -197,7 +220,7 @@ impl<'t> World<'t> {
         let died = |node: &NodeId| {
             let exit = cluster.try_exit(*node).filter(|exit| !exit.asked)?;
             let log_tail = cluster.log_tail(*node, LOG_LINES);
-            Some(NodeDeath { time, node: node.to_string(), how: exit.to_string(), log_tail })
+            Some(NodeDeath { time, node: node.to_string(), how: ending(exit), log_tail })
         };
         self.nodes.iter().filter_map(died).collect()
     }
@@ -232,6 +255,10 @@ impl<'t> World<'t> {
         };
         network.links().into_iter().filter_map(total).collect()
     }
+}
+
+fn ending(exit: Exit) -> Ending {
+    exit.signal.map(Ending::Signal).or(exit.code.map(Ending::Status)).unwrap_or_default()
 }
 
 /// The addresses and files of each node.

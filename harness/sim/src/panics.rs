@@ -4,6 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
 use std::sync::Once;
 
+use ordalia_record::Ending;
+
 thread_local! {
     /// Whether this thread executes code of a node.
     static GUARDED: Cell<bool> = const { Cell::new(false) };
@@ -12,7 +14,7 @@ thread_local! {
 }
 
 /// Calls a node. If it panics, the error says where.
-pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, String> {
+pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, Ending> {
     static HOOK: Once = Once::new();
     HOOK.call_once(install_hook);
     GUARDED.set(true);
@@ -22,8 +24,7 @@ pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, String> {
     outcome.map_err(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
-        let place = PLACE.take().map_or(String::new(), |place| format!(" at {place}"));
-        format!("it panicked{place}: {}", text.unwrap_or("without a message"))
+        Ending::Panic { place: PLACE.take(), message: text.unwrap_or("without a message").to_owned() }
     })
 }
 
@@ -45,7 +46,7 @@ mod tests {
 
     #[test]
     fn a_panic_is_reported_with_its_location() {
-        let text = guarded(|| panic!("index {} is missing", 7)).unwrap_err();
+        let text = guarded(|| panic!("index {} is missing", 7)).unwrap_err().to_string();
         assert!(text.starts_with("it panicked at ") && text.ends_with(": index 7 is missing"), "{text}");
         assert!(text.contains("panics.rs:"), "{text}");
         assert_eq!(guarded(|| 5), Ok(5));

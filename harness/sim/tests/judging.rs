@@ -158,7 +158,7 @@ fn findings_of_the_run_are_in_the_verdict_from_its_folder() {
     let panicked = verdict(&settings(&["panic"]));
     let [(name, kinds)] = &findings(&panicked)[..] else { panic!("{panicked:?}") };
     assert_eq!(*name, "run");
-    assert!(kinds.len() == 1 && kinds[0].starts_with("it panicked at "), "{kinds:?}");
+    assert!(kinds.len() == 1 && kinds[0].starts_with("panic-at-"), "{kinds:?}");
 }
 
 #[test]

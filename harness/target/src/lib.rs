@@ -3,8 +3,9 @@
 //! Workloads, schedules, checkers and reports are the same for all targets. The built-in targets share one
 //! implementation, `BuiltIn` of `ordalia-runner`. An external system needs its own launch spec and its own client.
 
+mod canonical;
+mod client_kind;
 mod system;
-mod text;
 mod wiring;
 
 use std::any::Any;
@@ -22,8 +23,9 @@ use ordalia_record::{Finding, TargetSettings};
 use ordalia_schedule::FaultKind;
 use ordalia_workload::Reply;
 
-pub use system::{Sample, Samples, System};
-pub use text::through_text;
+pub use canonical::canonical;
+pub use client_kind::ClientKind;
+pub use system::{Expected, Sample, Samples, System};
 pub use wiring::{Ports, Transport, Wiring};
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.
@@ -188,6 +190,21 @@ pub trait Target: Send + Sync {
     /// Whether the cluster works, as far as the statuses do not show that.
     fn health(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async { Ok(()) })
+    }
+
+    /// Whether the node itself answers a probe over the network. An open port is not enough.
+    fn answers_probes(&self, _node: NodeId) -> Async<'_, bool> {
+        Box::pin(async { false })
+    }
+
+    /// Whether a probe of the node waits in vain for an answer.
+    fn ignores_probes(&self, _node: NodeId) -> Async<'_, bool> {
+        Box::pin(async { false })
+    }
+
+    /// How its clients talk to a node. It may be called after `start_companion`.
+    fn client_kind(&self, _node: NodeId) -> ClientKind {
+        ClientKind::BuiltIn
     }
 
     /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.

@@ -44,17 +44,24 @@ pub struct Samples {
     pub update: Option<Body>,
     /// What the node answers after a restart, if it has kept its data.
     pub after_restart: Option<Sample>,
+    /// Updates of a key that no other sample uses, and then its read. If that read fits, the description of both is right.
+    pub control: Vec<Sample>,
     /// What the description could have in addition.
     pub advice: Vec<String>,
 }
+
+/// Fields that an answer must have, or the refusal.
+pub type Expected = Result<Body, ErrorCode>;
 
 /// A request, and what must come back.
 #[derive(Clone, Debug)]
 pub struct Sample {
     /// The request.
     pub request: Body,
-    /// Fields that the answer must have, or the refusal.
-    pub expected: Result<Body, ErrorCode>,
+    /// The right reply.
+    pub expected: Expected,
+    /// For a read, the replies that were right before the updates of earlier samples.
+    pub outdated: Vec<Expected>,
     /// What to change if something else comes back.
     pub remedy: &'static str,
 }

@@ -113,6 +113,9 @@ pub struct Completion {
 }
 
 impl Completion {
+    /// The kind of error of an operation whose answer the workload cannot read. Its text is the answer.
+    pub const UNEXPECTED_ANSWER: &str = "unexpected-answer";
+
     /// The operation took effect.
     pub fn ok(value: Value) -> Self {
         Self { kind: EventType::Ok, value, error: None }
@@ -144,7 +147,9 @@ impl Completion {
 /// Why there is no valid reply, and whether the operation certainly had no effect.
 fn reason(reply: Reply) -> (bool, OpError) {
     match reply {
-        Reply::Answer(answer) => (false, OpError::with_text("unexpected-answer", answer.to_string())),
+        Reply::Answer(answer) => {
+            (false, OpError::with_text(Completion::UNEXPECTED_ANSWER, answer.to_string()))
+        }
         Reply::Refused(Refusal { code, text }) => (code.is_definite(), refusal_error(code, text)),
         Reply::NotSent(error) => (true, error),
         Reply::Lost(error) => (false, error),

@@ -13,6 +13,7 @@
 
 mod clients;
 mod deployment;
+mod error;
 mod file;
 mod lines;
 mod probe;

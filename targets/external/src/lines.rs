@@ -4,6 +4,8 @@ use std::io::{self, ErrorKind};
 
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt};
 
+use crate::error::malformed;
+
 /// The most bytes of a line, or of a message.
 pub(crate) const LONGEST: usize = 16 << 20;
 
@@ -13,7 +15,7 @@ pub(crate) async fn line(stream: &mut (impl AsyncBufRead + Unpin)) -> io::Result
     stream.take(LONGEST as u64).read_until(b'\n', &mut bytes).await?;
     match bytes.last() {
         Some(b'\n') => Ok(String::from_utf8_lossy(bytes.trim_ascii_end()).into_owned()),
-        _ if bytes.len() == LONGEST => Err(unfit("a line is longer than 16 MB")),
+        _ if bytes.len() == LONGEST => Err(malformed("a line is longer than 16 MB")),
         _ => Err(io::Error::new(ErrorKind::UnexpectedEof, "the other side closed the connection")),
     }
 }
@@ -24,13 +26,8 @@ pub(crate) async fn block(stream: &mut (impl AsyncBufRead + Unpin), length: &str
         .parse()
         .ok()
         .filter(|length| *length <= LONGEST)
-        .ok_or_else(|| unfit("expected a length of at most 16 MB"))?;
+        .ok_or_else(|| malformed("expected a length of at most 16 MB"))?;
     let mut bytes = vec![0; length + 2];
     stream.read_exact(&mut bytes).await?;
     Ok(String::from_utf8_lossy(&bytes[..length]).into_owned())
-}
-
-/// The error for an answer that does not fit the protocol or the description. It ends the run.
-pub(crate) fn unfit(why: impl Into<String>) -> io::Error {
-    io::Error::new(ErrorKind::InvalidData, why.into())
 }

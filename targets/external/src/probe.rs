@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ordalia_cluster::RESTART_MARK;
+use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -24,18 +25,66 @@ pub(crate) struct Probed {
     pub text: String,
 }
 
+/// Why a probe has no answer.
+#[derive(Debug, Error)]
+pub(crate) enum ProbeError {
+    #[error("tcp: expected an address such as {{listen}}, found {0:?}")]
+    Address(String),
+    #[error("no answer within {0:?}")]
+    Timeout(Duration),
+    #[error("{0}: {1}")]
+    Io(SocketAddr, io::Error),
+}
+
+impl From<ProbeError> for String {
+    fn from(error: ProbeError) -> Self {
+        error.to_string()
+    }
+}
+
 impl Deployment {
-    /// The error says why there is no answer.
-    pub async fn probe(&self, member: &Member, probe: &Probe, within: Duration) -> Result<Probed, String> {
+    /// Whether the node itself passes one of its probes. Those that ask a program, a log or another address do not show that.
+    pub async fn answers_probes(&self, member: &Member, within: Duration) -> bool {
+        let asks = |probe: &&Probe| probe.http.is_some() || probe.redis.is_some() || probe.send.is_some();
+        for probe in self.probes_of(member).into_iter().filter(asks).filter(|probe| probe.tcp.is_none()) {
+            // A tunnel accepts the text of `send` and closes the connection, even if nothing is behind it.
+            let is_answer =
+                |probed: Probed| probed.passes && (probe.send.is_none() || !probed.text.is_empty());
+            if self.probe(member, probe, within).await.is_ok_and(is_answer) {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Whether one of the probes of the node times out.
+    pub async fn ignores_probes(&self, member: &Member, within: Duration) -> bool {
+        for probe in self.probes_of(member) {
+            if matches!(self.probe(member, probe, within).await, Err(ProbeError::Timeout(_))) {
+                return true;
+            }
+        }
+        false
+    }
+
+    fn probes_of<'a>(&'a self, member: &'a Member) -> Vec<&'a Probe> {
+        let leader = self.file.leader.as_ref().filter(|_| member.role.takes_clients());
+        member.role.ready.iter().chain(&member.role.healthy).chain(leader).collect()
+    }
+
+    pub async fn probe(
+        &self,
+        member: &Member,
+        probe: &Probe,
+        within: Duration,
+    ) -> Result<Probed, ProbeError> {
         let address = member.render(probe.tcp.as_deref().unwrap_or("{client}"));
-        let address: SocketAddr = address
-            .parse()
-            .map_err(|_| format!("tcp: expected an address such as {{listen}}, found {address:?}"))?;
+        let address: SocketAddr = address.parse().map_err(|_| ProbeError::Address(address))?;
         let within = if probe.command.is_some() { COMMAND_LIMIT } else { within };
         let answer = timeout(within, self.ask(member, probe, address))
             .await
-            .map_err(|_| format!("no answer within {within:?}"))?;
-        let Answer { text, is_error, .. } = answer.map_err(|error| format!("{address}: {error}"))?;
+            .map_err(|_| ProbeError::Timeout(within))?;
+        let Answer { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
         let part = probe.pointer.as_ref().map(|pointer| pointer.find(&text).map(|value| plain(&value)));
         let passes = match (&part, probe.contains.as_ref().map(|wanted| member.render(wanted))) {
             (Some(part), wanted) => part.as_deref() == Some(wanted.as_deref().unwrap_or("true")),
@@ -68,7 +117,8 @@ impl Deployment {
             return Redis::connect(address).await?.send(&command.render(&member.values)).await;
         }
         if let Some(command) = &probe.command {
-            return Ok(process::run(self.launch(member, command), COMMAND_LIMIT)
+            // The caller has the shorter time limit, so that it can tell a timeout from a failure.
+            return Ok(process::run(self.launch(member, command), 2 * COMMAND_LIMIT)
                 .await
                 .map_or_else(Answer::error, Answer::text));
         }

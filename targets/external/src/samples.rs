@@ -14,7 +14,8 @@ const VALUE: &str = "check that the write sends {value}, and that `value` in [re
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {
-    Sample { request: Body::of(request), expected: expected.map(|answer| Body::of(&answer)), remedy }
+    let expected = expected.map(|answer| Body::of(&answer));
+    Sample { request: Body::of(request), expected, outdated: Vec::new(), remedy }
 }
 
 fn succeeds(request: &Value) -> Sample {
@@ -39,19 +40,34 @@ fn of_store(supports: &[&str]) -> Samples {
     let write = |key: &str, value: u64| json!({"type": "write", "key": key, "value": value});
     let cas = |key: &str, from: u64| json!({"type": "cas", "key": key, "from": from, "to": 2});
     let read = |key: &str| json!({"type": "read", "key": key});
-    let reads =
-        |value: u64, remedy| sample(&read("k1"), Ok(json!({"type": "read_ok", "value": value})), remedy);
+    let holds =
+        |key, value: u64, remedy| sample(&read(key), Ok(json!({"type": "read_ok", "value": value})), remedy);
+    let reads = |value, remedy| holds("k1", value, remedy);
     let is_absent = |key| sample(&read(key), Err(ErrorCode::KeyDoesNotExist), ABSENT);
+    let after = |earlier: &[Sample], sample| Sample {
+        outdated: earlier.iter().map(|earlier| earlier.expected.clone()).collect(),
+        ..sample
+    };
     // Zero, because many programs take it for nothing.
     let mut samples = Samples {
-        in_order: vec![is_absent("k1"), succeeds(&write("k1", 0)), reads(0, VALUE)],
+        in_order: vec![
+            is_absent("k1"),
+            succeeds(&write("k1", 0)),
+            after(&[is_absent("k1")], reads(0, VALUE)),
+        ],
+        // Twice, for a store that is always one write behind.
+        control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::of(&write("k0", 1))),
         after_restart: Some(reads(0, KEPT)),
         advice: Vec::new(),
     };
     if supports.contains(&"cas") {
         let refused = sample(&cas("k1", 7), Err(ErrorCode::PreconditionFailed), MISMATCH);
-        samples.in_order.extend([refused, succeeds(&cas("k1", 0)), reads(2, REQUEST)]);
+        samples.in_order.extend([
+            refused,
+            succeeds(&cas("k1", 0)),
+            after(&[is_absent("k1"), reads(0, VALUE)], reads(2, REQUEST)),
+        ]);
         samples.after_restart = Some(reads(2, KEPT));
     } else if !supports.contains(&"txn") {
         samples.advice.push("there is no cas request; with it, tests also find lost updates".to_owned());
@@ -60,7 +76,7 @@ fn of_store(supports: &[&str]) -> Samples {
         samples.in_order.extend([
             succeeds(&write("k2", 1)),
             succeeds(&json!({"type": "delete", "key": "k2"})),
-            is_absent("k2"),
+            after(&[holds("k2", 1, VALUE)], is_absent("k2")),
         ]);
     }
     samples

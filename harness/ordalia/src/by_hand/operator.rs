@@ -9,7 +9,7 @@ use ordalia_node::NodeId;
 use ordalia_plan::{span, unknown};
 use ordalia_runner::{Done, Health, NodeState, Order, Remote};
 use ordalia_schedule::{ClusterView, Fault, FaultKind};
-use ordalia_target::through_text;
+use ordalia_target::canonical;
 use ordalia_workload::Op;
 use serde::{Deserialize, Serialize};
 
@@ -151,7 +151,7 @@ impl Operator {
 
     /// The checker must get values that the target can give back. Otherwise a correct store would look wrong.
     pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
-        let value = if self.keeps_text { through_text(op.value) } else { op.value };
+        let value = if self.keeps_text { canonical(op.value) } else { op.value };
         if depth(&value) > MOST_DEPTH {
             return Err(format!("expected a value with at most {MOST_DEPTH} levels of nesting"));
         }

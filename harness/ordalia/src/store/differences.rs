@@ -15,7 +15,7 @@ use crate::store::named;
 use crate::test::info_of;
 
 /// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 10] = [
+const ALWAYS_DIFFERENT: [&str; 14] = [
     "assertions",
     "invariants",
     "command",
@@ -23,6 +23,10 @@ const ALWAYS_DIFFERENT: [&str; 10] = [
     "phases",
     "heal",
     "deaths",
+    "stalls",
+    "retries",
+    "survivors",
+    "unresponsive",
     "findings",
     "after",
     "ended_early",

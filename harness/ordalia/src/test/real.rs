@@ -143,11 +143,11 @@ impl RealTest {
 /// Contradictory settings are wrong usage, and so is a node that panics when it starts. Everything else is a failure of
 /// the harness.
 pub(crate) fn as_usage(error: ordalia_runner::RunError) -> Failure {
+    use ordalia_runner::NotReady::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Settings, Target, Unsupported};
     match error {
         Settings(_) | Target(_) | Unsupported { .. } | Panicked { .. } => Failure::usage(error.to_string()),
-        // The statuses of a shell for a program that is missing, or cannot be executed.
-        NotReady { ref why, .. } if why.ends_with("status 127") || why.ends_with("status 126") => {
+        NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
             Failure::usage(error.to_string())
         }
         _ => Failure::Harness(error.into()),

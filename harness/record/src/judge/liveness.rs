@@ -1,10 +1,16 @@
 //! Liveness: after all faults are healed, the cluster must make progress again.
 
 use ordalia_history::Operation;
-use ordalia_verdict::{History, Judgement, Verdict};
+use ordalia_verdict::wording::{listed, span};
+use ordalia_verdict::{History, Judgement, Verdict, message};
 
 use super::LIVENESS;
 use crate::{HealInfo, RunInfo};
+
+/// The kind of finding for a cluster that was not ready after the heal.
+pub(super) const NOT_SETTLED: &str = "not-settled";
+/// The kind of finding for a cluster that was ready only after the time limit.
+pub(super) const SETTLED_LATE: &str = "settled-late";
 
 /// Judges whether the cluster recovered within the time limit after the last heal. `None` for runs of earlier versions,
 /// which recorded no limit.
@@ -28,19 +34,21 @@ pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgem
     Some(judgement)
 }
 
-/// Checks that the nodes were up and agreed on a leader in time.
+/// Checks that the nodes were up in time, and agreed on a leader if they have one.
 fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
-    let took_ms = heal.took_ms;
+    let [took, limit] = [heal.took_ms, limit_ms].map(|ms| span(ms.saturating_mul(1_000_000)));
     if !heal.problems.is_empty() {
-        let why = heal.problems.join("; ");
-        judgement.broken("not-settled", format!("{took_ms} ms after all faults were healed: {why}"));
-    } else if took_ms > limit_ms {
         judgement.broken(
-            "settled-late",
-            format!(
-                "the nodes agreed on a leader only {took_ms} ms after all faults were healed; at most {limit_ms} ms are allowed"
-            ),
+            NOT_SETTLED,
+            message!("{} after all faults were healed: {}", took, listed(&heal.problems)),
         );
+    } else if heal.took_ms > limit_ms {
+        let why = message!(
+            "the cluster was ready only {} after all faults were healed; at most {} are allowed",
+            took,
+            limit
+        );
+        judgement.broken(SETTLED_LATE, why);
     }
 }
 

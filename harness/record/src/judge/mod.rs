@@ -4,6 +4,8 @@
 //! files of a folder ([`judge_folder`]). A verdict depends on the record of the run only, so the runner must record
 //! everything that matters for it.
 
+mod answers;
+mod blame;
 mod folder;
 mod liveness;
 mod run;
@@ -21,7 +23,8 @@ use crate::{FaultRecord, RunInfo, judge_faults};
 pub use folder::{JudgeError, judge_folder};
 
 /// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
-pub const JUDGEMENTS: [(&str, &str); 4] = [
+pub const JUDGEMENTS: [(&str, &str); 5] = [
+    (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
     (
         ASSERTIONS,
         "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
@@ -36,6 +39,12 @@ pub const JUDGEMENTS: [(&str, &str); 4] = [
 
 /// The name of the judgement of liveness.
 pub const LIVENESS: &str = "liveness";
+
+/// The name of the judgement of malformed answers; only in runs that have some.
+const ANSWERS: &str = "answers";
+
+/// The property that a share of all requests is served; only in runs that violate it.
+pub const REQUIRED_AVAILABILITY: &str = "required-availability";
 
 /// The name of the judgement of what nodes assert; only in runs whose nodes assert something.
 pub const ASSERTIONS: &str = "assertions";
@@ -67,7 +76,16 @@ fn conclude(
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
+    if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
+        // There was no load, so all other judgements could only say that they have nothing to judge.
+        return TestVerdict::compose(
+            [("run".to_owned(), run::judge_start(run.info).of_property("run"))].into(),
+        );
+    }
     let mut verdict = TestVerdict::compose(judgements);
+    if let Some(judgement) = answers::judge_malformed(run.history) {
+        verdict.add(ANSWERS, judgement);
+    }
     verdict.figures = figures(run, checkers);
     verdict.add("faults", judge_faults(run.info, run.schedule, run.faults));
     verdict.add("run", run::judge_run(run.info, run.is_torn));
@@ -81,6 +99,7 @@ fn conclude(
         verdict.add(ASSERTIONS, judge_assertions(&run.info.assertions));
     }
     add_findings(run.info, &mut verdict);
+    blame::withdraw_explained(run, checkers, &mut verdict);
     mark_expected(run.info, &mut verdict);
     add_context(run, &mut verdict);
     verdict

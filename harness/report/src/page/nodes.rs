@@ -71,7 +71,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
 fn unexpected_exit(death: &NodeDeath) -> Markup {
     html! {
         div.warning {
-            (death.node) " exited unexpectedly at " (format::time(death.time)) ": " (death.how)
+            (death.node) " exited unexpectedly at " (format::time(death.time)) ": " (death.how.to_string())
             @if !death.log_tail.is_empty() { pre { (death.log_tail.join("\n")) } }
         }
     }

@@ -140,7 +140,7 @@ fn info() -> RunInfo {
         deaths: vec![NodeDeath {
             time: 19_950 * MS,
             node: "n2".into(),
-            how: "ended with status 101".into(),
+            how: ordalia_record::Ending::Status(101),
             log_tail: vec![format!("panicked: {HOSTILE}")],
         }],
         ..RunInfo::default()

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use ordalia_history::{Event, EventType, Process};
 use ordalia_node::NodeId;
@@ -59,7 +59,12 @@ impl Calls<'_> {
         };
         record(Completion { kind: EventType::Invoke, value: op.value.clone(), error: None }, node)?;
         let mut client = target.client(node, *address, &format!("c{process}"));
-        let completion = self.workload.complete(op, &request, client.call(&request, self.timeout).await);
+        let sent = Instant::now();
+        let reply = client.call(&request, self.timeout).await;
+        if reply.is_answered() {
+            self.world.stopped.note_answer(node, &request, sent);
+        }
+        let completion = self.workload.complete(op, &request, reply);
         if completion.kind != EventType::Info {
             self.busy.borrow_mut().remove(&process);
         }

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use futures_util::future::join_all;
 use ordalia_cluster::ClusterError;
 use ordalia_node::NodeId;
+use ordalia_verdict::text::many;
 use serde::Serialize;
 use serde_json::json;
 
@@ -36,7 +37,8 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| first(&mut holds.killed_by, fault)) {
                 return superseded(*node, "killed already by another fault");
             }
-            done(*node, self.world.cluster.read().await.kill(*node).await)
+            let killed = self.world.cluster.read().await.kill(*node).await;
+            done(*node, killed.inspect(|_| self.world.stopped.begin(*node)))
         });
         Effect::gather(join_all(kills).await)
     }
@@ -47,17 +49,17 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| last(&mut holds.killed_by, fault)) {
                 return superseded(*node, "kept down by another fault");
             }
-            let started = self.world.cluster.write().await.start(*node).await;
-            let outcome = done(*node, started);
-            match self.world.wait_ready(*node).await {
-                Ok(()) => outcome,
-                Err(error) => Effect { error: Some(error.to_string()), ..outcome },
+            let answers = self.world.end_stop(*node).await;
+            if answers > 0 {
+                self.world.stopped.note_survivor(*node);
             }
+            let started = self.world.cluster.write().await.start(*node).await;
+            let mut effect = done(*node, started);
+            effect.error =
+                self.world.wait_ready(*node).await.err().map(|error| error.to_string()).or(effect.error);
+            ended(*node, "killed", answers, effect)
         });
-        let mut effect = Effect::gather(join_all(restarts).await);
-        // The effect of the kill was recorded when it began.
-        effect.effective = None;
-        effect
+        Effect::gather(join_all(restarts).await)
     }
 
     /// Pauses the nodes that run, except those that another fault has paused already.
@@ -70,7 +72,8 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| first(&mut holds.paused_by, fault)) {
                 return superseded(*node, "paused already by another fault");
             }
-            done(*node, self.world.cluster.read().await.pause(*node).await)
+            let paused = self.world.cluster.read().await.pause(*node).await;
+            done(*node, paused.inspect(|_| self.world.stopped.begin(*node)))
         });
         Effect::gather(join_all(pauses).await)
     }
@@ -81,15 +84,15 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| last(&mut holds.paused_by, fault)) {
                 return superseded(*node, "not held by this fault alone");
             }
+            let is_killed = self.hold(*node, |holds| !holds.killed_by.is_empty());
+            let answers = if is_killed { 0 } else { self.world.end_stop(*node).await };
             match self.world.cluster.read().await.resume(*node).await {
                 // A kill in the meantime has ended the pause too.
                 Err(ClusterError::NotRunning { .. }) => superseded(*node, "killed in the meantime"),
-                outcome => done(*node, outcome),
+                outcome => ended(*node, "paused", answers, done(*node, outcome)),
             }
         });
-        let mut effect = Effect::gather(join_all(resumes).await);
-        effect.effective = None;
-        effect
+        Effect::gather(join_all(resumes).await)
     }
 
     fn hold<T>(&self, node: NodeId, change: impl FnOnce(&mut Holds) -> T) -> T {
@@ -111,6 +114,22 @@ fn last(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
 /// Nothing was done because of another fault. Whether this fault is effective is unknown.
 fn superseded(node: NodeId, why: &str) -> Effect {
     Effect { effective: None, evidence: json!({"node": node, "left_alone": why}), error: None }
+}
+
+/// The effect at the end of a fault. That of the signal was recorded when it began, but answers of the node refute it.
+fn ended(node: NodeId, state: &str, answers: u64, effect: Effect) -> Effect {
+    if answers == 0 {
+        return Effect { effective: None, ..effect };
+    }
+    let error = format!(
+        "{node} answered {} while its processes were {state}; its command may be a wrapper of a server that runs elsewhere",
+        many(answers, "request")
+    );
+    Effect {
+        effective: Some(false),
+        evidence: json!({"node": node, "answered": answers}),
+        error: Some(error),
+    }
 }
 
 /// The effect of an operation on a process.

@@ -8,20 +8,25 @@ use std::time::Duration;
 
 use ordalia_plan::{Concurrency, TestPlan, span};
 use ordalia_record::{
-    HealInfo, NodeEventsInfo, Phase, RunFolder, RunInfo, merge_node_events, read_assertions, write_json,
+    HealInfo, NodeEventsInfo, NodeLog, Phase, RunFolder, RunInfo, merge_node_events, read_assertions,
+    write_json,
 };
 use ordalia_target::Target;
 use ordalia_workload::{Interpreter, Routing, Workload, WorkloadSettings, generators, unsupported};
 use tokio::sync::watch;
 
+use crate::audit::Audit;
 use crate::clients::Clients;
 use crate::counts::Counts;
 use crate::external::{Server, ServiceEvents};
 use crate::heal::heal;
+use crate::journal::Journal;
 use crate::load::Load;
 use crate::monitor::{SharedView, mark_logs, watch};
 use crate::observer::Observer;
+use crate::stalls::StallMeter;
 use crate::stamp::{binary_checksum, time_stamp, time_text};
+use crate::timeouts::Timeouts;
 use crate::wires::has_router;
 use crate::world::World;
 use crate::{Recorder, RunError, TestSettings};
@@ -83,13 +88,18 @@ impl Test<'_> {
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
         let world = World::new(self.target, self.settings, &self.folder, url.as_deref()).await?;
-        world.start().await?;
+        match world.start().await {
+            Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
+            started => started?,
+        }
         let path = self.folder.history();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
+        let stalls = StallMeter::start(&recorder);
         let load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.folder.node_events_json(), &NodeEventsInfo { load_start_ns, merged: None })?;
         events.begin(&recorder);
         let outcome = self.run_phases(&world, &recorder).await;
+        (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         recorder.sync().map_err(recording(&path))?;
         self.info.deaths.extend(world.deaths(recorder.now_ns()).await);
         self.observer.phase("stopping the cluster");
@@ -104,8 +114,17 @@ impl Test<'_> {
         merge_node_events(&self.folder, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.folder, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
-        self.info.findings.extend(violated.into_iter().chain(self.target.findings()));
+        self.info.findings.extend(violated);
         outcome
+    }
+
+    /// Records a run whose nodes never answered, so that it gets a verdict and a report.
+    fn end_without_load(&mut self, unresponsive: Vec<NodeLog>) -> Result<(), RunError> {
+        self.info.unresponsive = unresponsive;
+        self.info.ended_early = Some(NodeLog::UNRESPONSIVE.to_owned());
+        let (history, faults) = (self.folder.history(), self.folder.faults());
+        let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
+        Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
 
     /// Starts the external service, if the target has one.
@@ -131,6 +150,8 @@ impl Test<'_> {
             interpreter: Interpreter::new(threads),
             clients: Clients::start(world, threads, timeout),
             routing: Routing::new(world.for_clients.clone(), threads),
+            audit: Audit::new(world),
+            timeouts: Timeouts::new(timeout),
             invoked: 0,
         };
         let view = SharedView::default();
@@ -140,6 +161,7 @@ impl Test<'_> {
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &folder) => Err(recording(folder.root())(error)),
             error = watching => Err(recording(&path)(error)),
+            never = world.probe_stopped() => match never {},
             outcome = world.complaint() => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),
         }
@@ -158,6 +180,8 @@ impl Test<'_> {
             self.info.ended_early = Some("it was interrupted".to_owned());
         }
         self.end_phase("load", 0, &recorder);
+        load.audit.end_load();
+        world.check_target()?;
 
         self.observer.phase("healing");
         let begun = recorder.now_ns();
@@ -172,7 +196,23 @@ impl Test<'_> {
         let begun = recorder.now_ns();
         self.run_final_phase(load).await?;
         self.end_phase(Phase::FINAL, begun, &recorder);
+        load.audit.end_final_phase();
+        world.check_target()?;
+        // The target counts requests too, and the retries are not part of the test.
+        self.info.findings.extend(self.target.findings());
+        self.retry_timeouts(world, &load.timeouts).await;
         Ok(())
+    }
+
+    /// Finds out whether the nodes that timed out are slow, or hang. Built-in nodes are left alone, because they could add the
+    /// effect of a repeated request to the history.
+    async fn retry_timeouts(&mut self, world: &World<'_>, timeouts: &Timeouts) {
+        if world.is_external() && self.info.ended_early.is_none() {
+            self.info.retries = timeouts.retry(world, self.settings.plan.liveness()).await;
+        }
+        if !timeouts.has_answers {
+            self.info.unresponsive = world.unresponsive_to(&self.info.retries).await;
+        }
     }
 
     /// Runs the final operations. A cluster that has recovered must answer them within the liveness limit.

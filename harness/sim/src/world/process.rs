@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ordalia_history::Name;
 use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeId, Refusal, Status, Ticket, Time};
-use ordalia_record::NodeDeath;
+use ordalia_record::{Ending, NodeDeath};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -201,7 +201,7 @@ impl<N: Node> World<'_, N> {
                 self.tracer.note(now_ns, || Happened::Up { node: id });
                 self.first_batch(id);
             }
-            Ok(Err(error)) => self.die(id, format!("it did not start: {error}")),
+            Ok(Err(error)) => self.die(id, Ending::StartFailed(error.to_string())),
             Err(panic) => self.die(id, panic),
         }
     }
@@ -226,12 +226,11 @@ impl<N: Node> World<'_, N> {
     }
 
     /// A process ended that no fault has ended. This is a finding.
-    pub(super) fn die(&mut self, id: NodeId, how: String) {
-        let (time, node) = (self.load_ns(), id.to_string());
-        let log_tail = Vec::new();
-        self.deaths.push(NodeDeath { time, node, how: how.clone(), log_tail });
-        if !self.kill(id, &how) {
-            self.note_down(id, how);
+    pub(super) fn die(&mut self, id: NodeId, how: Ending) {
+        let (time, node, why) = (self.load_ns(), id.to_string(), how.to_string());
+        self.deaths.push(NodeDeath { time, node, how, log_tail: Vec::new() });
+        if !self.kill(id, &why) {
+            self.note_down(id, why);
         }
     }
 

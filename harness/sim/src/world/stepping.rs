@@ -3,6 +3,7 @@
 
 use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
+use ordalia_record::Ending;
 use ordalia_schedule::Link;
 
 use super::process::{Arrival, Running, SimNode};
@@ -269,13 +270,13 @@ fn json<N: Node>(message: &N::Message) -> Vec<u8> {
 }
 
 impl<N: Node> SimNode<N> {
-    /// Handles all waiting inputs and due timers. The error is the text of a panic.
+    /// Handles all waiting inputs and due timers. The error is a panic.
     fn work(
         &mut self,
         now_ns: u64,
         ready: &mut Vec<Effect<N>>,
         mut on_timer: impl FnMut(N::Timer),
-    ) -> Result<(), String> {
+    ) -> Result<(), Ending> {
         let now = self.clock.read(now_ns);
         let disk = &mut self.disk;
         let Some(running) = self.state.running() else { return Ok(()) };
@@ -322,7 +323,7 @@ impl<N: Node> Running<N> {
         liar: Option<&mut Liar<N::Message>>,
         disk: &mut Disk<N::Record>,
         ready: &mut Vec<Effect<N>>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Ending> {
         let Self { node, env, effects, .. } = self;
         guarded(|| {
             node.step(input, env, effects);

@@ -3,15 +3,17 @@
 use std::{fmt, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_target::through_text;
+use ordalia_record::ACCESS_DENIED;
+use ordalia_target::canonical;
 use ordalia_workload::Reply;
 use serde_json::json;
 
 use super::{Outcome, refused};
+use crate::error::malformed;
 use crate::excerpt;
 use crate::file::{Errors, Pattern, RequestSpec};
-use crate::lines::unfit;
 
 /// An answer as it came.
 #[derive(Debug, Default)]
@@ -22,7 +24,7 @@ pub(crate) struct Answer {
     pub is_error: bool,
     /// The header `Location`.
     pub location: Option<String>,
-    /// It is empty and has no length. So its sender may have been killed before the body.
+    /// It has no length, and is empty or incomplete JSON. So its sender may have been killed before its end.
     pub may_be_cut: bool,
 }
 
@@ -90,6 +92,10 @@ impl Answer {
         if let Some(outcome) = self.listed(kind, &spec.errors).or_else(|| self.listed(kind, errors)) {
             return Ok(outcome);
         }
+        if matches!(self.number, Some(401 | 403 | 407)) && self.is_error {
+            let text = format!("the server denies access: {self}");
+            return Ok(Outcome::Done(Reply::Lost(OpError::with_text(ACCESS_DENIED, text))));
+        }
         if self.is_error {
             return Ok(Outcome::Done(refused(ErrorCode::Crash, self.to_string())));
         }
@@ -105,14 +111,12 @@ impl Answer {
     }
 
     fn value(&self, kind: &str, spec: &RequestSpec) -> io::Result<Value> {
-        let wrong = |why: String| unfit(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"));
+        let wrong =
+            |why: String| malformed(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"));
         let mut value = match &spec.value {
-            Some(pointer) => pointer.find(&self.text).ok_or_else(|| {
-                wrong(format!(
-                    "it has nothing at {:?}. Change `value`, or list this answer in [errors]",
-                    pointer.0
-                ))
-            })?,
+            Some(pointer) => {
+                pointer.find(&self.text).ok_or_else(|| wrong(format!("it has nothing at {:?}", pointer.0)))?
+            }
             None => self.text.trim().into(),
         };
         if spec.base64 && !value.is_null() {
@@ -122,15 +126,14 @@ impl Answer {
             value = String::from_utf8_lossy(&bytes).into();
         }
         // No workload writes objects or empty texts. To take them for values would give a false alarm.
-        match through_text(value) {
-            Value::Object(fields) if kind == "read" => Err(wrong(format!(
-                "the value is an object with {:?}. Point to one, as in value = \"/value\"",
-                Vec::from_iter(fields.keys())
-            ))),
-            value if value == "" => Err(wrong(
-                "the value is empty. If there is no such key, list the answer under `absent`".to_owned(),
-            )),
-            value => Ok(value),
+        match canonical(value.clone()) {
+            Value::Object(fields) if kind == "read" => {
+                Err(wrong(format!("the value is an object with {:?}", Vec::from_iter(fields.keys()))))
+            }
+            form if form == "" => Err(wrong("the value is empty".to_owned())),
+            // Ids are compared only with each other, and as numbers "1.1" and "1.10" would be equal.
+            _ if kind == "generate" => Ok(value),
+            form => Ok(form),
         }
     }
 }
@@ -146,9 +149,10 @@ mod tests {
         match answer.outcome(kind, &toml::from_str("value = '/v'").unwrap(), &toml::from_str(errors).unwrap())
         {
             Ok(Outcome::Done(Reply::Answer(body))) => body.to_string(),
+            Ok(Outcome::Done(Reply::Lost(error))) => error.kind,
             Ok(Outcome::Done(reply)) => reply.refusal().unwrap().name().to_owned(),
             Ok(Outcome::Redirect(leader)) => leader,
-            Err(_) => "unfit".to_owned(),
+            Err(_) => "malformed".to_owned(),
         }
     }
 
@@ -157,6 +161,8 @@ mod tests {
         for (kind, status, text, expected) in [
             ("write", 500, "", "crash"),
             ("write", 404, "", "crash"),
+            ("write", 401, "", "access-denied"),
+            ("generate", 200, r#"{"v": "1.10"}"#, r#"{"type":"generate_ok","id":"1.10"}"#),
             ("write", 503, "", "temporarily-unavailable"),
             ("write", 503, "replication timed out", "crash"),
             ("write", 421, r#"{"leader": "n2"}"#, "n2"),
@@ -164,8 +170,8 @@ mod tests {
             ("read", 404, "", "key-does-not-exist"),
             ("read", 200, r#"{"v": null}"#, "key-does-not-exist"),
             ("read", 200, r#"{"v": "7"}"#, r#"{"type":"read_ok","value":7}"#),
-            ("read", 200, r#"{"w": 7}"#, "unfit"),
-            ("read", 200, r#"{"v": {"w": 7}}"#, "unfit"),
+            ("read", 200, r#"{"w": 7}"#, "malformed"),
+            ("read", 200, r#"{"v": {"w": 7}}"#, "malformed"),
         ] {
             assert_eq!(meaning(kind, status, text), expected, "{kind} {status} {text}");
         }

@@ -12,7 +12,7 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::{Call, Connection, Http, Outcome, Served};
-use crate::lines::unfit;
+use crate::error::{impossible, malformed};
 
 pub(super) struct Etcd(pub Http);
 
@@ -61,7 +61,7 @@ impl Connection for Etcd {
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let request = call.request.read().map_err(|error| unfit(error.to_string()))?;
+            let request = call.request.read().map_err(|error| impossible(error.to_string()))?;
             let (path, body) = match &request {
                 KvRequest::Read { key } => {
                     ("/v3/kv/range", json!({"key": name(key), "serializable": call.file.client.local_reads}))
@@ -71,7 +71,7 @@ impl Connection for Etcd {
                 KvRequest::Cas { key, from, to, create_if_not_exists } => {
                     ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
                 }
-                KvRequest::Transfer { .. } => return Err(unfit("etcd has no such request")),
+                KvRequest::Transfer { .. } => return Err(impossible("etcd has no such request")),
             };
             match self.post(path, &body).await? {
                 (200, answer) => parse_reply(&request, &answer).map(Outcome::from),
@@ -136,7 +136,7 @@ fn value(range: &Value) -> io::Result<Option<Value>> {
     let Some(pair) = range["kvs"].get(0) else { return Ok(None) };
     let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
     let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    read.map(Some).ok_or_else(|| unfit(format!("the value is not JSON: {pair}")))
+    read.map(Some).ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
 }
 
 /// Converts an error, by its gRPC code (`google.rpc.Code`). Only errors from before the proposal are definite.

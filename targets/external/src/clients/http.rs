@@ -13,7 +13,8 @@ use ordalia_target::Async;
 use tokio::task::JoinSet;
 
 use super::{Answer, Call, Connection, Outcome, connect};
-use crate::lines::{LONGEST, unfit};
+use crate::error::{impossible, malformed};
+use crate::lines::LONGEST;
 use crate::template::{Values, render, render_path};
 
 /// A connection. Dropping it closes it.
@@ -57,10 +58,10 @@ impl Http {
             });
         let request = request
             .body(body.unwrap_or_default().into())
-            .map_err(|error| unfit(format!("{method} {path}: {error}")))?;
+            .map_err(|error| impossible(format!("{method} {path}: {error}")))?;
         let failed = |error: hyper::Error| {
             if error.is_parse() {
-                unfit(format!("the answer is not HTTP: {error}"))
+                malformed(format!("the answer is not HTTP: {error}"))
             } else {
                 io::Error::other(error)
             }
@@ -73,7 +74,8 @@ impl Http {
             text: String::from_utf8_lossy(&body).into_owned(),
             is_error: !head.status.is_success(),
             location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
-            may_be_cut: body.is_empty()
+            may_be_cut: serde_json::from_slice::<serde::de::IgnoredAny>(&body)
+                .is_err_and(|error| error.is_eof())
                 && !["content-length", "transfer-encoding"]
                     .iter()
                     .any(|name| head.headers.contains_key(*name)),
@@ -96,7 +98,11 @@ impl Connection for Http {
             let answer =
                 self.send(&method, &path, &call.member.render_all(&call.file.client.headers), body).await?;
             let cut = |error| {
-                if answer.may_be_cut { io::Error::other("the answer ended before its body") } else { error }
+                if answer.may_be_cut {
+                    io::Error::other("the answer ended before its body was complete")
+                } else {
+                    error
+                }
             };
             answer.outcome(call.request.kind(), spec, &call.file.errors).map_err(cut)
         })

@@ -15,12 +15,16 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
 use super::{Call, Connection, Outcome, is_quiet, refused};
+use crate::error::{ProtocolError, impossible, malformed};
 use crate::excerpt;
-use crate::lines::{line, unfit};
+use crate::lines::line;
 use crate::process::Process;
 
 /// The time limit for a client program to say that it is ready.
 const START_LIMIT: Duration = Duration::from_secs(20);
+
+/// The file beside the log of a node that gets the standard error of its client programs.
+pub(crate) const CLIENT_LOG: &str = "clients.log";
 
 /// Requests, with the field that their answers must have.
 const RESULTS: [(&str, &str); 3] = [("generate", "id"), ("send", "offset"), ("txn", "txn")];
@@ -40,6 +44,16 @@ pub(crate) fn reply_of(kind: &str, body: &Value) -> Result<Reply, String> {
         Ok(body) if body.kind().strip_suffix("_ok") == Some(kind) => missing
             .map_or(Ok(Reply::Answer(body)), |(_, field)| Err(format!("expected {field:?} in {kind}_ok"))),
         _ => Err(format!("expected an answer of type \"{kind}_ok\" or \"error\"")),
+    }
+}
+
+/// The reply of a client program. A node may leave out an empty result, as the library for Go does. A client may not, because
+/// a forgotten field would look like lost data.
+fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
+    let has_result = body.get("value").or(body.get("messages")).is_some();
+    match reply_of(kind, body)? {
+        Reply::Answer(_) if kind == "read" && !has_result => Err("expected \"value\" in read_ok".to_owned()),
+        reply => Ok(reply),
     }
 }
 
@@ -73,7 +87,7 @@ impl Connection for Wire {
                 true => reply_of(call.request.kind(), body),
                 false => Err(format!("expected a message whose body has \"in_reply_to\": {}", self.sent)),
             };
-            reply.map(Outcome::Done).map_err(|why| unfit(format!("{why}, found {}", excerpt(&text))))
+            reply.map(Outcome::Done).map_err(|why| malformed(format!("{why}, found {}", excerpt(&text))))
         })
     }
 }
@@ -88,9 +102,9 @@ pub(super) struct Exec {
 
 impl Exec {
     pub async fn start(spec: LaunchSpec) -> io::Result<Self> {
-        let spec = LaunchSpec { log_file: spec.log_file.with_file_name("clients.log"), ..spec };
+        let spec = LaunchSpec { log_file: spec.log_file.with_file_name(CLIENT_LOG), ..spec };
         let (process, input, output) =
-            Process::start(spec).await.map_err(|error| unfit(format!("the client: {error}")))?;
+            Process::start(spec).await.map_err(|error| impossible(format!("the client: {error}")))?;
         let mut exec = Self { process, input, output: BufReader::new(output), lines: 1 };
         let found = match timeout(START_LIMIT, line(&mut exec.output)).await {
             Ok(Ok(first))
@@ -102,7 +116,7 @@ impl Exec {
             Ok(Err(_)) => "it ended".to_owned(),
             Err(_) => format!("nothing came within {START_LIMIT:?}; does it flush its output?"),
         };
-        Err(unfit(format!(
+        Err(impossible(format!(
             "the client must print {{\"type\": \"ready\"}} first, before it connects, but {found}{}",
             exec.process.last_words()
         )))
@@ -122,19 +136,25 @@ impl Connection for Exec {
         Box::pin(async move {
             self.lines += 1;
             if self.has_more() {
-                return Err(unfit(format!(
+                return Err(malformed(format!(
                     "the client printed line {} without a request; expected one line for each",
                     self.lines
                 )));
             }
-            self.input.write_all(format!("{}\n", call.request).as_bytes()).await?;
+            let request = format!("{}\n", call.request);
+            self.input.write_all(request.as_bytes()).await.map_err(|_| ProtocolError::ClientEnded)?;
             let text = line(&mut self.output).await.map_err(|error| match error.kind() {
-                ErrorKind::UnexpectedEof => io::Error::other("the client ended; see clients.log"),
+                ErrorKind::UnexpectedEof => ProtocolError::ClientEnded.into(),
                 _ => error,
             })?;
-            let reply = reply_of(call.request.kind(), &serde_json::from_str(&text).unwrap_or_default());
+            let reply =
+                reply_of_client(call.request.kind(), &serde_json::from_str(&text).unwrap_or_default());
             reply.map(Outcome::Done).map_err(|why| {
-                unfit(format!("line {} of the client's output: {why}, found {}", self.lines, excerpt(&text)))
+                malformed(format!(
+                    "line {} of the client's output: {why}, found {}",
+                    self.lines,
+                    excerpt(&text)
+                ))
             })
         })
     }

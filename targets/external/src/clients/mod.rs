@@ -5,6 +5,7 @@
 //! that has failed is not used again. That is also why no client library is used: they retry.
 
 mod answer;
+mod equal_values;
 pub(crate) mod etcd;
 mod http;
 mod json_lines;
@@ -28,12 +29,13 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::deployment::{Deployment, Member};
+use crate::error::{ProtocolError, impossible};
 use crate::file::{Description, Protocol, RequestSpec};
-use crate::lines::unfit;
 use crate::template::Values;
 pub(crate) use answer::{Answer, contains, plain};
+pub(crate) use equal_values::{EqualValues, Spellings};
 pub(crate) use http::Http;
-pub(crate) use json_lines::reply_of;
+pub(crate) use json_lines::{CLIENT_LOG, reply_of};
 pub(crate) use redis::{Redis, encode};
 use sql::Sql;
 use sql::mysql::Mysql;
@@ -66,7 +68,7 @@ trait Connection: Send {
     /// False if the other side is known to have closed it.
     fn is_open(&mut self) -> Async<'_, bool>;
 
-    /// An error leaves the outcome unknown. One of [`unfit`] also ends the run.
+    /// An error leaves the outcome unknown. It may carry a [`ProtocolError`].
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>>;
 }
 
@@ -123,12 +125,13 @@ impl Caller {
         let deployment = Arc::clone(&self.deployment);
         let call = Call { request, file: &deployment.file, member: &deployment.members[&node] };
         let failed = |kind: &str, error: io::Error| {
-            if error.kind() == ErrorKind::InvalidData {
+            let known = ProtocolError::within(&error);
+            if known.is_some_and(ProtocolError::ends_the_run) {
                 deployment
                     .complaint
                     .get_or_init(|| format!("{} to {node}: {error}", crate::excerpt(&request.to_string())));
             }
-            OpError::with_text(kind, error.to_string())
+            OpError::with_text(known.map_or(kind, |known| known.kind()), error.to_string())
         };
         let mut connection = match self.connection(call.member, within).await {
             Ok(connection) => connection,
@@ -177,10 +180,10 @@ impl<'a> Call<'a> {
             .file
             .requests
             .get(self.request.kind())
-            .ok_or_else(|| unfit("the file does not describe this request"))?;
+            .ok_or_else(|| impossible("the file does not describe this request"))?;
         let fields: BTreeMap<String, Value> = self.request.read().unwrap_or_default();
         if fields.contains_key("create_if_not_exists") {
-            return Err(unfit(
+            return Err(impossible(
                 "this workload needs a cas that creates its key, which a file cannot describe; try -w register or -w set",
             ));
         }

@@ -16,8 +16,9 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 use super::{Call, Connection, Outcome, Served, connect, is_quiet, plain};
+use crate::error::impossible;
 use crate::excerpt;
-use crate::lines::{block, line, unfit};
+use crate::lines::{block, line};
 
 const STREAM: &str = "KV_ordalia";
 const KEYS: &str = "$KV.ordalia";
@@ -143,7 +144,7 @@ impl Nats {
                 }
                 Err(refusal) => Ok(Err(refusal)),
             },
-            _ => Err(unfit("expected a read, a write or a cas")),
+            _ => Err(impossible("expected a read, a write or a cas")),
         }
     }
 }
@@ -159,7 +160,7 @@ impl Connection for Nats {
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let request = call.request.read().map_err(|error| unfit(error.to_string()))?;
+            let request = call.request.read().map_err(|error| impossible(error.to_string()))?;
             self.serve(request, call.file.client.local_reads).await.map(Outcome::from)
         })
     }

@@ -9,15 +9,15 @@ use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
 use super::{Answer, Call, Connection, Outcome, connect, is_quiet, plain, refused};
+use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
-use crate::lines::{block, line, unfit};
+use crate::lines::{block, line};
 
 /// The errors with which Redis refuses a command before it runs.
 const DEFINITE: [&str; 8] =
     ["READONLY", "LOADING", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "ASK", "BUSY"];
 /// The errors for a command that can never succeed.
-const WRONG: [&str; 5] =
-    ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling", "NOAUTH"];
+const WRONG: [&str; 4] = ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
 /// The deepest nesting of arrays.
 const DEPTH: usize = 8;
 
@@ -62,7 +62,7 @@ impl Redis {
                     }
                     elements.into()
                 }
-                _ => return Err(unfit(format!("the answer is not RESP: {}", excerpt(&head)))),
+                _ => return Err(malformed(format!("the answer is not RESP: {}", excerpt(&head)))),
             }))
         })
     }
@@ -82,6 +82,9 @@ impl Connection for Redis {
             if answer.is_error {
                 match answer.text.split(' ').collect::<Vec<_>>()[..] {
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
+                    ["NOAUTH" | "NOPERM" | "WRONGPASS" | "DENIED", ..] => {
+                        return Err(denied(answer.to_string()));
+                    }
                     [code, ..] if DEFINITE.contains(&code) => {
                         return Ok(Outcome::Done(refused(
                             ErrorCode::TemporarilyUnavailable,
@@ -89,7 +92,7 @@ impl Connection for Redis {
                         )));
                     }
                     _ if WRONG.iter().any(|start| answer.text.starts_with(start)) => {
-                        return Err(unfit(answer.to_string()));
+                        return Err(impossible(answer.to_string()));
                     }
                     _ => {}
                 }

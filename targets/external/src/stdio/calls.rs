@@ -2,9 +2,11 @@
 
 use ordalia_history::OpError;
 use ordalia_node::{NodeId, Value};
+use ordalia_record::MALFORMED_ANSWER;
 use ordalia_workload::Reply;
 use tokio::sync::oneshot;
 
+use super::switch::OWN_CLIENT;
 use crate::clients::reply_of;
 
 /// A node and the number of its start.
@@ -69,7 +71,14 @@ impl Calls {
         if call.answered_by.replace(from) == Some(from) && !has_duplicates {
             return Err(format!("it answers the {} request with msg_id {id} twice", call.kind));
         }
-        let reply = reply_of(&call.kind, body)?;
+        let reply = match reply_of(&call.kind, body) {
+            // The runner decides whether the program has never understood this request, or has broken its own format.
+            Err(why) if client != OWN_CLIENT => {
+                let text = format!("{why}, found {}", crate::excerpt(&body.to_string()));
+                Reply::Lost(OpError::with_text(MALFORMED_ANSWER, text))
+            }
+            reply => reply?,
+        };
         self.complete(id, reply);
         Ok(id)
     }

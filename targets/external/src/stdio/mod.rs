@@ -94,7 +94,7 @@ impl Hub {
         let ((served, all), required) = (lock(&self.switch).calls.served(), self.settings.availability);
         let reason =
             format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
-        let finding = Finding::violation("required-availability", "unavailable", reason);
+        let finding = Finding::violation(ordalia_record::REQUIRED_AVAILABILITY, "unavailable", reason);
         ((served as f64) < required * all as f64).then_some(finding)
     }
 

@@ -24,7 +24,7 @@ const FLOOD_LINES: u64 = 100_000;
 const FLOOD_BYTES: usize = 1 << 30;
 const FLOOD_TIME: Duration = Duration::from_secs(15);
 /// The sender of the hub's own requests.
-const OWN_CLIENT: &str = "c9999";
+pub(super) const OWN_CLIENT: &str = "c9999";
 const TOPOLOGY: &str = "topology";
 
 /// What is left to do with a line.

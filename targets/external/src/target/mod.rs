@@ -12,10 +12,12 @@ use ordalia_cluster::LaunchSpec;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
 use ordalia_record::{Finding, TargetSettings};
 use ordalia_schedule::FaultKind;
-use ordalia_target::{Async, Client, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring};
+use ordalia_target::{
+    Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
+};
 use ordalia_transactions::Level;
 
-use crate::clients::{Caller, etcd, nats};
+use crate::clients::{CLIENT_LOG, Caller, EqualValues, Spellings, etcd, nats};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Probe, Protocol};
 use crate::process::{in_folder, run};
@@ -40,6 +42,7 @@ pub(crate) struct External {
     stdio: Option<stdio::Settings>,
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
+    spellings: Arc<Spellings>,
 }
 
 /// Completes the files of a run when its nodes have stopped.
@@ -81,6 +84,7 @@ impl External {
             links,
             deployment: OnceLock::new(),
             hub: OnceLock::new(),
+            spellings: Arc::default(),
         })
     }
 
@@ -114,20 +118,21 @@ impl External {
     }
 
     async fn has_one_leader(&self) -> Result<(), String> {
-        let mut leaders: Vec<&NodeId> = Vec::new();
+        let mut leaders = Vec::new();
         for (node, member) in &self.deployment().members {
             leaders.extend(
                 self.status_of(member, PROBE_TIMEOUT)
                     .await
                     .is_ok_and(|status| status.is_leader())
-                    .then_some(node),
+                    .then(|| node.to_string()),
             );
         }
-        if leaders.len() == 1 {
-            Ok(())
-        } else {
-            Err(format!("expected one node that passes the probe [leader], found {leaders:?}"))
-        }
+        let found = match leaders.len() {
+            1 => return Ok(()),
+            0 => "none".to_owned(),
+            _ => leaders.join(", "),
+        };
+        Err(format!("expected one node that passes the probe [leader], found {found}"))
     }
 }
 
@@ -291,6 +296,24 @@ impl Target for External {
         })
     }
 
+    fn answers_probes(&self, node: NodeId) -> Async<'_, bool> {
+        Box::pin(self.deployment().answers_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
+    }
+
+    fn ignores_probes(&self, node: NodeId) -> Async<'_, bool> {
+        Box::pin(self.deployment().ignores_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
+    }
+
+    fn client_kind(&self, node: NodeId) -> ClientKind {
+        match self.file.client.protocol {
+            Protocol::Http | Protocol::Redis => ClientKind::Described,
+            Protocol::Exec => ClientKind::Program {
+                stderr: self.deployment().members[&node].place.log.with_file_name(CLIENT_LOG),
+            },
+            _ => ClientKind::Protocol,
+        }
+    }
+
     fn complaint(&self) -> Option<String> {
         let deployment = self.deployment.get()?;
         let flooding = deployment.members.iter().find(|(_, member)| member.log_bytes() > LONGEST_LOG);
@@ -306,12 +329,13 @@ impl Target for External {
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {
-        match (self.hub.get(), address) {
+        let client: Box<dyn Client> = match (self.hub.get(), address) {
             (Some(hub), _) => Box::new(stdio::Caller::new(hub, node, name)),
             (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
                 ordalia_zookeeper::client(server, !self.file.client.local_reads)
             }
             _ => Box::new(Caller::new(self.deployment(), node, name)),
-        }
+        };
+        Box::new(EqualValues { client, spellings: Arc::clone(&self.spellings) })
     }
 }

@@ -15,7 +15,7 @@ use ordalia_vocabulary::txn::{MicroOp, Txn, TxnOk, Verb};
 use ordalia_workload::Reply;
 
 use super::{Call, Connection, Outcome, refused};
-use crate::lines::unfit;
+use crate::error::{impossible, malformed};
 
 /// An error of the server: its SQLSTATE, and its text.
 pub(super) struct SqlError(String, String);
@@ -84,7 +84,9 @@ impl<D: Database> Sql<D> {
             }
             "40001" | "40P01" => ErrorCode::TxnConflict,
             _ if state.starts_with("42") => {
-                return Err(unfit(format!("{text}; `setup` must create the table kv (k, v)")));
+                return Err(malformed(format!(
+                    "{text}; expected the table kv (k, v), which `setup` creates"
+                )));
             }
             _ if is_definite => ErrorCode::Abort,
             _ => ErrorCode::Crash,
@@ -103,7 +105,7 @@ impl<D: Database> Connection for Sql<D> {
             let mut txn = match call.request.read() {
                 Ok(KvRequest::Read { key }) => vec![MicroOp(Verb::R, key.0.into(), Value::Null)],
                 Ok(KvRequest::Write { key, value }) => vec![MicroOp(Verb::W, key.0.into(), value)],
-                _ => call.request.read::<Txn>().map_err(|error| unfit(error.to_string()))?.txn,
+                _ => call.request.read::<Txn>().map_err(|error| impossible(error.to_string()))?.txn,
             };
             Ok(self.transact(&mut txn, call).await?.unwrap_or_else(|| match call.request.kind() {
                 "read" if txn[0].2.is_null() => {

@@ -8,7 +8,7 @@ use tokio::net::TcpStream;
 
 use super::{Database, Queried, SqlError};
 use crate::clients::is_quiet;
-use crate::lines::unfit;
+use crate::error::denied;
 
 /// Long passwords, a database, protocol 4.1, transactions, and a password with a length.
 const CAPABILITIES: u32 = 0x1 | 0x8 | 0x200 | 0x2000 | 0x8000;
@@ -38,8 +38,10 @@ impl Mysql {
         .await?;
         match &own.packet().await?[..] {
             [OK, ..] => Ok(own),
+            // The class 28 of SQLSTATE is an invalid authorization.
+            [ERROR, _, _, b'#', b'2', b'8', _, _, _, message @ ..] => Err(denied(text(message))),
             [ERROR, _, _, message @ ..] => Err(io::Error::other(text(message))),
-            _ => Err(unfit("the server asks for a password; expected none for root")),
+            _ => Err(denied("it asks for a password; expected none for root")),
         }
     }
 

@@ -8,7 +8,8 @@ use tokio::net::TcpStream;
 
 use super::{Database, Queried, SqlError};
 use crate::clients::is_quiet;
-use crate::lines::{LONGEST, unfit};
+use crate::error::{denied, malformed};
+use crate::lines::LONGEST;
 
 pub(in crate::clients) struct Postgres(BufReader<TcpStream>);
 
@@ -30,7 +31,7 @@ impl Postgres {
                 length
                     .checked_sub(4)
                     .filter(|length| *length <= LONGEST)
-                    .ok_or_else(|| unfit("the answer is not PostgreSQL's"))?
+                    .ok_or_else(|| malformed("the answer is not PostgreSQL's"))?
             ];
             self.0.read_exact(&mut body).await?;
             let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
@@ -38,7 +39,7 @@ impl Postgres {
                 |mark| text(body.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(&[mark])));
             match kind {
                 b'R' if body != [0; 4] => {
-                    return Err(unfit("the server asks for a password; expected the method trust"));
+                    return Err(denied("it asks for a password; expected the method trust"));
                 }
                 // The number of columns, and the length of the only one.
                 b'D' => result = Ok(Some(text(body.get(6..)))),

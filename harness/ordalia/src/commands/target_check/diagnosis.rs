@@ -1,0 +1,103 @@
+//! Says who is to blame for a reply that `target check` did not expect: the description, the server's settings, or the system.
+
+use std::time::Duration;
+
+use ordalia_node::{Body, Value};
+use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use ordalia_target::{ClientKind, Expected, Sample};
+use ordalia_verdict::Verdict;
+use ordalia_workload::Reply;
+
+/// Why a reply is not the expected one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Problem {
+    /// The node did not answer within this time.
+    Timeout(Duration),
+    /// The connection was refused or closed.
+    Connection,
+    /// The server demands credentials.
+    Denied,
+    /// The client cannot read the answer, or has ended.
+    Unreadable,
+    /// A read returned what an acknowledged update had replaced, although reads and updates are described correctly.
+    Stale,
+    /// Any other answer.
+    Unexpected,
+}
+
+impl Problem {
+    /// The problem as far as the reply alone shows it. `took` is the time that the client waited.
+    pub fn of(reply: &Reply, took: Duration, timeout: Duration) -> Self {
+        match reply {
+            Reply::Answer(_) | Reply::Refused(_) => Self::Unexpected,
+            Reply::NotSent(error) | Reply::Lost(error) => match error.kind.as_str() {
+                ACCESS_DENIED => Self::Denied,
+                MALFORMED_ANSWER | CLIENT_ENDED => Self::Unreadable,
+                _ if took >= timeout => Self::Timeout(timeout),
+                _ => Self::Connection,
+            },
+        }
+    }
+
+    /// What the problem says about the system; `None` if the user must change the description or the client.
+    pub fn verdict(self) -> Option<Verdict> {
+        match self {
+            Self::Stale => Some(Verdict::Invalid),
+            Self::Timeout(_) | Self::Connection => Some(Verdict::Unknown),
+            Self::Denied | Self::Unreadable | Self::Unexpected => None,
+        }
+    }
+
+    pub fn advice(self, sample: &Sample, client: &ClientKind) -> String {
+        let expected = sample.expected.as_ref().map_or_else(|code| code.name().to_owned(), Body::to_string);
+        match (self, client) {
+            (Self::Timeout(timeout), _) => format!(
+                "no answer came within {timeout:?}: the node hangs or is slow. See its log; a slow node needs a longer --client-timeout"
+            ),
+            (Self::Connection, _) => {
+                "the node refused or closed the connection. See its log for a crash".to_owned()
+            }
+            (Self::Denied, _) => {
+                "the server demands credentials. Start it without authentication, or give them to the clients"
+                    .to_owned()
+            }
+            (Self::Stale, _) => format!(
+                "expected {expected}, which the node had acknowledged. This is a stale read or a lost update of the system: \
+                 reads and writes are described correctly"
+            ),
+            (Self::Unexpected | Self::Unreadable, ClientKind::Described) => {
+                format!("expected {expected}; {}", sample.remedy)
+            }
+            (Self::Unexpected | Self::Unreadable, _) => format!("expected {expected}; {}", client.remedy()),
+        }
+    }
+}
+
+pub(super) fn fits(expected: &Expected, reply: &Reply) -> bool {
+    match (expected, reply) {
+        (Ok(expected), Reply::Answer(found)) => {
+            let fields: serde_json::Map<String, Value> = expected.read().unwrap_or_default();
+            fields.iter().all(|(name, value)| found.get(name) == Some(value))
+        }
+        (Err(code), _) => reply.refusal() == Some(*code),
+        _ => false,
+    }
+}
+
+pub(super) fn is_definite_failure(reply: &Reply) -> bool {
+    matches!(reply, Reply::NotSent(_)) || reply.refusal().is_some_and(|code| code.is_definite())
+}
+
+pub(super) fn describe(reply: &Reply) -> String {
+    let outcome = if is_definite_failure(reply) { "no effect" } else { "outcome unknown" };
+    match reply {
+        Reply::Answer(body) => body.to_string(),
+        Reply::Refused(refusal) if reply.is_answered() => {
+            format!("{} ({})", refusal.code.name(), refusal.text)
+        }
+        Reply::Refused(refusal) => format!("{outcome} ({})", refusal.text),
+        Reply::NotSent(error) | Reply::Lost(error) => {
+            format!("{outcome} ({})", error.text.as_ref().unwrap_or(&error.kind))
+        }
+    }
+}

@@ -1,0 +1,325 @@
+//! `ordalia target check`: tries the description of a system step by step, and says what is wrong or missing.
+
+mod diagnosis;
+
+use std::fmt::Display;
+use std::io::Write;
+use std::time::{Duration, Instant};
+
+use ordalia_node::{Body, NodeId};
+use ordalia_plan::{Mode, TestPlan};
+use ordalia_record::RunFolder;
+use ordalia_runner::{Live, RunError};
+use ordalia_target::{Client, ClientKind, Sample, Samples, Target};
+use ordalia_verdict::Verdict;
+use ordalia_verdict::text::many;
+use ordalia_workload::Reply;
+use tokio::time::sleep;
+
+use crate::Catalog;
+use crate::args::{TargetArgs, TestArgs};
+use crate::catalog::Startable;
+use crate::exit::{Failure, Outcome};
+use crate::streams::stdout;
+use crate::test::{RealTest, as_usage, block_on};
+use diagnosis::{Problem, describe, fits, is_definite_failure};
+
+/// The time-out of a request, unless that of the clients is longer.
+const TIMEOUT: Duration = Duration::from_secs(3);
+/// How long a request to a paused node is under way. It is shorter than usual election time-outs.
+const MOMENT: Duration = Duration::from_millis(300);
+/// How long a cluster may refuse requests after a start.
+const PATIENCE: Duration = Duration::from_secs(8);
+
+/// Checks a target. A problem of its description is wrong usage, and one of the system itself has a verdict.
+pub fn check(catalog: &Catalog, args: &TargetArgs, nodes: Option<u16>) -> Outcome {
+    let Startable::System(system) = catalog.startable(&args.target)? else {
+        return Err(Failure::usage(format!(
+            "{} is built in; expected a file such as my-kv.toml",
+            args.target
+        )));
+    };
+    let plan =
+        TestPlan { nodes, faults: Some("none".to_owned()), ..args.plan(&TestArgs::default(), Mode::Real) };
+    let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
+    let test = RealTest::new(catalog, &plan, &files)?;
+    let (target, folder) = (test.target(), RunFolder::create(&files, system.info().name, "check", 0)?);
+    test.note().inspect(|note| line("note", note));
+    let problems = block_on(target, async || {
+        let begun = Instant::now();
+        let live = Live::start(target, test.settings(), &folder).await?;
+        line("ok", format!("{} ready after {:.2?}", many(live.nodes().count(), "node"), begun.elapsed()));
+        let client_timeout = test.settings().plan.real_client_timeout();
+        Check { live, target, client_timeout, slowest: Duration::ZERO, problems: Vec::new() }
+            .run(&system.samples())
+            .await
+    })?;
+    let logs = folder.root().join("nodes");
+    // The logs explain a problem. The data do not, and may be large.
+    for node in logs.read_dir().into_iter().flatten().flatten() {
+        let _ = std::fs::remove_dir_all(node.path().join("data"));
+    }
+    let problems = match problems {
+        Err(error @ RunError::Unresponsive(_)) => {
+            line("PROBLEM", error);
+            vec![Some(Verdict::Unknown)]
+        }
+        problems => problems.map_err(as_usage)?,
+    };
+    if !problems.is_empty() {
+        let summary = format!("{}; the logs are in {}", many(problems.len(), "problem"), logs.display());
+        let Some(verdicts) = problems.into_iter().collect::<Option<Vec<Verdict>>>() else {
+            return Err(Failure::usage(summary));
+        };
+        line("", summary);
+        return Ok(verdicts.into_iter().max());
+    }
+    std::fs::remove_dir_all(&files)?;
+    let faults: Vec<_> = target.supported_faults().iter().map(|kind| kind.name()).collect();
+    line("faults", faults.join(", "));
+    line("workloads", catalog.workloads_for(system.info()));
+    line("next", format!("{} run {}", catalog.program(), plan.target_words()));
+    Ok(None)
+}
+
+fn line(head: &str, text: impl Display) {
+    // It never fails.
+    let _ = writeln!(stdout(), "{head:10}{text}");
+}
+
+struct Check<'t> {
+    live: Live<'t>,
+    target: &'t dyn Target,
+    /// The time-out of clients in a run.
+    client_timeout: Duration,
+    /// The longest time that an expected answer has taken.
+    slowest: Duration,
+    /// What each problem says about the system; `None` for a problem of the description.
+    problems: Vec<Option<Verdict>>,
+}
+
+impl Check<'_> {
+    /// Returns the problems.
+    async fn run(mut self, samples: &Samples) -> Result<Vec<Option<Verdict>>, RunError> {
+        for (node, address) in self.live.nodes() {
+            let role = self
+                .target
+                .status(address, TIMEOUT)
+                .await
+                .map_or_else(|why| why, |report| report.status.role);
+            line("", format!("{node} at {address}: {role}"));
+        }
+        let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else {
+            return Ok(self.problems);
+        };
+        self.try_samples(node, client.as_mut(), samples).await?;
+        if let Some(update) = samples.update.as_ref().filter(|_| self.problems.is_empty()) {
+            self.try_others(node, update).await;
+            if self.pause(node, client.as_mut(), update).await?
+                && self.kill(node, client.as_mut(), update).await?
+            {
+                self.restart(node, samples.after_restart.as_ref()).await?;
+            }
+        }
+        self.print_notes(samples);
+        self.target
+            .complaint()
+            .filter(|_| self.problems.is_empty())
+            .map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
+    }
+
+    fn timeout(&self) -> Duration {
+        self.client_timeout.max(TIMEOUT)
+    }
+
+    /// Sends the samples in order. It stops at a problem after which the others would only mislead.
+    async fn try_samples(
+        &mut self,
+        node: NodeId,
+        client: &mut dyn Client,
+        samples: &Samples,
+    ) -> Result<(), RunError> {
+        for sample in &samples.in_order {
+            let begun = Instant::now();
+            let reply = client.call(&sample.request, self.timeout()).await;
+            let (took, what) =
+                (begun.elapsed(), format!("{node}: {} → {}", sample.request, describe(&reply)));
+            if fits(&sample.expected, &reply) {
+                self.slowest = self.slowest.max(took);
+                line("ok", what);
+                continue;
+            }
+            let is_outdated = self.problems.is_empty() && sample.outdated.iter().any(|old| fits(old, &reply));
+            let problem = match Problem::of(&reply, took, self.timeout()) {
+                _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
+                problem => problem,
+            };
+            if let Some(why) = self.target.complaint().filter(|_| problem != Problem::Denied) {
+                return Err(RunError::Target(why));
+            }
+            self.report(&what, &problem.advice(sample, &self.target.client_kind(node)), problem.verdict());
+            if !matches!(problem, Problem::Unexpected | Problem::Unreadable) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a written value can be read back, sooner or later.
+    async fn can_read_writes(&self, client: &mut dyn Client, control: &[Sample]) -> bool {
+        let Some((read, updates)) = control.split_last() else { return false };
+        for update in updates {
+            client.call(&update.request, self.timeout()).await;
+        }
+        let begun = Instant::now();
+        while !fits(&read.expected, &client.call(&read.request, self.timeout()).await) {
+            if begun.elapsed() > PATIENCE {
+                return false;
+            }
+            sleep(MOMENT).await;
+        }
+        true
+    }
+
+    /// Sends an update to each of the other nodes.
+    async fn try_others(&self, node: NodeId, update: &Body) {
+        for (other, mut client) in self.live.clients().into_iter().filter(|(other, _)| *other != node) {
+            let reply = client.call(update, self.timeout()).await;
+            let advice = match reply {
+                Reply::Refused(_) if !reply.is_answered() => {
+                    "; if this means \"ask the leader\", list it under `redirect` in [errors]"
+                }
+                _ => "",
+            };
+            line(
+                if reply.is_answered() { "ok" } else { "note" },
+                format!("{other}: {update} → {}{advice}", describe(&reply)),
+            );
+        }
+    }
+
+    fn print_notes(&self, samples: &Samples) {
+        if self.slowest > self.client_timeout {
+            let (slowest, timeout) = (self.slowest, self.client_timeout);
+            line(
+                "note",
+                format!(
+                    "an answer took {slowest:.2?}, but clients give up after {timeout:?}; raise --client-timeout"
+                ),
+            );
+        }
+        // After a problem the nodes had too few requests to show that.
+        if self.live.proxied_bytes() == Some(0) && self.problems.is_empty() {
+            line(
+                "note",
+                "the nodes sent each other nothing through the proxies, so partitions would change nothing",
+            );
+        }
+        samples.advice.iter().for_each(|advice| line("note", advice));
+    }
+
+    fn report(&mut self, what: &str, remedy: &str, verdict: Option<Verdict>) {
+        line("PROBLEM", what);
+        line("", remedy);
+        self.problems.push(verdict);
+    }
+
+    /// A node that serves this request, the leader if possible. If none does, the first one.
+    async fn serving(&self, request: Option<&Body>) -> Option<(NodeId, Box<dyn Client>)> {
+        let begun = Instant::now();
+        while let Some(request) =
+            request.filter(|_| begun.elapsed() < PATIENCE && self.target.complaint().is_none())
+        {
+            let (mut clients, leader) = (self.live.clients(), self.live.leader().await);
+            clients.sort_by_key(|(node, _)| Some(*node) != leader);
+            for (node, mut client) in clients {
+                let reply = client.call(request, self.timeout()).await;
+                if reply.is_answered() || Problem::of(&reply, Duration::ZERO, TIMEOUT) == Problem::Unreadable
+                {
+                    return Some((node, client));
+                }
+            }
+            sleep(MOMENT).await;
+        }
+        self.live.clients().into_iter().next()
+    }
+
+    /// Tests what the client makes of an answer that never comes. Returns whether the pause had an effect.
+    async fn pause(
+        &mut self,
+        node: NodeId,
+        client: &mut dyn Client,
+        update: &Body,
+    ) -> Result<bool, RunError> {
+        self.live.pause(node).await?;
+        let (reply, still_answers) = self.live.call_stopped(node, client, update, TIMEOUT).await;
+        match still_answers {
+            true => self.report_no_effect(node, "paused", &reply),
+            false => self.expect_unknown("an answer that never comes", &reply),
+        }
+        self.live.resume(node).await.map(|()| !still_answers)
+    }
+
+    /// Tests what the client makes of a node that dies, and leaves the node down. Returns whether the kill had an effect.
+    async fn kill(&mut self, node: NodeId, client: &mut dyn Client, update: &Body) -> Result<bool, RunError> {
+        // A request that cannot even connect has certainly failed. So the client connects before the pause.
+        let begun = Instant::now();
+        while matches!(client.call(update, TIMEOUT).await, Reply::NotSent(_) | Reply::Lost(_))
+            && begun.elapsed() < PATIENCE
+        {
+            sleep(MOMENT).await;
+        }
+        self.live.pause(node).await?;
+        let kill = async {
+            sleep(MOMENT).await;
+            self.live.kill(node).await
+        };
+        let (reply, killed) = tokio::join!(client.call(update, TIMEOUT), kill);
+        killed?;
+        self.expect_unknown("a connection that is cut during a request", &reply);
+        let (reply, still_answers) = self.live.call_stopped(node, client, update, TIMEOUT).await;
+        match still_answers {
+            true => self.report_no_effect(node, "killed", &reply),
+            false if reply.is_answered() => {
+                line("note", format!("{node} is down, and the client asked another node"))
+            }
+            false => line("ok", format!("{node} is down → {}", describe(&reply))),
+        }
+        Ok(!still_answers)
+    }
+
+    fn expect_unknown(&mut self, case: &str, reply: &Reply) {
+        const REMEDY: &str =
+            "the request may still take effect, so the client must say that its outcome is unknown";
+        let what = format!("{case} → {}", describe(reply));
+        if is_definite_failure(reply) { self.report(&what, REMEDY, None) } else { line("ok", what) }
+    }
+
+    fn report_no_effect(&mut self, node: NodeId, state: &str, reply: &Reply) {
+        const REMEDY: &str = "the fault had no effect. Faults reach only the processes that `command` starts, so it must be the \
+                              server itself, and no wrapper such as `docker run` or `ssh`";
+        self.report(&format!("{node} is {state}, and still answers → {}", describe(reply)), REMEDY, None);
+    }
+
+    async fn restart(&self, node: NodeId, kept: Option<&Sample>) -> Result<(), RunError> {
+        let begun = Instant::now();
+        self.live.restart(node).await?;
+        line("ok", format!("{node} is ready again after {:.2?}", begun.elapsed()));
+        let Some(kept) = kept else { return Ok(()) };
+        let Some((node, mut client)) = self.serving(Some(&kept.request)).await else { return Ok(()) };
+        let begun = Instant::now();
+        let reply = client.call(&kept.request, self.timeout()).await;
+        let what = format!("{node}: {} → {}", kept.request, describe(&reply));
+        if fits(&kept.expected, &reply) {
+            line("ok", what);
+        } else {
+            line("note", what);
+            // The remedy of this sample is about lost data, whatever the client is.
+            line(
+                "",
+                Problem::of(&reply, begun.elapsed(), self.timeout()).advice(kept, &ClientKind::Described),
+            );
+        }
+        Ok(())
+    }
+}

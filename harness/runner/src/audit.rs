@@ -1,0 +1,117 @@
+//! Ends a run whose clients cannot work with an external system, so that their mistake is not reported as one of the system.
+//!
+//! A client program that breaks its protocol ends the run at once. Other errors are suspect only as long as no answer has
+//! shown that the clients work ([`Fits`]). After that, the verdict judges them.
+
+use ordalia_history::{EventType, OpError, Value};
+use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
+use ordalia_target::ClientKind;
+use ordalia_verdict::text::shorten;
+use ordalia_workload::Completion;
+
+use crate::clients::Job;
+use crate::world::World;
+
+/// The load ends early after so many suspect errors. A single one may come just before the first answer that fits.
+const MOST_SUSPECTS: usize = 10;
+/// The most characters of a request or an answer in a message.
+const SHOWN: usize = 200;
+
+/// Watches the completions of a run.
+pub(crate) struct Audit<'a> {
+    world: &'a World<'a>,
+    is_external: bool,
+    is_load_over: bool,
+    fits: Fits,
+    suspects: Vec<Suspect>,
+}
+
+/// A request whose error may be a mistake of the clients.
+struct Suspect {
+    job: Job,
+    error: OpError,
+}
+
+impl<'a> Audit<'a> {
+    pub(crate) fn new(world: &'a World<'a>) -> Self {
+        let is_external = world.is_external();
+        Self { world, is_external, is_load_over: false, fits: Fits::default(), suspects: Vec::new() }
+    }
+
+    /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.
+    pub(crate) fn inspect(&mut self, job: &Job, completion: &mut Completion, now_ns: u64) {
+        if !self.is_external {
+            return;
+        }
+        let (f, key) = (job.op.f, job.op.key.as_ref());
+        match &mut completion.error {
+            None if completion.kind == EventType::Ok => self.fits.note(f, key, &completion.value, now_ns),
+            Some(error) if OpError::is_refusal(&error.kind) => self.fits.note(f, key, &Value::Null, now_ns),
+            Some(error) if error.kind == Completion::UNEXPECTED_ANSWER => {
+                let answer = shorten(error.text.as_deref().unwrap_or_default(), SHOWN);
+                let text = format!(
+                    "the answer {answer} lacks the result of this request, or has it in another form"
+                );
+                *error = OpError::with_text(MALFORMED_ANSWER, text);
+                self.suspect(job, error);
+            }
+            Some(error) if [MALFORMED_ANSWER, CLIENT_ENDED, ACCESS_DENIED].contains(&error.kind.as_str()) => {
+                self.suspect(job, error);
+            }
+            _ => {}
+        }
+    }
+
+    /// Ends the run if any error of the load is still suspect.
+    pub(crate) fn end_load(&mut self) {
+        self.is_load_over = true;
+        self.suspects
+            .iter()
+            .find(|one| self.doubt(one).is_some())
+            .into_iter()
+            .for_each(|one| self.abort(one));
+    }
+
+    /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.
+    pub(crate) fn end_final_phase(&self) {
+        let never_worked = self.suspects.iter().find(|one| self.doubt(one) == Some(Doubt::NeverFitted));
+        never_worked.into_iter().for_each(|one| self.abort(one));
+    }
+
+    fn suspect(&mut self, job: &Job, error: &OpError) {
+        let suspect = Suspect { job: job.clone(), error: error.clone() };
+        let is_program = matches!(self.world.target.client_kind(job.node), ClientKind::Program { .. });
+        if is_program && error.kind == MALFORMED_ANSWER {
+            return self.abort(&suspect);
+        }
+        let mut suspects = std::mem::take(&mut self.suspects);
+        suspects.push(suspect);
+        suspects.retain(|one| self.doubt(one).is_some());
+        // Some systems deny requests until they have elected a leader.
+        let is_hopeless = suspects.len() >= MOST_SUSPECTS && error.kind != ACCESS_DENIED;
+        if is_hopeless && !self.is_load_over {
+            suspects.last().into_iter().for_each(|last| self.abort(last));
+        }
+        suspects.truncate(MOST_SUSPECTS);
+        self.suspects = suspects;
+    }
+
+    fn doubt(&self, Suspect { job, error }: &Suspect) -> Option<Doubt> {
+        match error.kind.as_str() {
+            MALFORMED_ANSWER => self.fits.doubt(job.op.f, job.op.key.as_ref(), job.invoked_ns),
+            _ => (!self.fits.was_answered(job.op.f)).then_some(Doubt::NeverFitted),
+        }
+    }
+
+    fn abort(&self, Suspect { job, error }: &Suspect) {
+        let remedy = match error.kind.as_str() {
+            ACCESS_DENIED => {
+                "start the server without authentication, or give the clients its credentials".to_owned()
+            }
+            _ => self.world.target.client_kind(job.node).remedy(),
+        };
+        let (request, text) =
+            (shorten(&job.request.to_string(), SHOWN), error.text.as_ref().unwrap_or(&error.kind));
+        self.world.client_error.get_or_init(|| format!("{request} to {}: {text}; {remedy}", job.node));
+    }
+}

@@ -1,0 +1,82 @@
+//! Measures when the controller itself did not run.
+//!
+//! Clients, proxies and probes share one runtime. While it is stopped or overloaded, requests time out and links are silent,
+//! and none of that is the fault of the system under test.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use ordalia_verdict::Interval;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::Recorder;
+
+/// The time between two looks at the clock.
+const PERIOD_NS: u64 = 20_000_000;
+/// A shorter delay is ordinary scheduling.
+const SHORTEST_NS: u64 = 50_000_000;
+
+/// A task that notes when it wakes up late. Dropping this ends it.
+pub(crate) struct StallMeter {
+    log: Arc<Mutex<Log>>,
+    recorder: Arc<Recorder>,
+    _task: JoinSet<()>,
+}
+
+#[derive(Debug, Default)]
+struct Log {
+    /// When the task should run next, in nanoseconds since the start of the load.
+    due_ns: u64,
+    stalls: Vec<Interval>,
+}
+
+impl StallMeter {
+    pub(crate) fn start(recorder: &Arc<Recorder>) -> Self {
+        let log = Arc::new(Mutex::new(Log { due_ns: recorder.now_ns(), stalls: Vec::new() }));
+        let (shared, clock, mut task) = (Arc::clone(&log), Arc::clone(recorder), JoinSet::new());
+        // A task of its own waits in the same queue as those of clients and proxies.
+        task.spawn(async move {
+            loop {
+                shared.lock().unwrap_or_else(PoisonError::into_inner).wake(clock.now_ns());
+                sleep(Duration::from_nanos(PERIOD_NS)).await;
+            }
+        });
+        Self { log, recorder: Arc::clone(recorder), _task: task }
+    }
+
+    /// The stalls in order of time, including one that has just ended.
+    pub(crate) fn finish(self) -> Vec<Interval> {
+        let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
+        log.wake(self.recorder.now_ns());
+        std::mem::take(&mut log.stalls)
+    }
+}
+
+impl Log {
+    fn wake(&mut self, now_ns: u64) {
+        let due_ns = std::mem::replace(&mut self.due_ns, now_ns + PERIOD_NS);
+        if now_ns < due_ns + SHORTEST_NS {
+            return;
+        }
+        match self.stalls.last_mut() {
+            Some(last) if last.end_ns + PERIOD_NS >= due_ns => last.end_ns = now_ns,
+            _ => self.stalls.push(Interval { start_ns: due_ns, end_ns: now_ns }),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn short_delays_are_ignored_and_consecutive_stalls_are_joined() {
+        const MS: u64 = 1_000_000;
+        let mut log = Log::default();
+        [0, 21, 80, 400, 700, 720, 5_000].into_iter().for_each(|ms| log.wake(ms * MS));
+        let stalls: Vec<_> =
+            log.stalls.iter().map(|stall| (stall.start_ns / MS, stall.end_ns / MS)).collect();
+        assert_eq!(stalls, [(100, 700), (740, 5_000)]);
+    }
+}

@@ -1,0 +1,176 @@
+//! What clients and probes see of a node while its processes are killed or paused.
+//!
+//! A signal proves only what happened to our own processes. If the command of a node is a wrapper, as `docker run` and `ssh`
+//! are, the server goes on. So a node that answers a request that was sent after the signal was not hit by the fault.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use futures_util::future::join_all;
+use ordalia_node::{Body, NodeId};
+use ordalia_target::{ClientKind, Target};
+use tokio::time::sleep;
+
+use crate::world::World;
+
+/// A signal takes a moment to reach all threads and children of a process, so earlier requests prove nothing.
+pub(crate) const GRACE: Duration = Duration::from_millis(100);
+
+/// The answers of a stopped node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct Answers {
+    /// Requests and probes that this node has certainly answered.
+    own: u64,
+    /// Requests for which a client program may have asked another node.
+    unattributed: u64,
+}
+
+#[derive(Debug)]
+struct Stop {
+    since: Instant,
+    was_probed: bool,
+    answers: Answers,
+}
+
+/// The nodes of an external system whose processes are stopped now. Clones share their state.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Stopped {
+    stops: Arc<Mutex<BTreeMap<NodeId, Stop>>>,
+    /// The nodes that have outlived a kill.
+    survivors: Arc<Mutex<BTreeSet<NodeId>>>,
+    /// The nodes that a client program can use in place of the one that it was given.
+    alternatives: Vec<NodeId>,
+    /// Built-in nodes report their process, so they cannot hide behind a wrapper.
+    is_external: bool,
+}
+
+impl Stopped {
+    pub(crate) fn new(target: &dyn Target, for_clients: &[NodeId]) -> Self {
+        let kind = for_clients.first().map(|node| target.client_kind(*node)).unwrap_or_default();
+        let is_program = matches!(kind, ClientKind::Program { .. });
+        let alternatives = if is_program { for_clients.to_vec() } else { Vec::new() };
+        Self { alternatives, is_external: kind != ClientKind::BuiltIn, ..Self::default() }
+    }
+
+    /// Call this when the signal has had its effect.
+    pub(crate) fn begin(&self, node: NodeId) {
+        if self.is_external {
+            let stop = Stop { since: Instant::now(), was_probed: false, answers: Answers::default() };
+            self.lock().entry(node).or_insert(stop);
+        }
+    }
+
+    /// Notes that a node has just answered a request that was sent at that time.
+    pub(crate) fn note_answer(&self, node: NodeId, request: &Body, sent: Instant) {
+        // The harness answers a repeated topology for a Maelstrom program.
+        if !self.is_external || request.kind() == "topology" {
+            return;
+        }
+        let mut stops = self.lock();
+        let is_stopped = |stop: &Stop| stop.since + GRACE <= sent;
+        let is_own = self.alternatives.iter().all(|other| stops.get(other).is_some_and(is_stopped));
+        match stops.get_mut(&node).filter(|stop| is_stopped(stop)) {
+            Some(stop) if is_own => stop.answers.own += 1,
+            Some(stop) => stop.answers.unattributed += 1,
+            None => {}
+        }
+    }
+
+    pub(crate) fn note_survivor(&self, node: NodeId) {
+        self.survivors.lock().unwrap_or_else(PoisonError::into_inner).insert(node);
+    }
+
+    /// The names of the nodes that have outlived a kill.
+    pub(crate) fn survivors(&self) -> Vec<String> {
+        self.survivors.lock().unwrap_or_else(PoisonError::into_inner).iter().map(NodeId::to_string).collect()
+    }
+
+    fn take(&self, node: NodeId) -> Answers {
+        self.lock().remove(&node).map(|stop| stop.answers).unwrap_or_default()
+    }
+
+    /// The nodes that have not been probed since their stop, each with the time of that stop.
+    fn take_unprobed(&self) -> Vec<(NodeId, Instant)> {
+        let due = |(node, stop): (&NodeId, &mut Stop)| {
+            let is_due = stop.since.elapsed() >= GRACE && !std::mem::replace(&mut stop.was_probed, true);
+            is_due.then_some((*node, stop.since))
+        };
+        self.lock().iter_mut().filter_map(due).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Stop>> {
+        self.stops.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl World<'_> {
+    /// Probes each stopped node once, because clients may not use it.
+    pub(crate) async fn probe_stopped(&self) -> Infallible {
+        let probe = async |(node, since): (NodeId, Instant)| {
+            if self.target.answers_probes(node).await
+                && let Some(stop) = self.stopped.lock().get_mut(&node).filter(|stop| stop.since == since)
+            {
+                stop.answers.own += 1;
+            }
+        };
+        loop {
+            sleep(GRACE).await;
+            join_all(self.stopped.take_unprobed().into_iter().map(&probe)).await;
+        }
+    }
+
+    /// Call this before a node is started or continued. Returns the number of requests that it has answered while it was
+    /// stopped.
+    pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
+        let Answers { own, unattributed } = self.stopped.take(node);
+        let is_its_own = unattributed > 0 && self.has_foreign_listener(node).await;
+        own + if is_its_own { unattributed } else { 0 }
+    }
+
+    /// Whether a process that the fault has not stopped listens at the address of a stopped node.
+    async fn has_foreign_listener(&self, node: NodeId) -> bool {
+        let is_killed = !self.cluster.read().await.is_alive(node);
+        match is_killed {
+            true => self.accepts_connections(node).await,
+            // The sockets of another network namespace are not visible.
+            false => self.router.is_none() && ordalia_cluster::has_running_listener(self.addresses[&node]),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ONE: NodeId = NodeId::new(1);
+    const TWO: NodeId = NodeId::new(2);
+
+    fn answer(stopped: &Stopped, node: NodeId, sent: Instant) {
+        stopped.note_answer(node, &Body::of(&serde_json::json!({"type": "read"})), sent);
+    }
+
+    #[test]
+    fn only_requests_that_were_sent_to_a_stopped_node_count() {
+        let (stopped, before) = (Stopped { is_external: true, ..Stopped::default() }, Instant::now());
+        stopped.begin(ONE);
+        let later = Instant::now() + GRACE;
+        [(ONE, before), (TWO, later), (ONE, later)]
+            .into_iter()
+            .for_each(|(node, sent)| answer(&stopped, node, sent));
+        assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 0 });
+        answer(&stopped, ONE, later);
+        assert_eq!(stopped.take(ONE), Answers::default(), "it runs again");
+    }
+
+    #[test]
+    fn a_client_program_may_have_asked_a_node_that_runs() {
+        let stopped = Stopped { is_external: true, alternatives: vec![ONE, TWO], ..Stopped::default() };
+        for node in [ONE, TWO] {
+            stopped.begin(node);
+            answer(&stopped, ONE, Instant::now() + GRACE);
+        }
+        assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 1 });
+    }
+}

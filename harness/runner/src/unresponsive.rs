@@ -1,0 +1,67 @@
+//! Finds the nodes that accept connections and never answer, as after a deadlock.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use ordalia_cluster::first_traceback;
+use ordalia_node::NodeId;
+use ordalia_record::{NodeLog, Retry};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use crate::RunError;
+use crate::world::{LOG_LINES, World};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
+
+impl World<'_> {
+    pub(crate) async fn accepts_connections(&self, node: NodeId) -> bool {
+        matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Ok(_)))
+    }
+
+    /// Whether a socket listens at the address of a node. If the node has not accepted its earlier connections, their queue
+    /// is full, and a new one is neither opened nor refused.
+    async fn listens(&self, node: NodeId) -> bool {
+        !matches!(timeout(CONNECT_TIMEOUT, TcpStream::connect(self.addresses[&node])).await, Ok(Err(_)))
+    }
+
+    /// Replaces the error of a start by its cause, if the probes of nodes get no answer.
+    pub(crate) async fn explain(&self, error: RunError) -> RunError {
+        let hangs = async |node: &NodeId| {
+            let is_alive = self.cluster.read().await.is_alive(*node);
+            (is_alive && self.target.ignores_probes(*node).await).then_some(*node)
+        };
+        let hanging = join_all(self.nodes.iter().map(&hangs)).await.into_iter().flatten().collect();
+        match self.logs_of_listening(hanging).await {
+            logs if logs.is_empty() => error,
+            logs => RunError::Unresponsive(logs),
+        }
+    }
+
+    /// The nodes that answered none of their retries.
+    pub(crate) async fn unresponsive_to(&self, retries: &[Retry]) -> Vec<NodeLog> {
+        let hangs = |node: &NodeId| {
+            let mut own = retries.iter().filter(|retry| retry.node == node.to_string()).peekable();
+            own.peek().is_some() && own.all(|retry| !retry.answered)
+        };
+        self.logs_of_listening(self.nodes.iter().copied().filter(hangs).collect()).await
+    }
+
+    /// The logs of those of these nodes that listen. Logs with a traceback come first.
+    async fn logs_of_listening(&self, nodes: Vec<NodeId>) -> Vec<NodeLog> {
+        let listening = join_all(nodes.iter().map(|node| self.listens(*node))).await;
+        let cluster = self.cluster.read().await;
+        let log = |(node, _): (NodeId, bool)| NodeLog {
+            node: node.to_string(),
+            traceback: cluster
+                .launch_spec(node)
+                .map(|spec| first_traceback(&spec.log_file))
+                .unwrap_or_default(),
+            tail: cluster.log_tail(node, LOG_LINES),
+        };
+        let mut logs: Vec<NodeLog> =
+            nodes.into_iter().zip(listening).filter(|(_, is)| *is).map(log).collect();
+        logs.sort_by_key(|log| log.traceback.is_empty());
+        logs
+    }
+}

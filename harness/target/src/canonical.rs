@@ -1,0 +1,47 @@
+//! The rule for equal values in the answers of external systems.
+
+use serde_json::Value;
+
+/// Up to this size, every integer is exact as a floating-point number.
+const EXACT: f64 = (1_u64 << f64::MANTISSA_DIGITS) as f64;
+
+/// The form that all equal values share. Many stores keep only text, and many languages have only floating-point numbers.
+/// So text that is JSON counts as that JSON, and `0.0` counts as `0`, at any depth.
+pub fn canonical(value: Value) -> Value {
+    match value {
+        Value::String(text) => serde_json::from_str(&text).map_or(Value::String(text), canonical),
+        Value::Array(elements) => elements.into_iter().map(canonical).collect(),
+        Value::Object(members) => members.into_iter().map(|(name, value)| (name, canonical(value))).collect(),
+        other => match other.as_f64() {
+            Some(number) if other.is_f64() && number.fract() == 0.0 && number.abs() <= EXACT => {
+                (number as i64).into()
+            }
+            _ => other,
+        },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn numbers_are_equal_in_all_spellings() {
+        for zero in
+            [json!(0), json!(0.0), json!(-0.0), json!("0"), json!("0.0"), json!("\"0\""), json!("0e0")]
+        {
+            assert_eq!(canonical(zero), json!(0));
+        }
+        assert_eq!(canonical(json!({"1": [["2", -3.0]], "b": "[4.0]"})), json!({"1": [[2, -3]], "b": [4]}));
+    }
+
+    #[test]
+    fn different_values_stay_different() {
+        for value in
+            [json!(0.5), json!("007"), json!("7-"), json!(""), json!(false), json!(u64::MAX), json!(1e300)]
+        {
+            assert_eq!(canonical(value.clone()), value);
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! Applies the rule for equal values to the answers of every protocol.
+
+use std::collections::HashMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use ordalia_node::{Body, NodeId, Value};
+use ordalia_target::{Async, Client, canonical};
+use ordalia_workload::Reply;
+
+use crate::lock;
+
+/// The fields of answers that hold stored values or offsets. A generated id is not among them: `"1.1"` and `"1.10"` differ.
+const RESULTS: [&str; 6] = ["value", "messages", "txn", "offset", "offsets", "msgs"];
+
+/// The written values that are not in canonical form, such as the text `"17"`. A checker expects them back as they were.
+#[derive(Debug, Default)]
+pub(crate) struct Spellings(Mutex<HashMap<Value, Value>>);
+
+impl Spellings {
+    fn note(&self, request: &Body) {
+        for written in ["value", "to"].into_iter().filter_map(|name| request.get(name)) {
+            let form = canonical(written.clone());
+            if form != *written {
+                let mut known = lock(&self.0);
+                known.entry(form).or_insert_with(|| written.clone());
+                known.insert(written.clone(), written.clone());
+            }
+        }
+    }
+
+    /// The value as it was written, or else its canonical form.
+    fn restore(&self, value: &Value) -> Value {
+        let (form, known) = (canonical(value.clone()), lock(&self.0));
+        known.get(value).or_else(|| known.get(&form)).cloned().unwrap_or(form)
+    }
+
+    fn restore_all(&self, answer: Body) -> Body {
+        let changed = |name: &str| {
+            let found = answer.get(name)?;
+            Some(self.restore(found)).filter(|value| value != found).map(|value| (name.to_owned(), value))
+        };
+        let changes: Vec<(String, Value)> = RESULTS.into_iter().filter_map(changed).collect();
+        if changes.is_empty() {
+            return answer;
+        }
+        let Ok(mut fields) = answer.read::<serde_json::Map<String, Value>>() else { return answer };
+        fields.extend(changes);
+        Body::of(&fields)
+    }
+}
+
+/// A client whose answers have the values in the form in which they were written.
+pub(crate) struct EqualValues {
+    pub client: Box<dyn Client>,
+    /// Shared by all clients of a run.
+    pub spellings: Arc<Spellings>,
+}
+
+impl Client for EqualValues {
+    fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
+        Box::pin(async move {
+            self.spellings.note(request);
+            match self.client.call(request, within).await {
+                Reply::Answer(answer) => Reply::Answer(self.spellings.restore_all(answer)),
+                other => other,
+            }
+        })
+    }
+
+    fn redirected_to(&self) -> Option<NodeId> {
+        self.client.redirected_to()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn results_are_made_canonical_and_ids_are_not() {
+        let answer =
+            json!({"type": "ok", "txn": [["r", 1.0, ["2", 3.0]]], "msgs": {"1": [[0.0, "5"]]}, "id": "1.10"});
+        let expected =
+            json!({"type": "ok", "txn": [["r", 1, [2, 3]]], "msgs": {"1": [[0, 5]]}, "id": "1.10"});
+        assert_eq!(json!(Spellings::default().restore_all(Body::of(&answer))), expected);
+    }
+
+    #[test]
+    fn a_written_text_that_looks_like_a_number_comes_back_as_that_text() {
+        let spellings = Spellings::default();
+        for text in ["17", "3.1", "3.10"] {
+            spellings.note(&Body::of(&json!({"type": "write", "key": "k", "value": text})));
+        }
+        for (found, expected) in [(json!(17.0), "17"), (json!("17"), "17"), (json!("3.10"), "3.10")] {
+            assert_eq!(spellings.restore(&found), expected);
+        }
+        assert_eq!(spellings.restore(&json!("18")), 18);
+    }
+}

@@ -1,0 +1,61 @@
+//! The errors of a connection that are not those of the network.
+
+use std::io::{self, ErrorKind};
+
+use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use thiserror::Error;
+
+/// Why a request has no reply, although the network works. It is carried inside an [`io::Error`].
+#[derive(Debug, Error)]
+pub(crate) enum ProtocolError {
+    /// The description asks for something that can never succeed.
+    #[error("{0}")]
+    Impossible(String),
+    /// The server demands credentials for all requests.
+    #[error("the server denies access: {0}")]
+    Denied(String),
+    /// An answer does not fit the protocol or the description. The runner decides which of them is wrong.
+    #[error("{0}")]
+    Malformed(String),
+    #[error("the client program ended before it answered")]
+    ClientEnded,
+}
+
+impl ProtocolError {
+    pub fn within(error: &io::Error) -> Option<&Self> {
+        error.get_ref()?.downcast_ref()
+    }
+
+    /// Whether no later request can succeed either.
+    pub fn ends_the_run(&self) -> bool {
+        matches!(self, Self::Impossible(_) | Self::Denied(_))
+    }
+
+    /// The kind of error in the history.
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Self::Impossible(_) => "impossible-request",
+            Self::Denied(_) => ACCESS_DENIED,
+            Self::Malformed(_) => MALFORMED_ANSWER,
+            Self::ClientEnded => CLIENT_ENDED,
+        }
+    }
+}
+
+impl From<ProtocolError> for io::Error {
+    fn from(error: ProtocolError) -> Self {
+        Self::new(ErrorKind::InvalidData, error)
+    }
+}
+
+pub(crate) fn impossible(why: impl Into<String>) -> io::Error {
+    ProtocolError::Impossible(why.into()).into()
+}
+
+pub(crate) fn denied(why: impl Into<String>) -> io::Error {
+    ProtocolError::Denied(why.into()).into()
+}
+
+pub(crate) fn malformed(why: impl Into<String>) -> io::Error {
+    ProtocolError::Malformed(why.into()).into()
+}
