@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod bad_input;
+mod blame;
 mod examples;
 mod maelstrom;
 #[path = "../support/mod.rs"]
