@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-use crate::PairError;
-
 /// The line of each event in a file, starting at 1.
 ///
 /// Most files have one event in each line, so only the exceptions are stored. Formats without lines have no
@@ -17,7 +15,8 @@ pub struct Lines {
 impl Lines {
     /// Adds the line of an event. Events must come in order.
     pub(crate) fn note(&mut self, index: u64, line: u64) {
-        if self.of(index) != Some(line) {
+        if !matches!(self.jumps[..], [.., (first, its_line)] if line >= its_line && line - its_line == index - first)
+        {
             self.jumps.push((index, line));
         }
     }
@@ -34,11 +33,6 @@ impl Lines {
         let at = self.jumps.partition_point(|(first, _)| *first <= index).checked_sub(1)?;
         let (first, line) = self.jumps[at];
         Some(line.saturating_add(index - first))
-    }
-
-    /// The error message with the file and the line.
-    pub fn explain(&self, path: &Path, error: &PairError) -> String {
-        format!("{}: {error}", self.place(path, error.index()))
     }
 
     /// The file, and the line of the event with this index if there is one: `history.jsonl:12`.

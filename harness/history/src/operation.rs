@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use serde_json::Value;
 use thiserror::Error;
 
-use crate::{Event, EventType, Name, OpError, Process};
+use crate::{Event, EventType, Name, Numbering, OpError, Process};
 
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -130,6 +130,19 @@ impl PairError {
             | PairError::OtherOperation { index, .. }
             | PairError::TimeBackwards { index, .. } => *index,
         }
+    }
+
+    /// The error with the numbers that its events have in their file.
+    #[must_use]
+    pub fn renumbered(mut self, numbering: &Numbering) -> Self {
+        let (index, open) = match &mut self {
+            PairError::AlreadyOpen { index, open, .. } | PairError::OtherOperation { index, open, .. } => {
+                (index, Some(open))
+            }
+            PairError::NothingOpen { index, .. } | PairError::TimeBackwards { index, .. } => (index, None),
+        };
+        open.into_iter().chain([index]).for_each(|index| *index = numbering.of(*index));
+        self
     }
 }
 

@@ -37,6 +37,16 @@ pub enum ReadError {
         /// The reason.
         why: String,
     },
+    /// The content can be read in several ways, and a flag must say which one is meant.
+    #[error("{}:{line}: {why}", path.display())]
+    Ambiguous {
+        /// The file.
+        path: PathBuf,
+        /// The line, from 1.
+        line: u64,
+        /// What is unclear, and the flags that decide it.
+        why: String,
+    },
     /// The file could not be opened, read or decompressed.
     #[error("{}: {source}", path.display())]
     Io {
@@ -85,6 +95,14 @@ pub enum ParseError {
         /// The reason.
         why: String,
     },
+    /// The content can be read in several ways, and a flag must say which one is meant.
+    #[error("line {line}: {why}")]
+    Ambiguous {
+        /// The line, from 1.
+        line: u64,
+        /// What is unclear, and the flags that decide it.
+        why: String,
+    },
     /// The input could not be read.
     #[error(transparent)]
     Io(#[from] io::Error),
@@ -123,6 +141,7 @@ impl ParseError {
         match self {
             ParseError::Foreign(found) => ReadError::Foreign { path, found },
             ParseError::Refused { line, why } => ReadError::Refused { path, line, why },
+            ParseError::Ambiguous { line, why } => ReadError::Ambiguous { path, line, why },
             ParseError::Io(source) => ReadError::Io { path, source },
             ParseError::Index { line, expected, found } => ReadError::Index { path, line, expected, found },
             ParseError::Form { line, expected, found } => ReadError::Form { path, line, expected, found },

@@ -1,8 +1,8 @@
 //! The content of a history file.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
-use crate::{Event, EventType, Format, Lines, OpError};
+use crate::{Dropped, Event, EventType, Format, Lines, Numbering, OpError, Reading};
 
 /// The content of a history file: its events, and whether its last line is incomplete.
 #[derive(Debug, Default)]
@@ -13,6 +13,10 @@ pub struct Recorded {
     pub format: Format,
     /// The lines of the events, for messages.
     pub lines: Lines,
+    /// The numbers by which a person finds the events in the file.
+    pub numbering: Numbering,
+    /// The fields that were used and ignored, and the records that were dropped.
+    pub reading: Reading,
     /// Whether the last line is incomplete, because the writer was killed while writing it. All complete
     /// events are in `events`. Only for [`Format::Jsonl`].
     pub torn_tail: bool,
@@ -23,6 +27,11 @@ pub struct Recorded {
 }
 
 impl Recorded {
+    /// The number of events that each record of the file has given: 2 for whole operations, and otherwise 1.
+    pub fn events_per_record(&self) -> u64 {
+        1 + u64::from(self.has_whole_operations)
+    }
+
     /// Adds an event with its line.
     pub(crate) fn push(&mut self, event: Event, line: u64) {
         self.lines.note(self.events.len() as u64, line);
@@ -30,7 +39,8 @@ impl Recorded {
     }
 
     /// Gives reads of nil in EDN the meaning that they have for Knossos: the value is unknown. They become
-    /// `info` with the error `value-unknown`. Returns their number.
+    /// `info` with the error `value-unknown`. If `initial` is an object of registers, such reads are also removed from the
+    /// steps of transactions. Returns the number of all these reads.
     ///
     /// This applies only if the register has an initial value. Knossos's register models accept a read of nil
     /// in every state, and its own histories rely on this: they begin with reads of nil although the initial
@@ -49,6 +59,21 @@ impl Recorded {
             event.error = Some(OpError::new("value-unknown"));
             count += 1;
         }
-        count
+        self.reading.drop_records(Dropped::NilRead, count as u64);
+        count + initial.as_object().map_or(0, |registers| self.forget_unknown_steps(registers))
+    }
+
+    fn forget_unknown_steps(&mut self, registers: &Map<String, Value>) -> usize {
+        let is_unknown = |step: &mut Value| {
+            let name = step[1].as_str().map_or_else(|| step[1].to_string(), str::to_owned);
+            (step[0] == "read" || step[0] == "r")
+                && step[2].is_null()
+                && registers.get(&name).is_some_and(|value| !value.is_null())
+        };
+        let results = self.events.iter_mut().filter(|event| event.kind == EventType::Ok);
+        results
+            .filter_map(|event| event.value.as_array_mut())
+            .map(|steps| steps.extract_if(.., is_unknown).count())
+            .sum()
     }
 }

@@ -3,8 +3,8 @@
 use std::io::Read;
 
 use super::parser::{Parser, closing};
-use crate::ParseError;
 use crate::import::{Entries, Entry};
+use crate::{Import, ParseError};
 
 /// Reads the operations one after the other.
 pub(crate) struct Operations<R> {
@@ -16,6 +16,12 @@ pub(crate) struct Operations<R> {
 impl<R: Read> Operations<R> {
     pub(crate) fn new(input: R) -> Self {
         Self { parser: Parser::new(input, 1), around: None }
+    }
+
+    /// Keeps all digits of the fields that are times for this import.
+    pub(crate) fn with_times_of(mut self, import: &Import) -> Self {
+        self.parser.import = Some(import.clone());
+        self
     }
 
     pub(crate) fn read(mut self, entries: Entries<'_>) -> Result<(), ParseError> {

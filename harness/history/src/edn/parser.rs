@@ -6,8 +6,8 @@ use serde_json::{Map, Value};
 
 use super::bytes::{Bytes, ends_word, is_blank};
 use super::number::number;
-use crate::ParseError;
 use crate::read_error::excerpt;
+use crate::{Import, ParseError};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
@@ -19,12 +19,16 @@ const TUPLES: [&str; 3] = ["jepsen.independent/tuple", "jepsen.independent.Tuple
 pub(crate) struct Parser<R> {
     pub(super) bytes: Bytes<R>,
     depth: u32,
+    /// It says which members of an operation are times.
+    pub(super) import: Option<Import>,
+    /// The text of the last number that became a float.
+    float: String,
 }
 
 impl<R: Read> Parser<R> {
     /// Starts at the given line number.
     pub(crate) fn new(input: R, line: u64) -> Self {
-        Self { bytes: Bytes::new(input, line), depth: 0 }
+        Self { bytes: Bytes::new(input, line), depth: 0, import: None, float: String::new() }
     }
 
     /// Skips white space, comments and discarded forms. Returns the next byte without taking it.
@@ -122,6 +126,11 @@ impl<R: Read> Parser<R> {
             }
             let (key, value) =
                 if of_operation && name == "value" { self.keyed()? } else { (None, self.value()?) };
+            // A float has too few digits for a time.
+            let is_time = of_operation
+                && value.is_f64()
+                && self.import.as_ref().is_some_and(|import| import.is_time(&name));
+            let value = if is_time { self.float.trim_start_matches('+').into() } else { value };
             key.map(|key| insert(&mut members, "key".to_owned(), key, line)).transpose()?;
             insert(&mut members, name, value, line)?;
         }
@@ -188,7 +197,11 @@ impl<R: Read> Parser<R> {
                 Err(ParseError::form(line, "a keyword such as :read", excerpt(word.as_bytes())))
             }
             (Some(b'0'..=b'9'), _) | (Some(b'+' | b'-'), Some(b'0'..=b'9')) => {
-                Ok(number(&word).unwrap_or(Value::String(word)))
+                let Some(number) = number(&word) else { return Ok(Value::String(word)) };
+                if number.is_f64() {
+                    self.float = word;
+                }
+                Ok(number)
             }
             _ => Ok(match word.as_str() {
                 "nil" => Value::Null,

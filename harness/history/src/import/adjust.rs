@@ -1,45 +1,106 @@
 //! Changes of events that the user asks for: names, keys and types of values.
 
+use std::cell::Cell;
+use std::ops::BitOr;
+
+use serde::Deserialize;
 use serde_json::Value;
 
 use super::Import;
+use super::words::text;
 use crate::edn::Keys;
-use crate::{Event, EventType, Process, Recorded};
+use crate::{Event, EventType, Process, Recorded, Setting};
 
-impl Import {
-    pub(super) fn adjust(&self, mut event: Event) -> Event {
+/// Makes the changes, and remembers which settings have changed something.
+pub(super) struct Effects<'a> {
+    import: &'a Import,
+    /// For each rename: the type of event that its new name stands for, if it does, and whether it was applied.
+    renames: Vec<(Option<EventType>, Cell<bool>)>,
+    has_split: Cell<bool>,
+    has_coerced: Cell<bool>,
+}
+
+impl<'a> Effects<'a> {
+    pub fn new(import: &'a Import) -> Self {
+        let rename = |(_, new): &(String, String)| {
+            (EventType::deserialize(Value::from(new.as_str())).ok(), Cell::new(false))
+        };
+        let renames = import.renames.iter().map(rename).collect();
+        Self { import, renames, has_split: Cell::new(false), has_coerced: Cell::new(false) }
+    }
+
+    /// Whether some rename gives a word for an outcome its meaning.
+    pub fn has_outcomes(&self) -> bool {
+        self.renames.iter().any(|(kind, _)| kind.is_some())
+    }
+
+    /// The position of the first rename of this word to an outcome, or to the name of an operation.
+    fn rename(&self, word: &str, is_outcome: bool) -> Option<usize> {
+        let mut renames = self.import.renames.iter().zip(&self.renames);
+        renames
+            .position(|((old, _), (kind, _))| kind.is_some() == is_outcome && old.eq_ignore_ascii_case(word))
+    }
+
+    /// Whether the user has said which outcome a word stands for.
+    pub fn renames_outcome(&self, word: &Value) -> bool {
+        self.has_outcomes() && self.rename(&text(word), true).is_some()
+    }
+
+    /// The outcome that the user has given to a word.
+    pub fn outcome(&self, word: &Value) -> Option<EventType> {
+        let (kind, is_applied) =
+            &self.renames[self.has_outcomes().then(|| self.rename(&text(word), true))??];
+        is_applied.set(true);
+        *kind
+    }
+
+    pub fn adjust(&self, mut event: Event) -> Event {
         if event.process == Process::Nemesis {
             return event;
         }
-        if self.fold_case && event.f.contains(|letter: char| letter.is_ascii_uppercase() || letter == ':') {
+        if self.import.fold_case
+            && event.f.contains(|letter: char| letter.is_ascii_uppercase() || letter == ':')
+        {
             event.f = event.f.trim_start_matches(':').to_ascii_lowercase().into();
         }
-        if let Some((_, new)) = self.renames.iter().find(|(old, _)| event.f.eq_ignore_ascii_case(old)) {
-            event.f = new.as_str().into();
+        if let Some(at) = self.rename(&event.f, false) {
+            event.f = self.import.renames[at].1.as_str().into();
+            self.renames[at].1.set(true);
         }
-        if self.keys == Keys::Plain {
+        if self.import.keys == Keys::Plain && is_tuple(&event) {
             split_key(&mut event);
+            self.has_split.set(true);
         }
-        if self.coerce {
-            event.key.iter_mut().chain([&mut event.value]).for_each(coerce);
+        if self.import.coerce && event.key.as_mut().is_some_and(coerce) | coerce(&mut event.value) {
+            self.has_coerced.set(true);
         }
         event
     }
+
+    /// The settings that have changed nothing.
+    pub fn idle(&self) -> impl Iterator<Item = Setting> {
+        let renames =
+            self.import.renames.iter().zip(&self.renames).filter(|(_, (_, is_applied))| !is_applied.get());
+        renames
+            .map(|((old, new), _)| Setting::Rename(old.clone(), new.clone()))
+            .chain((self.import.keys == Keys::Plain && !self.has_split.get()).then_some(Setting::PlainKeys))
+            .chain((self.import.coerce && !self.has_coerced.get()).then_some(Setting::Coerce))
+    }
 }
 
-/// Turns texts and floats that are integers into integers, at any depth.
-pub fn coerce(value: &mut Value) {
+/// Turns texts and floats that are integers into integers, at any depth. Returns whether there was one.
+pub fn coerce(value: &mut Value) -> bool {
     let whole = match value {
         Value::String(text) => text.parse::<i64>().ok().filter(|number| number.to_string() == *text),
-        Value::Number(number) => number
+        Value::Number(number) if number.is_f64() => number
             .as_f64()
             .filter(|float| float.fract() == 0.0 && float.abs() < 1e15)
             .map(|float| float as i64),
-        Value::Array(items) => return items.iter_mut().for_each(coerce),
-        Value::Object(members) => return members.values_mut().for_each(coerce),
+        Value::Array(items) => return items.iter_mut().map(coerce).fold(false, BitOr::bitor),
+        Value::Object(members) => return members.values_mut().map(coerce).fold(false, BitOr::bitor),
         _ => None,
     };
-    whole.into_iter().for_each(|whole| *value = whole.into());
+    whole.map(|whole| *value = whole.into()).is_some()
 }
 
 /// Whether its value is `[key value]`, or `[key from to]` of a cas.
@@ -87,6 +148,9 @@ impl Recorded {
         if clients.peek().is_none() || clients.any(|event| event.kind == EventType::Invoke) {
             return false;
         }
+        let doubled =
+            |event: &Event| std::iter::repeat_n(event.index, 1 + usize::from(event.process.is_client()));
+        self.numbering = self.numbering.reordered(self.events.iter().flat_map(doubled));
         let lines = std::mem::take(&mut self.lines);
         for event in std::mem::take(&mut self.events) {
             let line = lines.of(event.index).unwrap_or_default();

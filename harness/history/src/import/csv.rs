@@ -1,13 +1,15 @@
 //! CSV with a header: one event, or one whole operation, in each line.
 
+use std::collections::HashSet;
 use std::io::BufRead;
 
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 use serde_json::Value;
 
-use super::{Entries, Entry, FIELDS};
+use super::{Entries, Entry, Field, Import};
 use crate::ParseError;
 use crate::edn::Parser;
+use crate::read_error::excerpt;
 use crate::source::read_line;
 
 const DELIMITERS: [u8; 3] = [b'\t', b';', b','];
@@ -16,12 +18,7 @@ const DELIMITERS: [u8; 3] = [b'\t', b';', b','];
 pub(crate) fn is_header(head: &[u8]) -> bool {
     let line = head.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let names = cells(&mut reader(line), line);
-    let is_known = |name: &String| {
-        FIELDS
-            .iter()
-            .any(|(ours, others)| [*ours].iter().chain(*others).any(|known| name.eq_ignore_ascii_case(known)))
-    };
-    names.len() >= 3 && names.iter().any(is_known)
+    names.len() >= 3 && names.iter().any(|name| Field::named(name).is_some())
 }
 
 fn reader(header: &[u8]) -> Reader {
@@ -47,22 +44,34 @@ fn cells(reader: &mut Reader, mut line: &[u8]) -> Vec<String> {
     }
 }
 
-/// A cell is nothing, a number, JSON, a vector of EDN, or else a text.
-fn value(cell: String) -> Value {
+/// A cell is nothing, a number, JSON, a vector of EDN, or else a text. A time with a fraction stays a text, because a float
+/// would lose digits.
+fn value(cell: String, is_time: bool) -> Value {
     if ["", "nil", "<nil>", "None", "NULL"].contains(&cell.as_str()) {
         return Value::Null;
     }
     // A long number must not be rounded.
-    let json = serde_json::from_str::<Value>(&cell).ok().filter(|json| !json.is_f64() || cell.contains('.'));
+    let json = serde_json::from_str::<Value>(&cell)
+        .ok()
+        .filter(|json| !json.is_f64() || cell.contains('.') && !is_time);
     json.or_else(|| cell.starts_with('[').then(|| Parser::new(cell.as_bytes(), 0).value().ok())?)
         .unwrap_or(Value::String(cell))
 }
 
-pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
+pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_>) -> Result<(), ParseError> {
     let (mut text, mut line) = (Vec::new(), 1);
     read_line(&mut input, &mut text, line)?;
     let mut reader = reader(&text);
     let names = cells(&mut reader, &text);
+    let mut distinct = HashSet::new();
+    if let Some(twice) = names.iter().find(|name| !name.is_empty() && !distinct.insert(*name)) {
+        return Err(ParseError::form(
+            line,
+            "each name of a column once",
+            format!("{} again", excerpt(twice.as_bytes())),
+        ));
+    }
+    let are_times: Vec<bool> = names.iter().map(|name| import.is_time(name)).collect();
     while read_line(&mut input, &mut text, line + 1)? {
         line += 1;
         match cells(&mut reader, &text) {
@@ -74,10 +83,10 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), 
                     cells.len().to_string(),
                 ));
             }
-            cells => entries(
-                Entry::Record(names.iter().cloned().zip(cells.into_iter().map(value)).collect()),
-                line,
-            )?,
+            cells => {
+                let values = cells.into_iter().zip(&are_times).map(|(cell, is_time)| value(cell, *is_time));
+                entries(Entry::Record(names.iter().cloned().zip(values).collect()), line)?;
+            }
         }
     }
     Ok(())

@@ -1,10 +1,17 @@
 //! Finds our fields in a record, whatever they are called there.
 
+use std::sync::LazyLock;
+
+use foldhash::HashMap;
 use serde_json::{Map, Value};
 
-use crate::EventType;
+use super::Import;
+use super::columns::{Column, Columns};
+use super::words::folded;
+use crate::ParseError;
 
-/// Our fields, each with the other names that are understood. A record with a `call` is a whole operation.
+/// Our fields, each with the other names that are understood, in any case and with any punctuation. A record with a `call` is
+/// a whole operation.
 pub const FIELDS: [(&str, &[&str]); 14] = [
     ("type", &["outcome", "status", "kind", "event", "phase", "ok", "success"]),
     ("f", &["op", "operation", "function", "method", "action", "cmd"]),
@@ -13,14 +20,15 @@ pub const FIELDS: [(&str, &[&str]); 14] = [
         &[
             "client",
             "client_id",
-            "clientid",
             "process_id",
             "proc",
             "pid",
             "thread",
             "thread_id",
             "worker",
+            "worker_id",
             "session",
+            "session_id",
         ],
     ),
     ("time", &["t_ns", "time_ns", "ts_ns", "time_us", "time_ms", "timestamp", "ts", "t"]),
@@ -57,44 +65,70 @@ pub const FIELDS: [(&str, &[&str]); 14] = [
     ("input", &["arg", "args", "argument"]),
     ("output", &["result"]),
     ("index", &[]),
-    ("error", &[]),
+    ("error", &["err"]),
     ("node", &[]),
     ("intended", &[]),
 ];
 
-const TYPES: [(EventType, &[&str]); 4] = [
-    (EventType::Invoke, &["invoke", "call", "start"]),
-    (EventType::Ok, &["ok", "return", "success", "true", "commit", "committed"]),
-    (EventType::Fail, &["fail", "failed", "abort", "aborted", "rollback"]),
-    // Nothing says that these had no effect.
-    (EventType::Info, &["info", "unknown", "timeout", "error", "false"]),
-];
-
-/// The fields of a record. Null counts as absent.
-pub(super) struct Fields {
-    pub kind: Option<Value>,
-    pub f: Option<Value>,
-    pub process: Option<Value>,
-    pub time: Option<Value>,
-    pub value: Option<Value>,
-    pub key: Option<Value>,
-    pub call: Option<Value>,
-    pub end: Option<Value>,
-    pub input: Option<Value>,
-    pub output: Option<Value>,
-    pub index: Option<Value>,
-    pub error: Option<Value>,
-    pub node: Option<Value>,
-    pub intended: Option<Value>,
+/// One of [`FIELDS`], by its position there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Field {
+    Type,
+    F,
+    Process,
+    Time,
+    Value,
+    Key,
+    Call,
+    Return,
+    Input,
+    Output,
+    Index,
+    Error,
+    Node,
+    Intended,
 }
 
-pub(super) fn text(value: &Value) -> String {
-    value.as_str().map_or_else(|| value.to_string(), |text| text.trim_start_matches(':').to_owned())
+impl Field {
+    pub const ALL: [Self; FIELDS.len()] = {
+        use Field::*;
+        [Type, F, Process, Time, Value, Key, Call, Return, Input, Output, Index, Error, Node, Intended]
+    };
+
+    /// The field that usually has this name, and the position of the name among those of the field.
+    pub fn named(name: &str) -> Option<(Self, usize)> {
+        static BY_NAME: LazyLock<HashMap<String, (Field, usize)>> = LazyLock::new(|| {
+            let names = |(field, (ours, others)): (Field, (&'static str, &'static [&'static str]))| {
+                let names = std::iter::once(ours).chain(others.iter().copied());
+                names.enumerate().map(move |(rank, name)| (folded(name), (field, rank)))
+            };
+            Field::ALL.into_iter().zip(FIELDS).flat_map(names).collect()
+        });
+        BY_NAME.get(&folded(name)).copied()
+    }
 }
 
-pub(super) fn kind(found: &Value) -> Option<EventType> {
-    let name = text(found).to_ascii_lowercase();
-    TYPES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(kind, _)| *kind)
+impl Import {
+    /// The field that the user has mapped to this folded name, and the position of that pair.
+    pub(super) fn mapped(&self, plain: &str) -> Option<(Field, usize)> {
+        let at = self.fields.iter().position(|(_, theirs)| folded(theirs) == plain)?;
+        Some((Field::named(&self.fields[at].0)?.0, at))
+    }
+
+    /// Which of our fields a field of the file can be, and its rank. A mapping replaces the usual names of a field, except for
+    /// the type, which invocations and completions may have in different fields.
+    pub(crate) fn role(&self, name: &str) -> Option<(Field, usize)> {
+        self.mapped(&folded(name)).or_else(|| {
+            let (field, rank) = Field::named(name)?;
+            let is_mapped = self.fields.iter().any(|(ours, _)| ours == FIELDS[field as usize].0);
+            (!is_mapped || field == Field::Type).then_some((field, self.fields.len() + rank))
+        })
+    }
+
+    /// Whether a field has times. These must keep all their digits.
+    pub(crate) fn is_time(&self, name: &str) -> bool {
+        matches!(self.role(name), Some((Field::Time | Field::Call | Field::Return, _)))
+    }
 }
 
 fn lower_case(record: Map<String, Value>) -> Map<String, Value> {
@@ -102,10 +136,17 @@ fn lower_case(record: Map<String, Value>) -> Map<String, Value> {
 }
 
 /// Porcupine's operations have their name and key inside the input, and the result inside the output.
-fn flatten(record: &mut Map<String, Value>) {
+fn flatten(record: Map<String, Value>) -> Map<String, Value> {
+    let input = record.get("input").or_else(|| record.get("Input")).and_then(Value::as_object);
+    if record.contains_key("type")
+        || !input.is_some_and(|input| input.keys().any(|name| folded(name) == "op"))
+    {
+        return record;
+    }
+    let mut record = lower_case(record);
     let inner = |name| record.get(name).and_then(Value::as_object).cloned().map(lower_case);
-    let Some(input) = inner("input").filter(|input| input.contains_key("op")) else { return };
-    if let Some(mut output) = inner("output") {
+    let (input, output) = (inner("input").unwrap_or_default(), inner("output"));
+    if let Some(mut output) = output {
         record.insert("output".to_owned(), output.remove("value").unwrap_or_default());
         record.extend(output);
     }
@@ -115,90 +156,114 @@ fn flatten(record: &mut Map<String, Value>) {
             .into_iter()
             .map(|(name, value)| (if name == "value" { "input".to_owned() } else { name }, value)),
     );
+    record
 }
 
-impl Fields {
-    /// Jepsen's records may have further fields of any name. So in them a short name counts only if it is among `first`, the
-    /// names in the first record of the file.
-    pub fn of(mut record: Map<String, Value>, mapped: &[(String, String)], first: &[String]) -> Self {
-        if !record.contains_key("type") || record.keys().any(|name| name.starts_with(char::is_uppercase)) {
-            record = lower_case(record);
-            flatten(&mut record);
-        }
+/// The fields of one record, each with its position in [`Columns::all`]. A field counts as used only when it is taken.
+pub(super) struct Fields<'a, 'i> {
+    pub columns: &'a mut Columns<'i>,
+    best: [Option<(usize, Value)>; FIELDS.len()],
+    others: Vec<(usize, Value)>,
+    /// Whether it has a type, an `f`, a process and a value under Jepsen's names.
+    pub is_of_jepsen: bool,
+}
+
+impl<'a, 'i> Fields<'a, 'i> {
+    pub fn of(
+        record: Map<String, Value>,
+        columns: &'a mut Columns<'i>,
+        line: u64,
+    ) -> Result<Self, ParseError> {
         let is_of_jepsen = ["type", "f", "process", "value"].iter().all(|name| record.contains_key(*name));
-        let counts =
-            |name: &&&str| !is_of_jepsen || name.len() > 2 || first.iter().any(|known| known == **name);
-        let mapped = FIELDS.map(|(ours, _)| {
-            let (_, theirs) = mapped.iter().find(|(name, _)| name == ours)?;
-            Some(record.remove(theirs).or_else(|| record.remove(&theirs.to_lowercase())))
-        });
-        let mut mapped = mapped.into_iter();
-        let found = FIELDS.map(|(ours, others)| {
-            let usual = || {
-                std::iter::once(&ours)
-                    .chain(others.iter().filter(counts))
-                    .find_map(|name| record.remove(*name))
-            };
-            mapped.next().flatten().unwrap_or_else(usual)
-        });
-        let [_, _, _, _, has_value, _, _, has_end, ..] = found.each_ref().map(Option::is_some);
-        let [kind, f, process, time, value, key, call, end, input, output, index, error, node, intended] =
-            found.map(|found| found.filter(|value| !value.is_null()));
-        let is_whole = (time.is_none() || has_end && !is_of_jepsen)
-            && kind.as_ref().and_then(self::kind) != Some(EventType::Invoke);
-        let (call, error) = (
-            call.filter(|_| is_whole),
-            error.filter(|error| !(is_whole && has_end && *error == "") && *error != false),
-        );
-        let mut fields = Self {
-            kind,
-            f,
-            process,
-            time,
-            value,
-            key,
-            call,
-            end,
-            input,
-            output,
-            index,
-            error,
-            node,
-            intended,
-        };
-        if fields.call.is_some() {
-            fields.find_outcome(has_value);
+        let mut fields = Self { columns, best: Default::default(), others: Vec::new(), is_of_jepsen };
+        for (name, value) in flatten(record) {
+            let at = fields.columns.find(&name, line)?;
+            fields.place(at, value);
         }
-        fields
+        Ok(fields)
     }
 
-    /// A whole operation may have its name as its type, its outcome as its result, or no outcome at all.
-    fn find_outcome(&mut self, has_value: bool) {
-        if self.f.is_none()
-            && !self.value.as_ref().is_some_and(|steps| steps[0].is_array() || steps[0].is_object())
-        {
-            self.f = self.kind.take_if(|name| kind(name).is_none());
+    fn place(&mut self, at: usize, value: Value) {
+        let all = &self.columns.all;
+        // Jepsen's records may have further fields of any name. So there a short name counts only if the first record has it.
+        let Column { name, is_mapped, is_in_first_record, role, .. } = &all[at];
+        let counts = !self.is_of_jepsen || name.len() > 2 || name == "f" || *is_mapped || *is_in_first_record;
+        let Some((field, _)) = role.filter(|_| counts) else { return self.others.push((at, value)) };
+        let rank = |at: usize, value: &Value| {
+            (value.is_null() && matches!(field, Field::Type | Field::Error), all[at].role.map(|role| role.1))
+        };
+        let best = &mut self.best[field as usize];
+        match best {
+            Some((known, known_value)) if rank(*known, known_value) <= rank(at, &value) => {
+                self.others.push((at, value))
+            }
+            _ => self.others.extend(best.replace((at, value))),
         }
-        self.kind.take_if(|name| *name == "txn");
-        if self.kind.is_none() && has_value {
-            self.kind = self.output.take_if(|word| word.is_string() && kind(word).is_some());
+    }
+
+    /// Whether the record has the field, even if it is null.
+    pub fn has(&self, field: Field) -> bool {
+        self.best[field as usize].is_some()
+    }
+
+    /// The value of a field, unless it is null, without using it.
+    pub fn peek(&self, field: Field) -> Option<&Value> {
+        self.best[field as usize].as_ref().map(|(_, value)| value).filter(|value| !value.is_null())
+    }
+
+    /// The field of the file that stands for one of ours in this record, with its position.
+    pub fn column(&self, field: Field) -> Option<(usize, &Column)> {
+        self.best[field as usize].as_ref().map(|(at, _)| (*at, &self.columns.all[*at]))
+    }
+
+    /// Uses a field. Null counts as absent.
+    pub fn take(&mut self, field: Field) -> Option<Value> {
+        self.take_as(field, field)
+    }
+
+    /// Uses a field in the place of another.
+    pub fn take_as(&mut self, field: Field, meaning: Field) -> Option<Value> {
+        let (at, value) = self.best[field as usize].take()?;
+        self.columns.all[at].used_as.get_or_insert(meaning);
+        Some(value).filter(|value| !value.is_null())
+    }
+
+    /// Lets a field stand for another one, and its next candidate for itself.
+    pub fn shift(&mut self, from: Field, to: Field) {
+        let shifted = self.best[from as usize].take();
+        self.others.extend(std::mem::replace(&mut self.best[to as usize], shifted));
+        self.promote(from);
+    }
+
+    /// Puts the next candidate in the place of a field that was taken.
+    pub fn promote(&mut self, field: Field) {
+        let is_candidate =
+            |(at, _): &mut (usize, Value)| self.columns.all[*at].role.is_some_and(|role| role.0 == field);
+        let candidates: Vec<_> = self.others.extract_if(.., is_candidate).collect();
+        candidates.into_iter().for_each(|(at, value)| self.place(at, value));
+    }
+
+    /// Uses the key. If the user has mapped several fields to it, it is the list of their values.
+    pub fn take_key(&mut self) -> Option<Value> {
+        if !self.column(Field::Key)?.1.is_mapped {
+            return self.take(Field::Key);
         }
-        let is_cas = self.is(&["cas"]);
-        let is_refused =
-            self.output.take_if(|result| is_cas && result.is_boolean()) == Some(Value::Bool(false));
-        let outcome = self
-            .kind
-            .get_or_insert(if self.end.is_some() && self.error.is_none() { "ok" } else { "info" }.into());
-        if is_refused && kind(outcome) == Some(EventType::Ok) {
-            (*outcome, self.error) = ("fail".into(), Some("precondition-failed".into()));
+        let mut parts = Vec::new();
+        while self.has(Field::Key) {
+            parts.push(self.take(Field::Key).unwrap_or_default());
+            self.promote(Field::Key);
         }
+        if parts.len() > 1 { Some(parts.into()) } else { parts.pop().filter(|key| !key.is_null()) }
     }
 
     /// Whether the operation has one of these names.
     pub fn is(&self, names: &[&str]) -> bool {
-        self.f
-            .as_ref()
-            .and_then(Value::as_str)
-            .is_some_and(|f| names.iter().any(|name| f.eq_ignore_ascii_case(name)))
+        self.peek(Field::F).is_some_and(|f| super::words::is_one_of(f, names))
+    }
+
+    /// The fields that were not taken.
+    pub fn into_ignored(mut self) -> Vec<(usize, Value)> {
+        self.others.extend(self.best.into_iter().flatten());
+        self.others
     }
 }

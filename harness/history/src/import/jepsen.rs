@@ -49,9 +49,10 @@ fn form(parser: &mut Parser<&[u8]>) -> Result<Value, ParseError> {
     parser.next_form()?.map_or(Ok(Value::Null), |_| parser.value())
 }
 
-/// Returns a notice if lines were skipped in a file that is no log.
-pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Option<String>, ParseError> {
+/// Returns the number of lines that were skipped in a file that is no log, and the first of them.
+pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64, Vec<u64>), ParseError> {
     let (mut bytes, mut line, mut is_log, mut skipped) = (Vec::new(), 0, None, Vec::new());
+    let mut count = 0;
     while read_line(&mut input, &mut bytes, line + 1)? {
         line += 1;
         let text = String::from_utf8_lossy(&bytes);
@@ -62,6 +63,7 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Opti
         let Some([process, kind, rest]) = (if is_log { logged(&text) } else { operation(&text) }) else {
             // An error may have several lines.
             skipped.extend(Some(line).filter(|_| !is_log && skipped.len() < 5));
+            count += u64::from(!is_log);
             continue;
         };
         let mut parser = Parser::new(rest.as_bytes(), line);
@@ -87,6 +89,5 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<Opti
             line,
         )?;
     }
-    Ok((!skipped.is_empty())
-        .then(|| format!("lines that are no operations are skipped, at first {skipped:?}")))
+    Ok((count, skipped))
 }

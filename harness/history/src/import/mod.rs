@@ -3,11 +3,16 @@
 //! Each format gives *records*, which are maps of fields. `records.rs` makes events of them, and `order.rs` sorts these.
 
 mod adjust;
+mod columns;
 mod csv;
 mod fields;
 mod jepsen;
 mod order;
+mod outcome;
+mod processes;
 mod records;
+mod time;
+mod words;
 
 use std::io::BufRead;
 use std::path::Path;
@@ -17,13 +22,16 @@ use serde_json::{Map, Value};
 use crate::edn::{Keys, Operations};
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
-use crate::{Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
+use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
+use adjust::Effects;
 pub use adjust::coerce;
 pub(crate) use csv::is_header;
 pub use fields::FIELDS;
+pub(crate) use fields::Field;
 pub(crate) use jepsen::{has_more_than_registers, is_jepsen};
-use order::{Collector, Time};
+use order::Collector;
 use records::Records;
+use time::Time;
 
 /// How a file is read.
 #[derive(Clone, Debug, Default)]
@@ -32,9 +40,11 @@ pub struct Import {
     pub format: Option<Format>,
     /// How keys are written.
     pub keys: Keys,
-    /// Pairs of one of our [`FIELDS`] and its name in the file.
+    /// Pairs of one of our [`FIELDS`] and its name in the file. Several fields together can be the key.
     pub fields: Vec<(String, String)>,
-    /// Pairs of the name of an operation in the file and its new name.
+    /// The names of fields in the file that are not used, whatever they look like.
+    pub ignored: Vec<String>,
+    /// Pairs of the name of an operation in the file and its new name, or of a word for an outcome and `ok`, `fail` or `info`.
     pub renames: Vec<(String, String)>,
     /// Whether names of operations are turned to lower case.
     pub fold_case: bool,
@@ -47,8 +57,8 @@ pub struct Import {
 /// A part of a file.
 pub(crate) enum Entry {
     Record(Map<String, Value>),
-    /// One that has our own form already.
-    Event(Event),
+    /// One that has our own form already, with the fields that we do not know.
+    Event(Event, Vec<(String, Value)>),
 }
 
 /// Takes an entry with its line.
@@ -101,8 +111,7 @@ impl Import {
             receiver(streamed).map_err(|why| ParseError::Refused { line, why })
         };
         let recorded = if format.has_only_sessions() {
-            sessions::read(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
-                .map(|()| Recorded { format, ..Recorded::default() })
+            self.stream_sessions(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
         } else {
             self.scan(format, input, path, &mut |event, time, line| {
                 let time = time.map_or(Some(index.max(last)), Time::nanoseconds).filter(|time| *time >= last);
@@ -116,6 +125,26 @@ impl Import {
             })
         };
         recorded.map_err(|error| error.of(path))
+    }
+
+    /// No setting applies to these transactions, which have no names and only integers.
+    fn stream_sessions(
+        &self,
+        format: Format,
+        input: impl BufRead,
+        path: &Path,
+        txns: sessions::Txns<'_>,
+    ) -> Result<Recorded, ParseError> {
+        let (mut recorded, effects, mut count) =
+            (Recorded { format, ..Recorded::default() }, Effects::new(self), 0);
+        sessions::read(format, input, path, &mut |txn, line| {
+            count += 1;
+            txns(txn, line)
+        })?;
+        Records::new(self, format, &effects).finish(&mut recorded)?;
+        recorded.reading.records = count;
+        recorded.reading.idle.extend(effects.idle());
+        Ok(recorded)
     }
 
     fn open(&self, path: &Path) -> Result<(Format, Box<dyn BufRead>), ReadError> {
@@ -140,16 +169,27 @@ impl Import {
         path: &Path,
         events: Events<'_>,
     ) -> Result<Recorded, ParseError> {
-        let (mut records, mut recorded) = (Records::new(self), Recorded { format, ..Recorded::default() });
-        let events: Events<'_> = &mut |event, time, line| events(self.adjust(event), time, line);
+        let (effects, mut recorded) = (Effects::new(self), Recorded { format, ..Recorded::default() });
+        let mut records = Records::new(self, format, &effects);
+        let events: Events<'_> = &mut |event, time, line| events(effects.adjust(event), time, line);
         let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
         match format {
             Format::Jsonl => {
-                recorded.torn_tail = jsonl::objects::read(input, self.fields.is_empty(), entries)?
+                let is_own = |name: &String| Field::named(name).is_some();
+                let has_own_names =
+                    self.fields.is_empty() && !self.ignored.iter().any(is_own) && !effects.has_outcomes();
+                recorded.torn_tail = jsonl::objects::read(input, self, has_own_names, entries)?
             }
-            Format::Edn => Operations::new(input).read(entries)?,
-            Format::Jepsen => recorded.notices.extend(jepsen::read(input, entries)?),
-            Format::Csv => csv::read(input, entries)?,
+            Format::Edn => Operations::new(input).with_times_of(self).read(entries)?,
+            Format::Jepsen => {
+                let (count, first) = jepsen::read(input, entries)?;
+                recorded.reading.drop_records(Dropped::NoOperation, count);
+                recorded.notices.extend(
+                    (count > 0)
+                        .then(|| format!("lines that are no operations are skipped, at first {first:?}")),
+                );
+            }
+            Format::Csv => csv::read(input, self, entries)?,
             Format::Porcupine => porcupine::read(input, entries)?,
             Format::Plume | Format::Dbcop | Format::Cobra => {
                 sessions::read(format, input, path, &mut |txn, line| {
@@ -157,8 +197,8 @@ impl Import {
                 })?
             }
         }
-        recorded.notices.extend(records.notices());
-        recorded.has_whole_operations = records.has_whole_operations;
+        records.finish(&mut recorded)?;
+        recorded.reading.idle.extend(effects.idle());
         Ok(recorded)
     }
 }

@@ -4,44 +4,8 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
+use super::time::{BILLION, Time};
 use crate::{Event, EventType, ParseError, Recorded};
-
-const BILLION: i128 = 1_000_000_000;
-
-/// A time in the unit of its file, in billionths.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Time(i128);
-
-impl From<u64> for Time {
-    fn from(time: u64) -> Self {
-        Self(i128::from(time) * BILLION)
-    }
-}
-
-impl Time {
-    pub fn of(value: &Value) -> Option<Self> {
-        let date = |text: &str| text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse()).ok();
-        match value {
-            Value::String(text) => text.parse().map_or_else(
-                |_| Some(Self(date(text)?.as_nanosecond() * BILLION)),
-                |number| Self::of(&Value::Number(number)),
-            ),
-            Value::Number(number) => {
-                let float = number.as_f64().filter(|float| float.abs() < 1e20)?;
-                Some(Self(
-                    number.as_i128().unwrap_or(float as i128) * BILLION
-                        + (float.fract() * 1e9).round() as i128,
-                ))
-            }
-            _ => None,
-        }
-    }
-
-    /// `None` if it is negative or has a fraction.
-    pub fn nanoseconds(self) -> Option<u64> {
-        u64::try_from(self.0 / BILLION).ok().filter(|whole| Self::from(*whole) == self)
-    }
-}
 
 pub(super) struct Collector {
     events: Vec<Event>,
@@ -83,15 +47,17 @@ impl Collector {
         let times = || self.places.iter().filter_map(|place| place.0);
         let (first, has_times) = (times().min().unwrap_or_default(), times().next().is_some());
         // Fractions are taken for seconds. The unit matters only for the times that are shown.
-        let unit = if times().all(|time| time.0 % BILLION == 0) { BILLION } else { 1 };
+        let is_long = times().any(|time| time.0 - first.0 > i128::from(u64::MAX));
+        let unit = if is_long || times().all(|time| time.0 % BILLION == 0) { BILLION } else { 1 };
         let zero = if times().all(|time| time.nanoseconds().is_some()) { 0 } else { first.0 };
         let nanoseconds = |span: i128| u64::try_from(span / unit).unwrap_or(u64::MAX);
         if recorded.has_whole_operations {
-            self.sort();
-            recorded.notices.extend(self.ties());
+            recorded.numbering = recorded.numbering.reordered(self.sort());
         } else if !self.places.is_sorted_by_key(|place| place.0) {
             let (late, most) = self.disorder();
-            let places = self.sort();
+            let order = self.sort();
+            let places = (0..).zip(&order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
+            recorded.numbering = recorded.numbering.reordered(order);
             let far = format!(
                 "by up to {places} places and {:?}",
                 std::time::Duration::from_nanos(nanoseconds(most))
@@ -106,21 +72,6 @@ impl Collector {
         Recorded { events: self.events, ..recorded }
     }
 
-    /// If two processes both return and call at one time, no order of events keeps all their operations concurrent.
-    fn ties(&self) -> Option<String> {
-        let is_tie = |(events, places): &(&[Event], &[(Option<Time>, u64)])| {
-            places[0].0 == places[1].0
-                && events[0].process != events[1].process
-                && events[0].kind != EventType::Invoke
-                && events[1].kind == EventType::Invoke
-        };
-        let (_, places) = self.events.windows(2).zip(self.places.windows(2)).find(is_tie)?;
-        Some(format!(
-            "the clock is too coarse: several processes return and call at the same time, first in line {}; the returns are put first, which may cause a false alarm",
-            places[1].1
-        ))
-    }
-
     /// How many events stand after a later one, and by how much time at most.
     fn disorder(&self) -> (u64, i128) {
         let (mut latest, mut late, mut most) = (i128::MIN, 0, 0);
@@ -131,9 +82,9 @@ impl Collector {
         (late, most)
     }
 
-    /// Returns the most places that an event has moved. At equal times invocations come first, as far as the order of each
+    /// Returns the former position of each event. At equal times invocations come first, as far as the order of each
     /// process allows, because operations that touch must count as concurrent.
-    fn sort(&mut self) -> usize {
+    fn sort(&mut self) -> Vec<u64> {
         let mut all: Vec<_> = self
             .events
             .drain(..)
@@ -162,9 +113,8 @@ impl Collector {
             }
         }
         all.sort_by_key(|((time, _), turn, ..)| (*time, *turn));
-        let most =
-            all.iter().enumerate().map(|(now, (_, _, before, _))| now.abs_diff(*before)).max().unwrap_or(0);
+        let order = all.iter().map(|(_, _, before, _)| *before as u64).collect();
         (self.places, self.events) = all.into_iter().map(|(place, .., event)| (place, event)).unzip();
-        most
+        order
     }
 }

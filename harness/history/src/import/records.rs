@@ -1,37 +1,49 @@
 //! Makes events of records, whatever their fields are called.
 
-use std::collections::HashMap;
-
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-use super::fields::{Fields, kind, text};
+use super::adjust::Effects;
+use super::columns::{Columns, Success};
+use super::fields::{FIELDS, Field, Fields};
+use super::outcome::{Outcome, READS, Silences, WRITES};
+use super::processes::{Origin, Processes};
+use super::words::{is_one_of, kind, text};
 use super::{Entry, Events, Import, Time};
 use crate::name::Names;
+use crate::numbering::Numbers;
 use crate::read_error::excerpt;
-use crate::{Event, EventType, OpError, ParseError, Process};
+use crate::{Dropped, Event, EventType, Format, Name, Numbering, OpError, ParseError, Process, Recorded};
 
-/// Named processes get numbers from here on, if others have numbers of their own.
-const FIRST_NAMED: u64 = 9_000_000_000_000_000;
+/// The bits of the fields that every event in our own form has.
+const OWN_FIELDS: u16 = 1 << Field::Index as u16
+    | 1 << Field::Time as u16
+    | 1 << Field::Process as u16
+    | 1 << Field::Type as u16
+    | 1 << Field::F as u16;
 
 pub(super) struct Records<'a> {
-    import: &'a Import,
+    format: Format,
+    effects: &'a Effects<'a>,
+    columns: Columns<'a>,
+    processes: Processes,
+    silences: Silences,
     names: Names,
-    /// The names of the fields in the first record.
-    first: Option<Vec<String>>,
+    numbers: Numbers,
+    /// A bit for each of [`FIELDS`] that an event in our own form had.
+    own_fields: u16,
     /// Whether a record had a call and a return.
-    pub has_whole_operations: bool,
+    has_whole_operations: bool,
     has_values: bool,
-    /// The last index, and how many did not follow the one before.
-    index: Option<i64>,
-    odd_indices: u64,
-    named: HashMap<String, u64>,
-    has_numbers: bool,
-    /// Operations without a process, and the line of the open one.
-    unnamed: u64,
-    open: Option<u64>,
-    /// For whole operations: the processes that follow an `info` get a number that nobody has.
-    spare: u64,
+    /// Whether an operation was on an object, and no transaction with its keys inside.
+    has_objects: bool,
+    of_nemesis: u64,
+}
+
+/// The times of a record.
+enum Times {
+    Event(Option<Time>),
+    Whole { call: Time, end: Option<Time> },
 }
 
 fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> ParseError {
@@ -39,44 +51,76 @@ fn wrong(line: u64, expected: &str, found: Option<&Value>, field: &str) -> Parse
     ParseError::form(line, expected, found.map_or_else(absent, |found| excerpt(text(found).as_bytes())))
 }
 
-fn time_of(field: Option<Value>, line: u64) -> Result<Option<Time>, ParseError> {
-    let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
-    field.map(|time| Time::of(&time).ok_or_else(|| wrong(&time))).transpose()
+impl Times {
+    fn of(fields: &mut Fields<'_, '_>, line: u64) -> Result<Self, ParseError> {
+        let is_whole = (fields.peek(Field::Time).is_none()
+            || fields.has(Field::Return) && !fields.is_of_jepsen)
+            && fields.peek(Field::Type).and_then(kind) != Some(EventType::Invoke);
+        let mut take = |field| {
+            let wrong = |found: &Value| wrong(line, "a time: a number or a date", Some(found), "time");
+            fields.take(field).map(|time| Time::of(&time).ok_or_else(|| wrong(&time))).transpose()
+        };
+        Ok(match is_whole.then(|| take(Field::Call)).transpose()?.flatten() {
+            Some(call) => Self::Whole { call, end: take(Field::Return)? },
+            None => Self::Event(take(Field::Time)?),
+        })
+    }
 }
 
 impl<'a> Records<'a> {
-    pub fn new(import: &'a Import) -> Self {
-        let (names, named) = Default::default();
+    pub fn new(import: &'a Import, format: Format, effects: &'a Effects<'a>) -> Self {
         Self {
-            import,
-            names,
-            first: None,
+            format,
+            effects,
+            columns: Columns::new(import),
+            processes: Processes::default(),
+            silences: Silences::default(),
+            names: Names::default(),
+            numbers: Numbers::default(),
+            own_fields: 0,
             has_whole_operations: false,
             has_values: false,
-            index: None,
-            odd_indices: 0,
-            named,
-            has_numbers: false,
-            unnamed: 0,
-            open: None,
-            spare: 2 * FIRST_NAMED,
+            has_objects: false,
+            of_nemesis: 0,
         }
     }
 
     pub fn take(&mut self, entry: Entry, line: u64, events: Events<'_>) -> Result<(), ParseError> {
         match entry {
-            Entry::Record(record) => self.record(record, line, events),
-            Entry::Event(mut event) => {
-                self.first.get_or_insert_default();
-                self.has_values = true;
-                self.note_index(event.index as i64);
-                if let Process::Client(number) = event.process {
-                    event.process = self.client(&number.into());
-                }
-                let time = Time::from(event.time);
-                events(event, Some(time), line)
-            }
+            Entry::Record(record) => self.record(record, line, events)?,
+            Entry::Event(event, others) => self.event(event, others, line, events)?,
         }
+        self.columns.is_first_record = false;
+        Ok(())
+    }
+
+    /// Takes an event in our own form, with its other fields.
+    fn event(
+        &mut self,
+        mut event: Event,
+        others: Vec<(String, Value)>,
+        line: u64,
+        events: Events<'_>,
+    ) -> Result<(), ParseError> {
+        if let Process::Client(number) = event.process {
+            event.process = self.processes.client(&number.into());
+        }
+        let bit = |field: Field, has: bool| u16::from(has) << field as u16;
+        self.own_fields |= OWN_FIELDS
+            | bit(Field::Key, event.key.is_some())
+            | bit(Field::Value, !event.value.is_null())
+            | bit(Field::Error, event.error.is_some())
+            | bit(Field::Node, event.node.is_some())
+            | bit(Field::Intended, event.intended.is_some());
+        let mut ignored = Vec::new();
+        for (name, value) in others {
+            ignored.push((self.columns.find(&name, line)?, value));
+        }
+        self.count(&event, &ignored, Success::Certain, line)?;
+        self.has_values = true;
+        self.numbers.add(Some(event.index).filter(|_| self.format == Format::Jsonl), line, 1);
+        let time = Time::from(event.time);
+        events(event, Some(time), line)
     }
 
     fn record(
@@ -85,138 +129,194 @@ impl<'a> Records<'a> {
         line: u64,
         events: Events<'_>,
     ) -> Result<(), ParseError> {
-        let is_first = self.first.is_none();
-        let first = self.first.get_or_insert_with(|| record.keys().cloned().collect());
         self.has_values |= record.contains_key("value");
-        let fields = Fields::of(record, &self.import.fields, first);
-        let is_read = fields.is(&["read", "get"]);
-        let Fields { f, process, time, value, key, call, end, input, output, .. } = fields;
-        if is_first && [&fields.kind, &f, &process, &call].iter().all(|field| field.is_none()) {
-            let names = excerpt(first[..first.len().min(8)].join(", ").as_bytes());
-            return Err(ParseError::Foreign(format!(
-                "a record with the fields {names}; --map type=NAME renames a field"
-            )));
+        let mut fields = Fields::of(record, &mut self.columns, line)?;
+        if fields.columns.is_first_record {
+            demand_known_field(&fields)?;
         }
-        let named = fields.kind.as_ref();
-        let kind = named
-            .and_then(kind)
-            .ok_or_else(|| wrong(line, "the type invoke, ok, fail or info", named, "type"))?;
-        let process = self.process(process.as_ref(), kind, line)?;
-        let argument = input.or_else(|| value.clone().filter(|_| call.is_some())).filter(|_| !is_read);
-        let value = if call.is_some() { output.or(value) } else { value.or(output) }
-            .or_else(|| argument.clone())
-            .unwrap_or_default();
-        // Locks need no values, but reads do.
-        self.has_values |=
-            !value.is_null() || !is_read && f.as_ref().is_some_and(|f| f != "write" && f != "put");
-        let f = match f {
-            Some(Value::String(name)) => self.names.name(&name),
-            other if process == Process::Nemesis => self.names.name(&other.unwrap_or_default().to_string()),
-            Some(Value::Number(code)) if call.is_some() => self.names.name(&code.to_string()),
-            None if value.is_array() => self.names.name("txn"),
-            other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
-        };
-        if let Some(index) = fields.index.and_then(|index| index.as_i64()) {
-            self.note_index(index);
+        let times = Times::of(&mut fields, line)?;
+        let is_whole = matches!(times, Times::Whole { .. });
+        if is_whole && has_name_as_type(&fields) {
+            fields.shift(Field::Type, Field::F);
         }
-        let node = fields.node.and_then(|node| Some(self.names.name(node.as_str()?)));
-        let (error, intended) =
-            (fields.error.and_then(op_error), fields.intended.and_then(|time| time.as_u64()));
+        let has_returned = matches!(times, Times::Whole { end: Some(_), .. });
+        let outcome = Outcome::of(&mut fields, self.effects, (is_whole, has_returned), line)?;
+        let index = fields.take(Field::Index).and_then(|index| index.as_u64());
+        let origin = Origin { kind: outcome.kind, is_whole, is_own: fields.is_of_jepsen && index.is_some() };
+        let process = self.processes.of(fields.take(Field::Process).as_ref(), origin, line)?;
+        // Locks need no values, but reads and writes do.
+        self.has_values |= fields.has(Field::F) && !fields.is(READS) && !fields.is(WRITES);
+        let (argument, value) = values(&mut fields, &outcome, is_whole, line)?;
+        self.has_values |= !value.is_null() || argument.is_some();
+        let f = name(fields.take(Field::F), &value, process, is_whole, &mut self.names, line)?;
+        let node = fields
+            .take(Field::Node)
+            .map(|node| self.names.name(&node.as_str().map_or_else(|| node.to_string(), str::to_owned)));
+        let (key, intended) =
+            (fields.take_key(), fields.take(Field::Intended).and_then(|time| time.as_u64()));
+        let ignored = fields.into_ignored();
+        self.demand_outcome(&f, &outcome, line)?;
+        let (kind, error) = (outcome.kind, outcome.error.and_then(op_error));
         let event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
-        match time_of(call, line)? {
-            None => events(event, time_of(time, line)?, line),
-            Some(call) => self.whole(event, argument, (call, time_of(end, line)?), line, events),
+        self.count(&event, &ignored, outcome.success, line)?;
+        self.numbers.add(index, line, 1 + u64::from(is_whole));
+        self.has_whole_operations |= is_whole;
+        match times {
+            Times::Event(time) => events(event, time, line),
+            Times::Whole { call, end } => whole(event, argument, (call, end), line, events),
         }
     }
 
-    /// Makes two events of a record with a call and a return.
-    fn whole(
+    /// Refuses to take an operation for ok if the file says so only of others of its name.
+    fn demand_outcome(&mut self, f: &Name, outcome: &Outcome, line: u64) -> Result<(), ParseError> {
+        let Some((at, line)) = self.silences.add(f, outcome, line) else { return Ok(()) };
+        let name = &self.columns.all[at].name;
+        let why = format!(
+            "the field {name} says that another {f} was ok, but has no known outcome here; \
+             --rename WORD=ok, WORD=fail or WORD=info says what a word means, and the word null stands for an empty field"
+        );
+        Err(ParseError::Ambiguous { line, why })
+    }
+
+    fn count(
         &mut self,
-        mut event: Event,
-        argument: Option<Value>,
-        (call, end): (Time, Option<Time>),
+        event: &Event,
+        ignored: &[(usize, Value)],
+        success: Success,
         line: u64,
-        events: Events<'_>,
     ) -> Result<(), ParseError> {
-        let end = end.filter(|end| event.kind != EventType::Info || *end >= call);
-        if end.is_none() && event.kind == EventType::Ok || end.is_some_and(|end| end < call) {
-            return Err(ParseError::form(line, "a return that is not before its call", "none"));
+        self.of_nemesis += u64::from(event.process == Process::Nemesis);
+        if !event.process.is_client() || event.kind == EventType::Invoke {
+            return Ok(());
         }
-        self.has_whole_operations = true;
-        if event.kind == EventType::Info && event.process.is_client() {
-            // Its process may go on while it is open.
-            self.spare += 1;
-            event.process = Process::Client(self.spare);
+        self.has_objects = self.has_objects || event.f != "txn" && !has_steps(&event.value);
+        self.columns.ignore(ignored, success, line)
+    }
+
+    /// Adds all that is known about the file, apart from its events.
+    pub fn finish(mut self, recorded: &mut Recorded) -> Result<(), ParseError> {
+        for field in Field::ALL.into_iter().filter(|field| self.own_fields >> *field as u16 & 1 == 1) {
+            let at = self.columns.find(FIELDS[field as usize].0, 1)?;
+            self.columns.all[at].used_as = Some(field);
         }
-        let value = argument.unwrap_or_default();
-        events(Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
-        events(event, end.or(Some(call)), line)
-    }
-
-    fn note_index(&mut self, index: i64) {
-        self.odd_indices +=
-            u64::from(self.index.replace(index).is_some_and(|last| last.checked_add(1) != Some(index)));
-    }
-
-    fn process(&mut self, found: Option<&Value>, kind: EventType, line: u64) -> Result<Process, ParseError> {
-        let is_nemesis = |name: &str| name.to_lowercase().contains("nemesis");
-        let is_mixed = if found.is_some() {
-            self.unnamed > 0 || self.open.is_some()
-        } else {
-            self.has_numbers || !self.named.is_empty()
-        };
-        match found {
-            Some(found) if found.as_str().is_some_and(is_nemesis) => Ok(Process::Nemesis),
-            Some(found) if *found == -1 && kind == EventType::Info && !self.named.contains_key("-1") => {
-                Ok(Process::Nemesis)
-            }
-            _ if is_mixed => {
-                Err(ParseError::form(line, "all operations with a process or all without", "both"))
-            }
-            Some(found) => Ok(found.as_str().and_then(Process::named).unwrap_or_else(|| self.client(found))),
-            None if kind != EventType::Invoke => {
-                (self.open, self.unnamed) = (None, self.unnamed + 1);
-                Ok(Process::Client(self.unnamed - 1))
-            }
-            None => match self.open.replace(line) {
-                Some(begun) => Err(wrong(
-                    line,
-                    &format!("the completion of line {begun}'s operation, or a process"),
-                    None,
-                    "process",
-                )),
-                None => Ok(Process::Client(self.unnamed)),
-            },
+        let reading = &mut recorded.reading;
+        // Tests with Jepsen add many fields of their own, and have a fixed place for keys and processes.
+        self.columns.finish(self.format != Format::Edn, self.has_objects, reading)?;
+        if !matches!(self.format, Format::Jsonl | Format::Edn | Format::Csv) {
+            reading.used.clear();
         }
+        reading.drop_records(Dropped::Torn, recorded.torn_tail.into());
+        reading.records = self.numbers.records + reading.dropped.values().sum::<u64>();
+        reading.drop_records(Dropped::Nemesis, self.of_nemesis);
+        reading.lacks_processes = self.processes.are_invented();
+        recorded.notices.extend(self.notices());
+        recorded.has_whole_operations = self.has_whole_operations;
+        recorded.numbering =
+            if self.format.has_only_sessions() { Numbering::default() } else { self.numbers.finish() };
+        Ok(())
     }
 
-    fn client(&mut self, found: &Value) -> Process {
-        let number = found
-            .as_u64()
-            .or_else(|| found.as_str()?.parse().ok())
-            .filter(|_| self.has_numbers || self.named.is_empty());
-        self.has_numbers |= number.is_some();
-        let next = self.named.len() as u64 + if self.has_numbers { FIRST_NAMED } else { 0 };
-        Process::Client(number.unwrap_or_else(|| *self.named.entry(text(found)).or_insert(next)))
-    }
-
-    pub fn notices(&self) -> impl Iterator<Item = String> {
-        let mut named = Vec::from_iter(&self.named);
-        named.sort_by_key(|(_, number)| **number);
-        let some: Vec<String> = named
-            .iter()
-            .take(8)
-            .map(|(name, number)| format!("{} is {number}", excerpt(name.as_bytes())))
-            .collect();
-        let processes =
-            (!some.is_empty()).then(|| format!("processes are numbered as they appear: {}", some.join(", ")));
-        let odd = self.odd_indices;
-        let indices = (odd > 0).then(|| format!("the indices are not consecutive ({odd} of them), so events may be missing; they are numbered anew from 0"));
-        let values = (self.first.is_some() && !self.has_values).then(|| {
+    fn notices(&self) -> impl Iterator<Item = String> {
+        let gaps = self.numbers.gaps;
+        let indices = (gaps > 0)
+            .then(|| format!("the indices are not consecutive ({gaps} of them), so events may be missing"));
+        let values = (self.numbers.records > 0 && !self.has_values).then(|| {
             "no operation has a value; if that field has another name, use --map value=NAME".to_owned()
         });
-        processes.into_iter().chain(indices).chain(values)
+        self.processes.notice().into_iter().chain(indices).chain(values)
     }
+}
+
+/// Refuses a file whose first record has nothing of an operation.
+fn demand_known_field(fields: &Fields<'_, '_>) -> Result<(), ParseError> {
+    if [Field::Type, Field::F, Field::Process, Field::Call]
+        .into_iter()
+        .any(|field| fields.peek(field).is_some())
+    {
+        return Ok(());
+    }
+    let names: Vec<&str> = fields.columns.all.iter().take(8).map(|column| column.name.as_str()).collect();
+    let names = excerpt(names.join(", ").as_bytes());
+    Err(ParseError::Foreign(format!("a record with the fields {names}; --map type=NAME renames a field")))
+}
+
+/// Whether a value is a list of the steps of a transaction.
+fn has_steps(value: &Value) -> bool {
+    value[0].is_array() || value[0].is_object()
+}
+
+/// Whether the type of a whole operation is its name, as in `"type": "write"`.
+fn has_name_as_type(fields: &Fields<'_, '_>) -> bool {
+    fields.peek(Field::F).is_none()
+        && !fields.peek(Field::Value).is_some_and(has_steps)
+        && fields.peek(Field::Type).is_some_and(|word| kind(word).is_none() && !is_one_of(word, &["txn"]))
+        && !fields.column(Field::Type).is_some_and(|(_, column)| column.is_mapped)
+}
+
+/// The argument of the operation, if the record has one, and the value of the event.
+fn values(
+    fields: &mut Fields<'_, '_>,
+    outcome: &Outcome,
+    is_whole: bool,
+    line: u64,
+) -> Result<(Option<Value>, Value), ParseError> {
+    let (is_read, is_write) = (fields.is(READS), fields.is(WRITES));
+    if is_read
+        && outcome.success == Success::Assumed
+        && let (Some(value), Some(result @ Value::String(word))) =
+            (fields.peek(Field::Value), fields.peek(Field::Output))
+        && let Some((_, column)) = fields.column(Field::Output).filter(|_| value != result)
+    {
+        let (name, word) = (&column.name, excerpt(word.as_bytes()));
+        let why = format!(
+            "the read has a value, and {word} in the field {name}, which may be its outcome; use --map type={name}, or --map value={name}"
+        );
+        return Err(ParseError::Ambiguous { line, why });
+    }
+    // A write that returns null may say by this that there was no value before.
+    let returns_null =
+        is_write && is_whole && fields.has(Field::Output) && fields.peek(Field::Output).is_none();
+    let (input, value, output) =
+        (fields.take(Field::Input), fields.take(Field::Value), fields.take(Field::Output));
+    let argument = input.or_else(|| value.clone().filter(|_| is_whole)).filter(|_| !is_read);
+    let value = if is_whole { output.or(value) } else { value.or(output) }.or_else(|| argument.clone());
+    Ok((argument, value.filter(|_| !returns_null).unwrap_or_default()))
+}
+
+fn name(
+    f: Option<Value>,
+    value: &Value,
+    process: Process,
+    is_whole: bool,
+    names: &mut Names,
+    line: u64,
+) -> Result<Name, ParseError> {
+    Ok(match f {
+        Some(Value::String(name)) => names.name(&name),
+        other if process == Process::Nemesis => names.name(&other.unwrap_or_default().to_string()),
+        Some(Value::Number(code)) if is_whole => names.name(&code.to_string()),
+        None if value.is_array() => names.name("txn"),
+        other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
+    })
+}
+
+/// Makes two events of a record with a call and a return.
+fn whole(
+    event: Event,
+    argument: Option<Value>,
+    (call, end): (Time, Option<Time>),
+    line: u64,
+    events: Events<'_>,
+) -> Result<(), ParseError> {
+    let end = match (event.kind, end) {
+        // It may take effect at any later time anyway, and its process may go on before the recorded return.
+        (EventType::Info, _) | (EventType::Fail, None) => call,
+        (_, Some(end)) if end >= call => end,
+        _ => return Err(ParseError::form(line, "a return that is not before its call", "none")),
+    };
+    let value = argument.unwrap_or_default();
+    events(Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
+    events(event, Some(end), line)
 }
 
 /// An error in Jepsen's format: a keyword, or a vector of a keyword and details, which may be nil.

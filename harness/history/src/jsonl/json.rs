@@ -8,6 +8,8 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Number, Value};
 
+use crate::Import;
+
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
 
@@ -27,11 +29,13 @@ pub(super) struct Reader<'a> {
     depth: u32,
     /// The items of all open arrays.
     items: Vec<Value>,
+    /// It says which members are times. A float has too few digits for them, so they are kept as texts.
+    pub(super) import: Option<&'a Import>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a [u8]) -> Self {
-        Self { text, at: 0, depth: 0, items: Vec::new() }
+        Self { text, at: 0, depth: 0, items: Vec::new(), import: None }
     }
 
     /// An error at the current position.
@@ -120,7 +124,7 @@ impl<'a> Reader<'a> {
                 if members.contains_key(&name) {
                     return Err(Refusal { expected: "each name of an object once".into(), at: begun });
                 }
-                let value = self.value()?;
+                let value = self.member(&name)?;
                 members.insert(name, value);
                 if !self.take(b',') {
                     break;
@@ -129,6 +133,19 @@ impl<'a> Reader<'a> {
             self.expect(b'}', ", or }")?;
         }
         Ok(Value::Object(members))
+    }
+
+    /// The value of a member.
+    fn member(&mut self, name: &str) -> Result<Value, Refusal> {
+        let (begun, value) = (self.at, self.value()?);
+        // Records are at the top, or in a list in an object around them.
+        if value.is_f64()
+            && matches!(self.depth, 1 | 3)
+            && self.import.is_some_and(|import| import.is_time(name))
+        {
+            return Ok(String::from_utf8_lossy(self.text[begun..self.at].trim_ascii()).into());
+        }
+        Ok(value)
     }
 
     /// The name of a member, and its colon.

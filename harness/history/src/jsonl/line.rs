@@ -22,10 +22,20 @@ struct Fields {
     intended: Option<u64>,
     /// A bit for each field that is read, to reject duplicates.
     seen: u16,
+    /// The members that are none of these.
+    others: Vec<(String, Value)>,
 }
 
 /// Parses the event of a line, with or without its newline. Unknown members are ignored.
 pub(super) fn event(text: &[u8], names: &mut Names) -> Result<Event, Refusal> {
+    event_and_others(text, names).map(|(event, _)| event)
+}
+
+/// Parses the event of a line, and its unknown members.
+pub(super) fn event_and_others(
+    text: &[u8],
+    names: &mut Names,
+) -> Result<(Event, Vec<(String, Value)>), Refusal> {
     let mut reader = Reader::new(text);
     let mut fields = Fields::default();
     reader.expect(b'{', "{")?;
@@ -41,7 +51,8 @@ pub(super) fn event(text: &[u8], names: &mut Names) -> Result<Event, Refusal> {
     if reader.peek().is_some() {
         return reader.refuse("the end of the line");
     }
-    fields.event(&reader)
+    let others = std::mem::take(&mut fields.others);
+    Ok((fields.event(&reader)?, others))
 }
 
 impl Fields {
@@ -59,7 +70,7 @@ impl Fields {
             "error" => 7,
             "node" => 8,
             "intended" => 9,
-            _ => return reader.value().map(drop),
+            _ => return reader.value().map(|value| self.others.push((name.into_owned(), value))),
         };
         if self.seen & 1 << field != 0 {
             return reader.refuse(format!("no second \"{name}\""));

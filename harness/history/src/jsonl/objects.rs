@@ -5,16 +5,17 @@
 use std::io::BufRead;
 use std::ops::Range;
 
+use foldhash::HashSet;
 use serde_json::{Map, Value};
 
 use super::blocks::BLOCK_BYTES;
 use super::json::Reader;
-use crate::ParseError;
-use crate::import::{Entries, Entry};
+use crate::import::{Entries, Entry, Field};
 use crate::name::Names;
 use crate::parallel::in_order;
 use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;
+use crate::{Import, ParseError};
 
 /// The members under which one object may have the whole history.
 const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
@@ -126,6 +127,7 @@ impl Splitter {
 /// Returns whether the last line is torn. With `has_own_names`, objects of our own form take a faster way.
 pub(crate) fn read(
     mut input: impl BufRead,
+    import: &Import,
     has_own_names: bool,
     entries: Entries<'_>,
 ) -> Result<bool, ParseError> {
@@ -137,9 +139,10 @@ pub(crate) fn read(
         })
     };
     let parse = |Batch { text, objects }, names: &mut Names| {
+        let mut harmless = HashSet::default();
         let entry = |(range, line): (Range<usize>, u64)| {
-            let own = has_own_names.then(|| super::line::event(&text[range.clone()], names).ok()).flatten();
-            own.map_or_else(|| record(&text[range], line).map(Entry::Record), |event| Ok(Entry::Event(event)))
+            let own = has_own_names.then(|| own_event(&text[range.clone()], names, &mut harmless)).flatten();
+            own.map_or_else(|| record(&text[range], import, line).map(Entry::Record), Ok)
                 .map(|entry| (entry, line))
         };
         objects.into_iter().map(entry).collect::<Vec<_>>()
@@ -150,11 +153,39 @@ pub(crate) fn read(
     has_more.map(|_| splitter.is_torn)
 }
 
-fn record(text: &[u8], line: u64) -> Result<Map<String, Value>, ParseError> {
-    match Reader::new(text).value().map_err(|refusal| super::refused(line, &refusal, text))? {
+/// An event in our own form, unless a further member may be its key or its result.
+/// `harmless` has the names of members that are known to be neither.
+fn own_event(text: &[u8], names: &mut Names, harmless: &mut HashSet<String>) -> Option<Entry> {
+    let (event, others) = super::line::event_and_others(text, names).ok()?;
+    for (name, _) in &others {
+        if !harmless.contains(name) {
+            if let Some((Field::Key | Field::Value | Field::Input | Field::Output, _)) = Field::named(name) {
+                return None;
+            }
+            harmless.insert(name.clone());
+        }
+    }
+    Some(Entry::Event(event, others))
+}
+
+fn record(text: &[u8], import: &Import, line: u64) -> Result<Map<String, Value>, ParseError> {
+    let mut reader = Reader::new(text);
+    reader.import = Some(import);
+    match reader.value().map_err(|refusal| super::refused(line, &refusal, text))? {
         Value::Object(record) => Ok(record),
         _ => Ok(Map::new()),
     }
+}
+
+/// Whether an object is one transaction with these steps, and no wrapper of a history: it has a process or times, and they
+/// have none.
+fn is_transaction(outer: &Map<String, Value>, inner: &[Value]) -> bool {
+    let is_placed = |record: &Map<String, Value>| {
+        record
+            .keys()
+            .any(|name| matches!(Field::named(name), Some((Field::Process | Field::Call | Field::Time, _))))
+    };
+    is_placed(outer) && !inner.first().and_then(Value::as_object).is_some_and(is_placed)
 }
 
 fn unwrapped((entry, line): (Entry, u64), entries: Entries<'_>) -> Result<(), ParseError> {
@@ -163,7 +194,7 @@ fn unwrapped((entry, line): (Entry, u64), entries: Entries<'_>) -> Result<(), Pa
         && let Some(inner) = WRAPPERS
             .iter()
             .filter_map(|name| record.get(*name)?.as_array())
-            .find(|inner| inner.iter().all(Value::is_object))
+            .find(|inner| inner.iter().all(Value::is_object) && !is_transaction(record, inner))
     {
         return inner
             .iter()

@@ -30,7 +30,7 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), 
     let (mut names, mut text, mut line, mut position) = (Names::default(), Vec::new(), 1, 0);
     while read_line(&mut input, &mut text, line)? {
         if let Some(entry) = operation_text(&text, line)? {
-            entries(Entry::Event(event(entry, position, line, &mut names)?), line)?;
+            entries(Entry::Event(event(entry, position, line, &mut names)?, Vec::new()), line)?;
             position += 1;
         }
         line += 1;

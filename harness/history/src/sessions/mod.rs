@@ -37,7 +37,7 @@ pub struct SessionOp {
 }
 
 /// Takes a transaction with its line, or with its number in a binary file.
-type Txns<'a> = &'a mut dyn FnMut(&SessionTxn, u64) -> Result<(), ParseError>;
+pub(crate) type Txns<'a> = &'a mut dyn FnMut(&SessionTxn, u64) -> Result<(), ParseError>;
 
 impl SessionTxn {
     /// Adds an operation. In all these formats 0 is the initial value, and some files begin by writing it.

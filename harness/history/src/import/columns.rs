@@ -1,0 +1,275 @@
+//! The fields of a file: which of ours each one is, whether it was used, and whether an ignored one may matter.
+//!
+//! A field that is ignored although it has the outcome or the key leads to a wrong verdict. So such a file is refused until
+//! the user maps or ignores the field.
+
+use std::hash::BuildHasher;
+
+use foldhash::fast::FixedState;
+use foldhash::{HashMap, HashSet};
+use serde_json::Value;
+
+use super::Import;
+use super::fields::{FIELDS, Field};
+use super::words::{Suggests, folded, is_failure, kind, text};
+use crate::read_error::excerpt;
+use crate::{EventType, ParseError, Reading, Setting};
+
+/// The most different fields of a file.
+const MOST_COLUMNS: usize = 10_000;
+/// The most different values of an ignored field that are remembered.
+const MOST_VALUES: usize = 1024;
+
+/// One field of a file.
+pub(super) struct Column {
+    /// The name in the file.
+    pub name: String,
+    /// Which of our fields it can be, and its rank among the candidates for that one, where the lowest wins.
+    pub role: Option<(Field, usize)>,
+    /// Whether the user has said what it is.
+    pub is_mapped: bool,
+    pub is_in_first_record: bool,
+    pub suggests: Suggests,
+    pub used_as: Option<Field>,
+    /// Whether the user has said that it does not matter.
+    is_dismissed: bool,
+    ignored: Ignored,
+}
+
+/// The values of a field in the completions of clients in which it was ignored.
+#[derive(Default)]
+struct Ignored {
+    count: u64,
+    first_line: u64,
+    hashes: HashSet<u64>,
+    /// Whether a value was neither a text nor an integer.
+    has_others: bool,
+    /// For operations that were taken for ok: how many had false and true (or a word for success), and the last line.
+    signals: [u64; 2],
+    signal_line: u64,
+}
+
+/// How it is known that an operation was ok.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Success {
+    /// It has Jepsen's `:type :ok`, or it was not ok.
+    Certain,
+    /// Some field says so.
+    Stated,
+    /// It has returned, and no field that is used says more.
+    Assumed,
+}
+
+/// All fields of a file.
+pub(super) struct Columns<'a> {
+    import: &'a Import,
+    pub all: Vec<Column>,
+    by_name: HashMap<String, usize>,
+    pub is_first_record: bool,
+    /// The number of completions of clients.
+    completions: u64,
+    pub assumed_ok: u64,
+}
+
+impl<'a> Columns<'a> {
+    pub fn new(import: &'a Import) -> Self {
+        Self {
+            import,
+            all: Vec::new(),
+            by_name: HashMap::default(),
+            is_first_record: true,
+            completions: 0,
+            assumed_ok: 0,
+        }
+    }
+
+    /// The position in `all` of the field with this name.
+    pub fn find(&mut self, name: &str, line: u64) -> Result<usize, ParseError> {
+        if let Some(at) = self.by_name.get(name) {
+            return Ok(*at);
+        }
+        if self.all.len() == MOST_COLUMNS {
+            return Err(ParseError::form(line, format!("at most {MOST_COLUMNS} different fields"), "more"));
+        }
+        let plain = folded(name);
+        let is_dismissed = self.import.ignored.iter().any(|ignored| folded(ignored) == plain);
+        let mapped = self.import.mapped(&plain);
+        self.by_name.insert(name.to_owned(), self.all.len());
+        self.all.push(Column {
+            name: name.to_owned(),
+            role: self.import.role(name).filter(|_| !is_dismissed),
+            is_mapped: mapped.is_some(),
+            is_in_first_record: self.is_first_record,
+            suggests: Suggests::of(name),
+            used_as: None,
+            is_dismissed,
+            ignored: Ignored::default(),
+        });
+        Ok(self.all.len() - 1)
+    }
+
+    /// Looks at the ignored fields of a client's completion.
+    ///
+    /// # Errors
+    /// The operation is taken for ok, but one of them says otherwise.
+    pub fn ignore(
+        &mut self,
+        fields: &[(usize, Value)],
+        success: Success,
+        line: u64,
+    ) -> Result<(), ParseError> {
+        self.completions += 1;
+        self.assumed_ok += u64::from(success == Success::Assumed);
+        for (at, value) in fields {
+            let column = &mut self.all[*at];
+            if column.is_dismissed || value.is_null() {
+                continue;
+            }
+            if column.denies(success, value) {
+                return Err(column.outcome_error(line, &format!("has {}", excerpt(text(value).as_bytes()))));
+            }
+            column.observe(value, success, line);
+        }
+        Ok(())
+    }
+
+    /// Writes down what became of the fields. `judges_values` says whether a field can be taken for a key or a session by its
+    /// values alone, and `has_objects` whether the operations are on objects, and not transactions with keys inside.
+    ///
+    /// # Errors
+    /// An ignored field looks like the outcome or the key.
+    pub fn finish(
+        &self,
+        judges_values: bool,
+        has_objects: bool,
+        reading: &mut Reading,
+    ) -> Result<(), ParseError> {
+        if let Some(column) = self.all.iter().find(|column| column.has_mixed_signals(self.assumed_ok)) {
+            return Err(column.outcome_error(column.ignored.signal_line, "is not the same in all operations"));
+        }
+        let is_used = |field| self.all.iter().any(|column| column.used_as == Some(field));
+        let has_groups = |column: &Column| judges_values && column.has_groups(self.completions);
+        let is_key = |column: &&Column| match column.suggests {
+            Suggests::KeySpace => column.varies(),
+            Suggests::Key => !is_used(Field::Key) && column.varies(),
+            _ => !is_used(Field::Key) && has_groups(column),
+        };
+        if let Some(column) = self.all.iter().find(is_key).filter(|_| has_objects) {
+            return Err(column.key_error(self.all.iter().find(|column| column.used_as == Some(Field::Key))));
+        }
+        let is_session = |column: &&Column| match column.suggests {
+            Suggests::Session => column.ignored.count > 0,
+            Suggests::Process => !is_used(Field::Process) && column.ignored.count > 0,
+            _ => !is_used(Field::Process) && has_groups(column),
+        };
+        reading.session_candidate = self.all.iter().find(is_session).map(|column| column.name.clone());
+        reading.assumed_ok = self.assumed_ok;
+        for column in &self.all {
+            match column.used_as {
+                Some(field) => drop(reading.used.insert(column.name.clone(), FIELDS[field as usize].0)),
+                None => drop(reading.ignored.insert(column.name.clone())),
+            }
+        }
+        reading.idle.extend(self.idle());
+        Ok(())
+    }
+
+    /// The settings that name no field of the file, or one that is not used as they say.
+    fn idle(&self) -> impl Iterator<Item = Setting> {
+        let named = |name: &str| {
+            let plain = folded(name);
+            self.all.iter().filter(move |column| folded(&column.name) == plain)
+        };
+        let is_used = move |ours: &str, theirs: &str| {
+            named(theirs).any(|column| column.used_as.is_some_and(|field| FIELDS[field as usize].0 == ours))
+        };
+        let maps = self.import.fields.iter().filter(move |(ours, theirs)| !is_used(ours, theirs));
+        let ignored = self.import.ignored.iter().filter(move |name| named(name).next().is_none());
+        maps.map(|(ours, theirs)| Setting::Map(ours.clone(), theirs.clone()))
+            .chain(ignored.cloned().map(Setting::Ignore))
+    }
+}
+
+impl Column {
+    /// Whether this value of the ignored field contradicts the success of its operation.
+    fn denies(&self, success: Success, value: &Value) -> bool {
+        let is_other_outcome =
+            || value.is_string() && matches!(kind(value), Some(EventType::Fail | EventType::Info));
+        match (success, self.suggests.is_ok(value)) {
+            (Success::Certain, _) | (_, Some(true)) | (Success::Stated, None) => false,
+            (Success::Stated, Some(false)) => value.is_boolean() || is_failure(value),
+            (Success::Assumed, Some(false)) => true,
+            (Success::Assumed, None) if self.suggests == Suggests::Nothing => {
+                is_failure(value) || is_other_outcome()
+            }
+            // `info` is also a level of logging.
+            (Success::Assumed, None) => is_failure(value),
+        }
+    }
+
+    fn observe(&mut self, value: &Value, success: Success, line: u64) {
+        let ignored = &mut self.ignored;
+        if ignored.count == 0 {
+            ignored.first_line = line;
+        }
+        ignored.count += 1;
+        ignored.has_others |= !(value.is_string() || value.is_i64() || value.is_u64());
+        if ignored.hashes.len() < MOST_VALUES {
+            ignored.hashes.insert(FixedState::default().hash_one(value));
+        }
+        let signal = match self.suggests {
+            _ if success != Success::Assumed => None,
+            Suggests::Abort | Suggests::Error => None,
+            Suggests::Success | Suggests::Code => Some(true),
+            _ => value.as_bool().or_else(|| (kind(value) == Some(EventType::Ok)).then_some(true)),
+        };
+        if let Some(signal) = signal {
+            ignored.signals[usize::from(signal)] += 1;
+            ignored.signal_line = line;
+        }
+    }
+
+    /// Whether it is true, or says ok, for only some of the operations that are taken for ok.
+    fn has_mixed_signals(&self, assumed_ok: u64) -> bool {
+        self.ignored.signals.iter().any(|count| (1..assumed_ok).contains(count))
+    }
+
+    fn varies(&self) -> bool {
+        self.used_as.is_none() && self.ignored.hashes.len() > 1
+    }
+
+    /// Whether its name says nothing, and it divides all operations into groups, as keys and sessions do.
+    fn has_groups(&self, completions: u64) -> bool {
+        let Ignored { count, ref hashes, has_others, .. } = self.ignored;
+        let repeats = hashes.len() < MOST_VALUES && 4 * hashes.len() as u64 <= 3 * count;
+        self.suggests == Suggests::Nothing
+            && self.role.is_none()
+            && self.varies()
+            && count == completions
+            && repeats
+            && !has_others
+    }
+
+    fn outcome_error(&self, line: u64, what: &str) -> ParseError {
+        let name = &self.name;
+        let ours = if self.suggests == Suggests::Error { "error" } else { "type" };
+        let result =
+            (self.suggests == Suggests::Code).then(|| format!("--map output={name} if it is the result, "));
+        let result = result.unwrap_or_default();
+        let why = format!(
+            "the unused field {name} looks like an outcome and {what}, so the operation cannot be taken for ok; \
+             use --map {ours}={name}, {result}or --ignore {name}"
+        );
+        ParseError::Ambiguous { line, why }
+    }
+
+    fn key_error(&self, key: Option<&Self>) -> ParseError {
+        let name = &self.name;
+        let both = key.map(|key| format!(",key={}", key.name)).unwrap_or_default();
+        let why = format!(
+            "the unused field {name} looks like a key, so the operations may be on different objects; \
+             use --map key={name}{both}, or --ignore {name}"
+        );
+        ParseError::Ambiguous { line: self.ignored.first_line, why }
+    }
+}

@@ -1,0 +1,149 @@
+//! Finds the outcome of an operation. It may be in the type, the result or the error, or in no field at all.
+
+use foldhash::HashMap;
+use serde_json::Value;
+
+use super::adjust::Effects;
+use super::columns::Success;
+use super::fields::{Field, Fields};
+use super::words::{self, is_failure, is_no_error, is_one_of, kind_in, text};
+use crate::read_error::excerpt;
+use crate::{EventType, Name, ParseError};
+
+/// The names of the operations that return a value.
+pub(super) const READS: &[&str] = &["read", "get"];
+/// The names of the operations that replace a value.
+pub(super) const WRITES: &[&str] = &["write", "put", "set"];
+
+/// The type of a record, and how it is known.
+pub(super) struct Outcome {
+    pub kind: EventType,
+    pub success: Success,
+    pub error: Option<Value>,
+    /// The position of the field that states it.
+    pub stated_by: Option<usize>,
+}
+
+impl Outcome {
+    /// `is_whole` says whether the record has a call, and `has_returned` whether it then has a return too.
+    pub fn of(
+        fields: &mut Fields<'_, '_>,
+        effects: &Effects<'_>,
+        (is_whole, has_returned): (bool, bool),
+        line: u64,
+    ) -> Result<Self, ParseError> {
+        let error = fields.take(Field::Error).filter(|error| *error != false);
+        // These words say that there is a completion, but not what it was.
+        let is_neutral = fields.peek(Field::Type).is_some_and(|word| is_one_of(word, &["return", "txn"]));
+        if is_neutral {
+            fields.take(Field::Type);
+            fields.promote(Field::Type);
+        }
+        if !is_whole && !is_neutral {
+            let stated =
+                stated(fields, Field::Type, effects, line)?.ok_or_else(|| unknown_type(None, line))?;
+            return Ok(Self { error, ..stated });
+        }
+        let error = error.filter(|error| !is_no_error(error));
+        let is_in_object = fields.is(WRITES)
+            && fields.peek(Field::Output).is_some_and(|result| result.is_object() && is_failure(result));
+        let error = error.or_else(|| is_in_object.then(|| fields.peek(Field::Output).cloned())?);
+        let field = if fields.peek(Field::Type).is_none() && is_in_result(fields, effects) {
+            fields.take(Field::Type);
+            Field::Output
+        } else {
+            Field::Type
+        };
+        let mut outcome = match stated(fields, field, effects, line)? {
+            Some(stated) => Self { error, ..stated },
+            None if error.is_some() || is_whole && !has_returned => Self::certain(EventType::Info, error),
+            None => Self { success: Success::Assumed, ..Self::certain(EventType::Ok, None) },
+        };
+        if fields.is(&["cas"]) && fields.peek(Field::Output).is_some_and(Value::is_boolean) {
+            let is_refused = fields.take(Field::Output) == Some(Value::Bool(false));
+            if is_refused && outcome.kind == EventType::Ok {
+                outcome = Self::certain(EventType::Fail, Some("precondition-failed".into()));
+            }
+        }
+        Ok(outcome)
+    }
+
+    fn certain(kind: EventType, error: Option<Value>) -> Self {
+        Self { kind, success: Success::Certain, error, stated_by: None }
+    }
+}
+
+/// Whether the result of the operation is a word for its outcome, and not a value that it has returned.
+fn is_in_result(fields: &Fields<'_, '_>, effects: &Effects<'_>) -> bool {
+    let Some(result) = fields.peek(Field::Output) else { return false };
+    if effects.renames_outcome(result) {
+        return true;
+    }
+    match words::kind(result) {
+        None | Some(EventType::Invoke) => false,
+        Some(_) if result.is_boolean() => fields.is(WRITES),
+        Some(_) if fields.has(Field::Value) || fields.is(WRITES) => true,
+        // A value may well be one of these words.
+        Some(kind) => kind != EventType::Ok && !is_one_of(result, &["false", "info"]),
+    }
+}
+
+/// The outcome in a field, if it has one.
+fn stated(
+    fields: &mut Fields<'_, '_>,
+    field: Field,
+    effects: &Effects<'_>,
+    line: u64,
+) -> Result<Option<Outcome>, ParseError> {
+    let Some((stated_by, column)) = fields.column(field) else {
+        return Ok(effects.outcome(&Value::Null).map(|kind| Outcome::certain(kind, None)));
+    };
+    let word = fields.peek(field).unwrap_or(&Value::Null);
+    let kind = effects.outcome(word).or_else(|| kind_in(&column.name, column.suggests, word));
+    let is_plain = column.name == "type";
+    let word = fields.take_as(field, Field::Type);
+    match kind {
+        Some(kind) => {
+            let success = if kind == EventType::Ok && !is_plain { Success::Stated } else { Success::Certain };
+            Ok(Some(Outcome { kind, success, error: None, stated_by: Some(stated_by) }))
+        }
+        None if word.is_none() => Ok(None),
+        None => Err(unknown_type(word.as_ref(), line)),
+    }
+}
+
+fn unknown_type(word: Option<&Value>, line: u64) -> ParseError {
+    let found = word.map_or_else(
+        || "no type; if it has another name, use --map type=NAME".to_owned(),
+        |word| {
+            format!(
+                "{}; --rename WORD=ok, WORD=fail or WORD=info says what it means",
+                excerpt(text(word).as_bytes())
+            )
+        },
+    );
+    ParseError::form(line, "the type invoke, ok, fail or info", found)
+}
+
+/// Finds operations that are taken for ok, although the file says `ok` for other operations of their name.
+#[derive(Default)]
+pub(super) struct Silences {
+    /// For each name of an operation: a field that has stated its success, and the first line on which none did.
+    seen: HashMap<Name, (Option<usize>, Option<u64>)>,
+}
+
+impl Silences {
+    /// Adds an outcome. Returns the position of the field and the line, as soon as there are both.
+    pub fn add(&mut self, f: &Name, outcome: &Outcome, line: u64) -> Option<(usize, u64)> {
+        if outcome.kind != EventType::Ok {
+            return None;
+        }
+        let (field, silent) = self.seen.entry(f.clone()).or_default();
+        match outcome.stated_by {
+            Some(at) => *field = Some(at),
+            None if outcome.success == Success::Assumed => *silent = silent.or(Some(line)),
+            None => {}
+        }
+        field.zip(*silent)
+    }
+}

@@ -1,0 +1,98 @@
+//! Gives a process to each record, whether the file has numbers, names or nothing.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+
+use super::words::{folded, text};
+use crate::read_error::excerpt;
+use crate::{EventType, ParseError, Process};
+
+/// Named processes get numbers from here on, if others have numbers of their own.
+const FIRST_NAMED: u64 = 9_000_000_000_000_000;
+
+/// What kind of record a process is found in.
+#[derive(Clone, Copy)]
+pub(super) struct Origin {
+    pub kind: EventType,
+    /// Whether it has a call and a return.
+    pub is_whole: bool,
+    /// Whether it has an index and Jepsen's names, as in the files that Ordalia writes.
+    pub is_own: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Processes {
+    named: HashMap<String, u64>,
+    has_numbers: bool,
+    /// The number of operations without a process, and the line of the open one.
+    unnamed: u64,
+    open: Option<u64>,
+}
+
+impl Processes {
+    /// Whether the operations have no process. Each gets its own then.
+    pub fn are_invented(&self) -> bool {
+        self.unnamed > 0 || self.open.is_some()
+    }
+
+    pub fn of(&mut self, found: Option<&Value>, origin: Origin, line: u64) -> Result<Process, ParseError> {
+        let is_mixed =
+            if found.is_some() { self.are_invented() } else { self.has_numbers || !self.named.is_empty() };
+        match found {
+            Some(found) if self.is_nemesis(found, origin) => Ok(Process::Nemesis),
+            _ if is_mixed => {
+                Err(ParseError::form(line, "all operations with a process or all without", "both"))
+            }
+            Some(found) => {
+                let own = found.as_str().filter(|_| origin.is_own).and_then(Process::named);
+                Ok(own.unwrap_or_else(|| self.client(found)))
+            }
+            None if origin.kind != EventType::Invoke => {
+                (self.open, self.unnamed) = (None, self.unnamed + 1);
+                Ok(Process::Client(self.unnamed - 1))
+            }
+            None => match self.open.replace(line) {
+                Some(begun) => Err(ParseError::form(
+                    line,
+                    format!("the completion of line {begun}'s operation, or a process"),
+                    "no process; if it has another name, use --map process=NAME",
+                )),
+                None => Ok(Process::Client(self.unnamed)),
+            },
+        }
+    }
+
+    /// A name like `nemesis-2`, or the number -1, is the nemesis only in a remark: an `info` of a process that has invoked
+    /// nothing. A client may have such a name too.
+    fn is_nemesis(&self, found: &Value, origin: Origin) -> bool {
+        let is_remark =
+            || origin.kind == EventType::Info && !origin.is_whole && !self.named.contains_key(&text(found));
+        match found.as_str().map(folded) {
+            Some(name) => name == "nemesis" || name.contains("nemesis") && is_remark(),
+            None => *found == -1 && is_remark(),
+        }
+    }
+
+    pub fn client(&mut self, found: &Value) -> Process {
+        let number = found
+            .as_u64()
+            .or_else(|| found.as_str()?.parse().ok())
+            .filter(|_| self.has_numbers || self.named.is_empty());
+        self.has_numbers |= number.is_some();
+        let next = self.named.len() as u64 + if self.has_numbers { FIRST_NAMED } else { 0 };
+        Process::Client(number.unwrap_or_else(|| *self.named.entry(text(found)).or_insert(next)))
+    }
+
+    /// Says which numbers the first names were given.
+    pub fn notice(&self) -> Option<String> {
+        let mut named = Vec::from_iter(&self.named);
+        named.sort_by_key(|(_, number)| **number);
+        let some: Vec<String> = named
+            .iter()
+            .take(8)
+            .map(|(name, number)| format!("{} is {number}", excerpt(name.as_bytes())))
+            .collect();
+        (!some.is_empty()).then(|| format!("processes are numbered as they appear: {}", some.join(", ")))
+    }
+}

@@ -1,0 +1,78 @@
+//! Times as files have them: integers, decimals and dates. They never pass through a float, which has too few digits for the
+//! nanoseconds since 1970.
+
+use serde_json::Value;
+
+pub(super) const BILLION: i128 = 1_000_000_000;
+
+/// The times below this are accepted, in billionths.
+const LIMIT: i128 = 10_i128.pow(30);
+
+/// A time in the unit of its file, in billionths.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Time(pub i128);
+
+impl From<u64> for Time {
+    fn from(time: u64) -> Self {
+        Self(i128::from(time) * BILLION)
+    }
+}
+
+impl Time {
+    pub fn of(value: &Value) -> Option<Self> {
+        let date = |text: &str| text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse()).ok();
+        match value {
+            Value::String(text) => {
+                Self::decimal(text).or_else(|| Some(Self(date(text)?.as_nanosecond() * BILLION)))
+            }
+            Value::Number(number) => number
+                .as_i128()
+                .map(|whole| Self(whole * BILLION))
+                .or_else(|| Self::decimal(&number.to_string())),
+            _ => None,
+        }
+    }
+
+    /// Parses a number such as `-1.5`, `1.6e12` or Clojure's `1.5M`. Digits beyond the ninth decimal place are cut off.
+    fn decimal(text: &str) -> Option<Self> {
+        let text = text.strip_suffix('M').unwrap_or(text);
+        let (mantissa, exponent) = text.split_once(['e', 'E']).unwrap_or((text, "0"));
+        let (sign, mantissa) = mantissa.strip_prefix('-').map_or((1, mantissa), |rest| (-1, rest));
+        let (whole, fraction) = mantissa.split_once('.').unwrap_or((mantissa, ""));
+        let digits = || whole.bytes().chain(fraction.bytes());
+        if whole.is_empty() || !digits().all(|digit| digit.is_ascii_digit()) {
+            return None;
+        }
+        let kept = (whole.len() + 9).saturating_add_signed(exponent.parse::<i16>().ok()?.into());
+        let mut digits = digits().chain(std::iter::repeat(b'0')).take(kept);
+        let billionths = digits
+            .try_fold(0, |sum, digit| Some(10 * sum + i128::from(digit - b'0')).filter(|sum| *sum < LIMIT));
+        Some(Self(sign * billionths?))
+    }
+
+    /// `None` if it is negative or has a fraction.
+    pub fn nanoseconds(self) -> Option<u64> {
+        u64::try_from(self.0 / BILLION).ok().filter(|whole| Self::from(*whole) == self)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decimals_keep_their_digits() {
+        for (text, billionths) in [
+            ("1700000000.000000001", 1_700_000_000_000_000_001),
+            ("1.700000000000000001E9", 1_700_000_000_000_000_001),
+            ("-1.5M", -1_500_000_000),
+            ("25e-10", 2),
+            ("1e-300", 0),
+        ] {
+            assert_eq!(Time::decimal(text), Some(Time(billionths)), "{text}");
+        }
+        for text in ["", "-", ".", "1e", "1e300", "1.2.3", "noon"] {
+            assert_eq!(Time::decimal(text), None, "{text}");
+        }
+    }
+}

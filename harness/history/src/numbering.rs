@@ -1,0 +1,99 @@
+//! The numbers by which a person finds events in a file. Sorting changes the indices of events, but not these.
+
+use crate::Lines;
+
+/// What the numbers of a [`Numbering`] are.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum NumberedBy {
+    /// The field `index` of the file.
+    Index,
+    /// The line in the file, from 1.
+    Line,
+    /// The position of the record in the file, from 0.
+    #[default]
+    Position,
+}
+
+/// The number in the file of each event of a history. By default it is the index of the event.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Numbering {
+    /// What the numbers are.
+    pub by: NumberedBy,
+    numbers: Lines,
+}
+
+impl Numbering {
+    /// The number of the event with this index. Both events of a whole operation have the same number.
+    pub fn of(&self, index: u64) -> u64 {
+        self.numbers.of(index).unwrap_or(index)
+    }
+
+    /// The numbering of a history that consists of the events with these indices, in this order.
+    #[must_use]
+    pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
+        let mut numbers = Lines::default();
+        (0..).zip(indices).for_each(|(new, old)| numbers.note(new, self.of(old)));
+        Self { by: self.by, numbers }
+    }
+}
+
+/// Collects all possible numberings while a file is read.
+#[derive(Default)]
+pub(crate) struct Numbers {
+    indices: Lines,
+    lines: Lines,
+    positions: Lines,
+    events: u64,
+    pub records: u64,
+    /// The index and the line of the last record.
+    last: Option<(Option<u64>, u64)>,
+    lacks_index: bool,
+    has_falling_index: bool,
+    shares_line: bool,
+    /// The number of indices that do not follow the one before.
+    pub gaps: u64,
+}
+
+impl Numbers {
+    /// Adds a record that gives this number of events.
+    pub fn add(&mut self, index: Option<u64>, line: u64, events: u64) {
+        if let Some((last_index, last_line)) = self.last.replace((index, line)) {
+            self.shares_line |= line == last_line;
+            self.has_falling_index |= index <= last_index;
+            self.gaps += u64::from(
+                last_index.zip(index).is_some_and(|(last, index)| last.checked_add(1) != Some(index)),
+            );
+        }
+        self.lacks_index |= index.is_none();
+        for event in self.events..self.events + events {
+            self.lines.note(event, line);
+            self.positions.note(event, self.records);
+            if let Some(index) = index {
+                self.indices.note(event, index);
+            }
+        }
+        (self.events, self.records) = (self.events + events, self.records + 1);
+    }
+
+    /// The first numbering that tells all records apart.
+    pub fn finish(self) -> Numbering {
+        let (by, numbers) = if !self.lacks_index && self.has_distinct_indices() {
+            (NumberedBy::Index, self.indices)
+        } else if self.shares_line {
+            (NumberedBy::Position, self.positions)
+        } else {
+            (NumberedBy::Line, self.lines)
+        };
+        Numbering { by, numbers }
+    }
+
+    fn has_distinct_indices(&self) -> bool {
+        if !self.has_falling_index {
+            return true;
+        }
+        let mut indices: Vec<_> = (0..self.events).map(|event| self.indices.of(event)).collect();
+        indices.sort_unstable();
+        indices.dedup();
+        indices.len() as u64 == self.records
+    }
+}
