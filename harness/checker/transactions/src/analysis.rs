@@ -6,7 +6,7 @@ use std::time::Instant;
 use ordalia_verdict::{Budget, Verdict};
 
 use crate::facts::Facts;
-use crate::finding::Finding;
+use crate::finding::{Evidence, Finding};
 use crate::graph::{Edges, Graph, View, cycles};
 use crate::groups::Groups;
 use crate::search::{Limits, Stop, search};
@@ -35,6 +35,7 @@ pub struct Analysis<'h> {
 
 impl<'h> Analysis<'h> {
     /// Decides a level, and the others as far as that is cheap. Without invocations, sessions take the place of real time.
+    /// Without sessions too, no order is demanded.
     ///
     /// The budget limits only the search for open orders of versions, and the clocks for `causal`.
     pub fn of(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
@@ -64,10 +65,12 @@ impl<'h> Analysis<'h> {
 
     /// Only the anomalies that need no graph.
     pub(crate) fn begin(history: &'h Transactions, Level(base, order): Level, budget: &Budget) -> Self {
-        let (facts, level) = (
-            Facts::of(history),
-            Level(base, if history.has_invocations { order } else { order.min(Order::Session) }),
-        );
+        let order = match order {
+            Order::RealTime if !history.has_invocations && history.has_sessions => Order::Session,
+            Order::RealTime if !history.has_invocations => Order::Any,
+            order => order,
+        };
+        let (facts, level) = (Facts::of(history), Level(base, order));
         Self {
             level,
             unplaced: facts.unplaced(),
@@ -89,12 +92,15 @@ impl<'h> Analysis<'h> {
         }
     }
 
-    /// The anomalies, those that show the most first: Adya's before those of visibility, and then by their level.
+    /// The anomalies, the simplest first: direct ones, then Adya's cycles, then those of visibility, each by their level.
     pub(crate) fn findings(&self) -> Vec<&Finding> {
         let mut findings: Vec<&Finding> = self.facts.findings.iter().collect();
-        let is_of_visibility =
-            |found: &Finding| (Base::MonotonicAtomicView..=Base::Causal).contains(&found.level.0);
-        findings.sort_by_key(|found| (is_of_visibility(found), found.level.1, found.level.0));
+        let rank = |found: &Finding| match found.evidence {
+            Evidence::Direct(_) => 0,
+            Evidence::Cycle(_) => 1,
+            Evidence::Visibility(_) => 2,
+        };
+        findings.sort_by_key(|found| (rank(found), found.level.1, found.level.0));
         findings
     }
 

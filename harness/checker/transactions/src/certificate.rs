@@ -183,10 +183,11 @@ fn respects(history: &Transactions, order: Order, spans: &[Vec<usize>]) -> bool 
     let mut latest = vec![None];
     history.txns.iter().zip(spans).all(|(txn, span)| {
         latest.push(latest[latest.len() - 1].max(span.last().filter(|_| txn.outcome == Outcome::Ok)));
+        let in_session = spans.get(txn.previous as usize).and_then(|span| span.last());
         let before = match order {
             Order::Any => None,
-            Order::Session => spans.get(txn.previous as usize).and_then(|span| span.last()),
-            Order::RealTime => latest[txn.after as usize],
+            Order::Session => in_session,
+            Order::RealTime => in_session.max(latest[txn.after as usize]),
         };
         span.is_empty() || before < span.first()
     })

@@ -1,9 +1,10 @@
 //! An anomaly for people: a sentence, its transactions, and the reason of each edge.
 
 use ordalia_history::{Process, fault_windows};
+use ordalia_verdict::{Message, wording};
 use serde::{Deserialize, Serialize};
 
-use crate::finding::{Edge, Evidence, Finding, Proof, Step};
+use crate::finding::{Edge, Evidence, Finding, Proof, Step, Subject};
 use crate::graph::Kind;
 use crate::history::{Access, Op};
 use crate::search::Chain;
@@ -11,6 +12,8 @@ use crate::{Analysis, Id, NONE};
 
 /// The most edges in a sentence, and steps under an edge.
 const SAID: usize = 8;
+/// The most transactions that a finding cites.
+const CITED: usize = 100;
 
 /// One case of an anomaly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,7 +33,7 @@ pub struct Example {
 /// A transaction.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Shown {
-    /// `T` and the index of its completion.
+    /// `T` and the number of its completion in the file.
     pub name: String,
     /// The process that performed it.
     pub process: Process,
@@ -69,7 +72,9 @@ impl Analysis<'_> {
     pub(crate) fn explain(&self, finding: &Finding) -> Example {
         let history = self.facts.history;
         let (sentence, mut txns, cycle, versions) = match &finding.evidence {
-            Evidence::Direct(sentence, txns) => (sentence.clone(), txns.clone(), Vec::new(), Vec::new()),
+            Evidence::Direct(case) | Evidence::Visibility(case) => {
+                (case.sentence.clone(), case.txns.clone(), Vec::new(), Vec::new())
+            }
             Evidence::Cycle(proof) => {
                 // The earliest transaction first, as in a story.
                 let mut edges = proof.cycle.clone();
@@ -114,6 +119,47 @@ impl Analysis<'_> {
             cycle,
             faults: faults.map(|fault| fault.label).collect(),
         }
+    }
+
+    /// The facts of an anomaly, without words: its transactions with the wrong one first, its key, and the wrong value.
+    pub(crate) fn cite(&self, finding: &Finding) -> Message {
+        let history = self.facts.history;
+        let (Subject { wrong, key, found }, txns) = match &finding.evidence {
+            Evidence::Direct(case) | Evidence::Visibility(case) => (case.subject, case.txns.clone()),
+            Evidence::Cycle(proof) => {
+                (self.subject(proof), proof.cycle.iter().map(|edge| edge.from).collect())
+            }
+        };
+        let key = (key != NONE).then(|| wording::of_key(Some(&history.key_value(key))));
+        let found = (found != NONE).then(|| wording::found(&history.value(found)));
+        let mut message = Message::default().with(key.into_iter().chain(found));
+        let facts = &mut message.facts;
+        facts.wrong = (wrong != NONE).then(|| history.txn(wrong).events[0].into());
+        let others = txns.into_iter().filter(|txn| *txn != wrong);
+        for txn in [wrong].into_iter().chain(others).filter(|txn| *txn != NONE).take(CITED) {
+            let txn = history.txn(txn);
+            let invocation = txn.events[0].into();
+            facts.operations.extend((!facts.operations.contains(&invocation)).then_some(invocation));
+            history.nodes[usize::from(txn.node)].iter().for_each(|node| facts.add_node(node));
+            txn.times.into_iter().for_each(|ns| facts.add_time(ns));
+        }
+        message
+    }
+
+    /// A cycle is about a key if all its dependencies are on that one. If it has only one anti-dependency, the transaction that
+    /// has missed a write is the wrong one, and the key is that of the write.
+    fn subject(&self, proof: &Proof) -> Subject {
+        let key_of = |edge: &Edge| {
+            Some(self.versions(proof, *edge).1)
+                .filter(|version| *version != NONE)
+                .map(|version| self.facts.history.key_of(version))
+        };
+        let mut missed = proof.cycle.iter().filter(|edge| edge.kind == Kind::Rw);
+        if let (Some(edge), None) = (missed.next(), missed.next()) {
+            return Subject { wrong: edge.from, ..Subject::key(key_of(edge).unwrap_or(NONE)) };
+        }
+        let mut keys = proof.cycle.iter().filter_map(key_of);
+        Subject::key(keys.next().filter(|first| keys.all(|key| key == *first)).unwrap_or(NONE))
     }
 
     fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> Shown {

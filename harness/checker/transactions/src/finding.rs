@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::graph::Kind;
-use crate::{Base, Id, Level, Order};
+use crate::{Base, Id, Level, NONE, Order, Transactions};
 
 /// The examples that are kept of each anomaly and level.
 pub(crate) const EXAMPLES: usize = 3;
@@ -18,9 +18,40 @@ pub(crate) struct Finding {
 }
 
 pub(crate) enum Evidence {
-    /// A sentence about some transactions.
-    Direct(String, Vec<Id>),
+    /// One pass over the transactions shows it.
+    Direct(Case),
     Cycle(Proof),
+    /// A read misses a write that is visible to it.
+    Visibility(Case),
+}
+
+/// A sentence about some transactions.
+pub(crate) struct Case {
+    pub sentence: String,
+    pub txns: Vec<Id>,
+    pub subject: Subject,
+}
+
+/// What an anomaly is about. `NONE` stands for nothing.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject {
+    /// The transaction whose result is wrong.
+    pub wrong: Id,
+    pub key: Id,
+    /// The version that it should not have read.
+    pub found: Id,
+}
+
+impl Subject {
+    /// A transaction has read this version.
+    pub fn read(history: &Transactions, reader: Id, version: Id) -> Self {
+        Self { wrong: reader, key: history.key_of(version), found: version }
+    }
+
+    /// Several transactions contradict each other on this key, and the history does not show which one is wrong.
+    pub fn key(key: Id) -> Self {
+        Self { wrong: NONE, key, found: NONE }
+    }
 }
 
 /// `from` must come before `to`.

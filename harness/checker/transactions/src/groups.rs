@@ -48,6 +48,10 @@ impl<T: Copy + Default> Groups<T> {
         self.items.len()
     }
 
+    pub fn items_mut(&mut self) -> &mut [T] {
+        &mut self.items
+    }
+
     pub fn get(&self, group: Id) -> &[T] {
         &self.items[self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize]
     }

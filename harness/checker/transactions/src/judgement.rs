@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use ordalia_verdict::text::many;
-use ordalia_verdict::{Budget, Checker, Judgement, Scope, Verdict, View, message, wording};
+use ordalia_verdict::{Budget, Checker, Judgement, Message, Scope, Verdict, View, message, wording};
 
 use crate::history::Access;
-use crate::{Analysis, Builder, Example, Level};
+use crate::{Analysis, Builder, Example, Level, Order};
 
 /// The keys without a verdict that are named.
 const NAMED: usize = 5;
@@ -68,14 +68,23 @@ impl Analysis<'_> {
         for finding in self.findings() {
             let example = self.explain(finding);
             if self.level.implies(finding.level) && !judgement.kinds().contains(&finding.name.as_str()) {
-                judgement.broken(&finding.name, format!("{}: {}", finding.name, example.sentence));
+                let message = Message::from(format!("{}: {}", finding.name, example.sentence));
+                judgement.broken(&finding.name, message.with([self.cite(finding)]));
             }
             anomalies.entry(&finding.name).or_default().push(example);
         }
         let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
         doubts.iter().map(String::as_str).chain(gave_up).for_each(|why| judgement.unknown("undecided", why));
+        let lacks_sessions = |level: Level| level.1 == Order::Session && !history.has_sessions;
+        if lacks_sessions(self.level) {
+            judgement.unknown(
+                "no-sessions",
+                format!("the transactions have no sessions, so {} cannot be judged", self.level),
+            );
+        }
         let verdict = |level| {
-            self.verdict(level).max(if doubts.is_empty() { Verdict::Valid } else { Verdict::Unknown })
+            let is_proved = doubts.is_empty() && !lacks_sessions(level);
+            self.verdict(level).max(if is_proved { Verdict::Valid } else { Verdict::Unknown })
         };
         let with = |wanted| Level::ALL.into_iter().filter(move |(_, level)| verdict(*level) == wanted);
         for (name, wanted) in

@@ -31,7 +31,7 @@ mod visibility;
 pub use analysis::Analysis;
 pub use certificate::Certificate;
 pub use explanation::{Arrow, Example, Shown};
-pub use history::{Builder, Transactions};
+pub use history::{Assumptions, Builder, Transactions};
 pub use judgement::Isolation;
 pub use level::{Base, Level, Order};
 

@@ -18,9 +18,11 @@ impl Analysis<'_> {
         let shows = |txns: &[Id], keys: &[Id]| {
             let is_same = |found: &Finding| found.name == finding.name && self.level.implies(found.level);
             begun.elapsed() < self.budget.time
-                && Builder::of(&self.part(txns, keys)).is_ok_and(|part| {
-                    Analysis::of(&part, self.level, &self.budget).facts.findings.iter().any(is_same)
-                })
+                && Builder::assuming(history.assumptions.clone())
+                    .finish_with(&self.part(txns, keys))
+                    .is_ok_and(|part| {
+                        Analysis::of(&part, self.level, &self.budget).facts.findings.iter().any(is_same)
+                    })
         };
         let keys_of = |txns: &[Id]| {
             Vec::from_iter(
@@ -41,7 +43,7 @@ impl Analysis<'_> {
     fn involved(&self, finding: &Finding) -> Vec<Id> {
         let (history, mut txns) = (self.facts.history, BTreeSet::new());
         match &finding.evidence {
-            Evidence::Direct(_, direct) => txns.extend(direct),
+            Evidence::Direct(case) | Evidence::Visibility(case) => txns.extend(&case.txns),
             Evidence::Cycle(proof) => {
                 let of_edges = proof
                     .cycles()
@@ -67,7 +69,7 @@ impl Analysis<'_> {
         };
         let is_judged = |key| keys.binary_search(&key).is_ok() && history.key(key).flaw.is_none();
         let micro_op = |op: &Op| {
-            history.micro_op(*op, &history.seen(op).iter().copied().filter(is_kept).collect::<Vec<_>>())
+            history.micro_op(*op, Some(&history.seen(op).iter().copied().filter(is_kept).collect::<Vec<_>>()))
         };
         for &id in txns {
             let txn = history.txn(id);
@@ -89,7 +91,7 @@ impl Analysis<'_> {
                 intended: None,
             };
             events.extend(history.has_invocations.then(|| {
-                event(0, EventType::Invoke, ops.clone().map(|op| history.micro_op(*op, &[])).collect())
+                event(0, EventType::Invoke, ops.clone().map(|op| history.micro_op(*op, None)).collect())
             }));
             events.push(event(
                 1,

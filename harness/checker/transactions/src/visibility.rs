@@ -5,7 +5,7 @@
 //! what is visible. The first two take O(n^1.5) steps for n operations, and causal O(n·k) for k sessions.
 
 use crate::facts::Facts;
-use crate::finding::{Evidence, Finding};
+use crate::finding::{Case, Evidence, Finding, Subject};
 use crate::graph::{Edges, Graph, Hop, Kind, Paths, View};
 use crate::groups::Groups;
 use crate::{Base, Id, Level, NONE, Order};
@@ -111,10 +111,12 @@ impl<'a> Visibility<'a> {
             Level(_, Order::Any) => "non-monotonic-read",
             Level(..) => "non-monotonic-read-process",
         };
+        let read = |sight: &Sight| Subject::read(history, sight.reader, sight.version);
+        let subject = sights.first().map_or(Subject::key(NONE), read);
         Finding {
             name: name.to_owned(),
             level: self.level,
-            evidence: Evidence::Direct(sentences.join("; "), txns),
+            evidence: Evidence::Visibility(Case { sentence: sentences.join("; "), txns, subject }),
         }
     }
 

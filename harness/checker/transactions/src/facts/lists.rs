@@ -3,6 +3,7 @@
 use foldhash::HashSet;
 
 use super::Facts;
+use crate::finding::Subject;
 use crate::history::{Access, Op};
 use crate::{Base, Id, NONE};
 
@@ -32,6 +33,7 @@ impl Facts<'_> {
         self.report(
             "duplicate-elements",
             Base::ReadUncommitted,
+            Subject::read(self.history, reader, version),
             &[self.history.writer(version), reader],
             |h| {
                 format!(
@@ -53,7 +55,7 @@ impl Facts<'_> {
         self.is_disordered[op.key as usize] = true;
         let at = own.iter().zip(&key.longest).take_while(|(own, other)| own == other).count();
         let txns = [history.writer(own[at]), history.writer(key.longest[at]), reader, key.witness];
-        self.report("incompatible-order", Base::ReadCommitted, &txns, |h| {
+        self.report("incompatible-order", Base::ReadCommitted, Subject::key(op.key), &txns, |h| {
             let (own, other) = (h.list_text(&own[..=at]), h.list_text(&key.longest[..=at]));
             format!(
                 "key {} begins with {own} for {}, but with {other} for {}",
@@ -69,7 +71,8 @@ impl Facts<'_> {
         if self.known(later).position < self.known(earlier).position {
             let (writer, reader) = (self.history.writer(later), self.history.key(key).witness);
             self.is_disordered[key as usize] = true;
-            self.report("incompatible-order", Base::ReadCommitted, &[writer, reader], |h| {
+            let subject = Subject::read(self.history, reader, later);
+            self.report("incompatible-order", Base::ReadCommitted, subject, &[writer, reader], |h| {
                 let (earlier, later, key) = (h.text(earlier), h.text(later), h.key_name(key));
                 format!("{} appended {earlier} and then {later} to key {key}, but {} read {later} without {earlier} before it", h.name(writer), h.name(reader))
             });

@@ -3,9 +3,9 @@
 mod lists;
 mod replay;
 
-use ordalia_history::Outcome;
+use ordalia_history::{Outcome, Value};
 
-use crate::finding::{EXAMPLES, Edge, Evidence, Finding};
+use crate::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
 use crate::graph::Kind;
 use crate::groups::Groups;
 use crate::history::Access;
@@ -95,6 +95,7 @@ impl<'h> Facts<'h> {
         &mut self,
         name: &str,
         base: Base,
+        subject: Subject,
         txns: &[Id],
         sentence: impl FnOnce(&Transactions) -> String,
     ) {
@@ -104,7 +105,11 @@ impl<'h> Facts<'h> {
             self.findings.push(Finding {
                 name: name.to_owned(),
                 level,
-                evidence: Evidence::Direct(sentence(self.history), txns.to_vec()),
+                evidence: Evidence::Direct(Case {
+                    sentence: sentence(self.history),
+                    txns: txns.to_vec(),
+                    subject,
+                }),
             });
         }
     }
@@ -134,13 +139,22 @@ impl<'h> Facts<'h> {
                     history.key_name(key)
                 )
             };
+            let subject = Subject::read(history, reader, version);
             match history.outcome_of(version) {
-                None => self.report("garbage-read", Base::ReadUncommitted, &[reader], |_| {
-                    format!("{}, which nobody wrote", read())
+                None => self.report("garbage-read", Base::ReadUncommitted, subject, &[reader], |_| {
+                    let initial = history.key(key).initial;
+                    match history.value(version) {
+                        Value::Null => format!(
+                            "{}, which holds {} at first, and nobody wrote nil",
+                            read(),
+                            history.text(initial)
+                        ),
+                        _ => format!("{}, which nobody wrote", read()),
+                    }
                 }),
                 Some(Outcome::Fail) => {
                     aborted = Some(version);
-                    self.report("G1a", Base::ReadCommitted, &[writer, reader], |h| {
+                    self.report("G1a", Base::ReadCommitted, subject, &[writer, reader], |h| {
                         format!("{}, but its writer {} was aborted", read(), h.name(writer))
                     });
                 }
@@ -150,6 +164,7 @@ impl<'h> Facts<'h> {
                     self.report(
                         "dirty-update",
                         Base::ReadCommitted,
+                        Subject::read(history, reader, dirty),
                         &[history.writer(dirty), writer, reader],
                         |h| {
                             format!(
@@ -173,7 +188,8 @@ impl<'h> Facts<'h> {
             self.reads.pairs().filter(is_intermediate).take(EXAMPLES).collect::<Vec<_>>()
         {
             let (writer, next) = (self.history.writer(version), self.known(version).overwritten_by);
-            self.report("G1b", Base::ReadCommitted, &[writer, reader], |h| {
+            let subject = Subject::read(self.history, reader, version);
+            self.report("G1b", Base::ReadCommitted, subject, &[writer, reader], |h| {
                 let (key, writer) = (h.key_name(key), h.name(writer));
                 format!(
                     "{} read key {key} when {writer} had written {}, but not yet {}",
@@ -195,7 +211,7 @@ impl<'h> Facts<'h> {
                 });
                 let (versions, writers): (Vec<Id>, Vec<Id>) =
                     circle.map(|version| (version, self.history.writer(version))).unzip();
-                self.report("cyclic-versions", Base::ReadCommitted, &writers, |h| {
+                self.report("cyclic-versions", Base::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
                     format!(
                         "in key {}, each of {} was written after its writer had read the next, in a circle",
                         h.key_name(h.key_of(at)),

@@ -1,6 +1,7 @@
 //! Replays each transaction alone: it must see its own writes, and the same state of the others in all reads.
 
 use super::Facts;
+use crate::finding::Subject;
 use crate::history::{Access, Op};
 use crate::{Base, Id, NONE};
 
@@ -59,18 +60,21 @@ impl Facts<'_> {
         let read = || {
             format!("{} read {} in key {}", history.name(txn), history.result(op), history.key_name(op.key))
         };
+        let subject = Subject::read(history, txn, op.version);
         let version = match self.before_own_writes(op, touched) {
             Ok(Some(version)) => version,
             Ok(None) => return,
             Err(own) => {
                 let txns = [history.writer(op.version), txn];
-                return self.report("internal", Base::MonotonicAtomicView, &txns, |h| {
+                // In Adya's model a transaction sees its own writes at every level.
+                return self.report("internal", Base::ReadUncommitted, subject, &txns, |h| {
                     format!("{}, right after it had written {}", read(), h.text(own))
                 });
             }
         };
         if history.writer(version) == txn {
-            return self.report("future-read", Base::MonotonicAtomicView, &[txn], |h| {
+            // The transaction depends on itself, which is the shortest case of G1c.
+            return self.report("future-read", Base::ReadCommitted, subject, &[txn], |h| {
                 format!("{}, before it wrote {} itself", read(), h.text(version))
             });
         }
@@ -81,6 +85,7 @@ impl Facts<'_> {
             self.report(
                 "internal",
                 Base::ReadAtomic,
+                subject,
                 &[history.writer(first), history.writer(version), txn],
                 |h| {
                     format!(
@@ -122,7 +127,7 @@ impl Facts<'_> {
             return;
         }
         let rival = self.history.writer(known.child);
-        self.report("lost-update", Base::SnapshotIsolation, &[self.history.writer(parent), rival, txn], |h| {
+        self.report("lost-update", Base::SnapshotIsolation, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
             let (key, value) = (h.key_name(op.key), h.text(parent));
             format!("{} and {} both read key {key} when its last write was {value}, and both wrote it; neither saw the other's update", h.name(rival), h.name(txn))
         });

@@ -3,8 +3,6 @@
 use std::collections::HashMap;
 
 use ordalia_history::Value;
-use ordalia_verdict::text;
-use ordalia_verdict::text::shorten;
 
 /// An integer stands for itself. The lowest ones stand for nil and for all other values.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -13,7 +11,10 @@ pub(super) struct Atom(i64);
 const FIRST_INTEGER: i64 = i64::MIN + (1 << 32);
 
 impl Atom {
+    /// Nil, and as a version the initial state of a key.
     pub const NIL: Self = Self(i64::MIN);
+    /// Nil in a register that holds another value at first.
+    pub const MISSING: Self = Self(FIRST_INTEGER - 1);
 }
 
 #[derive(Default)]
@@ -51,14 +52,9 @@ impl Atoms {
 
     pub fn value(&self, atom: Atom) -> Value {
         match atom {
-            Atom::NIL => Value::Null,
+            Atom::NIL | Atom::MISSING => Value::Null,
             Atom(number @ FIRST_INTEGER..) => number.into(),
             Atom(other) => self.values[other.abs_diff(i64::MIN) as usize - 1].clone(),
         }
-    }
-
-    pub fn text(&self, atom: Atom) -> String {
-        let value = self.value(atom);
-        shorten(&value.as_str().map_or_else(|| text::value(&value), str::to_owned), 24)
     }
 }

@@ -2,60 +2,28 @@
 
 use foldhash::HashMap;
 use ordalia_history::sessions::SessionTxn;
-use ordalia_history::{Event, EventType, Outcome, Process, Value};
+use ordalia_history::{Event, EventType, Numbering, Outcome, Process, Value};
 use ordalia_verdict::text;
 
-use super::{Access, Atom, Atoms, Key, Op, Transactions, Txn, Version};
+use super::steps::{Verb, compare, micro_op};
+use super::{Access, Assumptions, Atom, Atoms, Flaw, Key, Op, Transactions, Txn, Version};
 use crate::groups::Groups;
 use crate::{Id, NONE};
 
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
 const MOST_OPERATIONS: usize = 1 << 27;
-const TWINS: &str = "a number is also there as a text; --coerce takes them for equal";
 
 /// Makes [`Transactions`].
 pub struct Builder {
     history: Transactions,
-    /// The value of registers before their first write. It is kept as nil.
-    initial: Value,
     keys: HashMap<Atom, Id>,
     versions: HashMap<(Id, Atom), Id>,
     /// The number of each process, and its last transaction that was ok.
     processes: HashMap<Process, (Id, Id)>,
     /// The invocation of each process, and the number of transactions before it.
     open: HashMap<Process, (Event, Id)>,
-}
-
-/// What a micro-operation does.
-#[derive(Clone, Copy, PartialEq)]
-enum Verb {
-    Read,
-    Write,
-    Append,
-}
-
-fn micro_op(op: &Value) -> Result<(Verb, &Value, &Value), String> {
-    let wrong = || {
-        format!("expected [r key value], [w key value] or [append key element], found {}", text::value(op))
-    };
-    let (name, key, value) = match op.as_array().map(Vec::as_slice) {
-        Some([Value::String(name), key, value]) => (name, key, value),
-        Some([Value::String(name), key]) => (name, key, &Value::Null),
-        None if !op["key"].is_null() => match ["op", "f", "type"].iter().find_map(|name| op.get(name)) {
-            Some(Value::String(name)) => (name, &op["key"], op.get("value").ok_or_else(wrong)?),
-            _ => return Err(wrong()),
-        },
-        _ => return Err(wrong()),
-    };
-    let verbs = [
-        ("r", Verb::Read),
-        ("append", Verb::Append),
-        ("w", Verb::Write),
-        ("read", Verb::Read),
-        ("write", Verb::Write),
-    ];
-    let verb = verbs.iter().find(|(known, _)| name.trim_start_matches(':').eq_ignore_ascii_case(known));
-    Ok((verb.ok_or_else(wrong)?.1, key, value))
+    /// The time of the last completion, and the number of transactions that completed before that time.
+    last_completion: (u64, Id),
 }
 
 impl Default for Builder {
@@ -71,11 +39,14 @@ impl Default for Builder {
             nemesis: Vec::new(),
             atoms: Atoms::default(),
             has_invocations: false,
+            has_sessions: true,
             ignored: 0,
+            numbering: Numbering::default(),
+            assumptions: Assumptions::default(),
         };
         Self {
             history,
-            initial: Value::Null,
+            last_completion: (0, 0),
             keys: HashMap::default(),
             versions: HashMap::default(),
             processes: HashMap::default(),
@@ -85,9 +56,11 @@ impl Default for Builder {
 }
 
 impl Builder {
-    /// For registers that have this value at first.
-    pub fn starting_at(initial: Value) -> Self {
-        Self { initial, ..Self::default() }
+    /// A builder that reads the events with these assumptions.
+    pub fn assuming(assumptions: Assumptions) -> Self {
+        let mut builder = Self::default();
+        builder.history.assumptions = assumptions;
+        builder
     }
 
     /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation.
@@ -138,14 +111,13 @@ impl Builder {
                 && !invoked.as_ref().is_some_and(|(open, _)| Self::takes(open))
                 && !Self::takes(&event)
         {
-            self.history.ignored += u64::from(process.is_client() && event.kind != EventType::Invoke);
+            self.history.ignored += 1 + u64::from(invoked.is_some());
             return Ok(());
         }
         match (event.kind, invoked) {
-            (EventType::Invoke, Some((open, _))) => Err(format!(
-                "process {process} invokes a transaction while that of event {} is open",
-                open.index
-            )),
+            (EventType::Invoke, Some(_)) => {
+                Err(format!("process {process} invokes a transaction while its last one is still open"))
+            }
             (EventType::Invoke, None) if count > 0 && !self.history.has_invocations => {
                 Err("expected invocations of all transactions or of none, but an earlier one has none"
                     .to_owned())
@@ -153,7 +125,9 @@ impl Builder {
             (EventType::Invoke, None) => {
                 event.value.as_array().into_iter().flatten().try_for_each(|op| micro_op(op).map(drop))?;
                 self.history.has_invocations = true;
-                self.open.insert(process, (event, count));
+                let (time, earlier) = self.last_completion;
+                let is_tie = self.history.assumptions.ties_are_concurrent && time == event.time;
+                self.open.insert(process, (event, if is_tie { earlier } else { count }));
                 Ok(())
             }
             (_, None) if self.history.has_invocations => {
@@ -161,8 +135,13 @@ impl Builder {
             }
             (_, None) => self.complete(&event, &event, 0),
             (kind, Some((mut invocation, after))) => {
-                if kind != EventType::Ok && invocation.value.get(0).is_some() {
+                if kind == EventType::Ok {
+                    compare(&invocation.value, &event.value)?;
+                } else if invocation.value.get(0).is_some() {
                     event.value = invocation.value.take();
+                }
+                if event.time != self.last_completion.0 {
+                    self.last_completion = (event.time, count);
                 }
                 self.complete(&invocation, &event, after)
             }
@@ -246,37 +225,47 @@ impl Builder {
 
     fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
         let key = self.key(key);
-        let value = if verb != Verb::Append && *value == self.initial { &Value::Null } else { value };
-        let list =
-            value.as_array().filter(|_| verb == Verb::Read && self.history.key(key).is_list != Some(false));
+        let is_initial = verb != Verb::Append && *value == self.history.assumptions.initial;
+        let list = value
+            .as_array()
+            .filter(|_| verb == Verb::Read && !is_initial && self.history.key(key).is_list != Some(false));
         let is_list = verb == Verb::Append || list.is_some();
-        if !value.is_null() && *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list {
-            self.flaw(key, "it is used as a list and as a register");
+        if !value.is_null()
+            && !is_initial
+            && *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list
+        {
+            self.flaw(key, Flaw::ListAndRegister);
         }
         let op = match list {
             Some(elements) => self.read_list(key, elements),
-            None if verb == Verb::Read => Op { version: self.version(key, value), key, kind: Access::Read },
-            None => self.write(key, value),
+            None => {
+                let atom = match value {
+                    _ if is_initial => Atom::NIL,
+                    Value::Null if verb != Verb::Append => Atom::MISSING,
+                    _ => self.history.atoms.of(value),
+                };
+                let version = self.version(key, atom);
+                if verb == Verb::Read {
+                    Op { version, key, kind: Access::Read }
+                } else {
+                    self.write(key, version)
+                }
+            }
         };
         self.history.ops.push(op);
     }
 
-    fn write(&mut self, key: Id, value: &Value) -> Op {
-        let (version, txn) = (self.version(key, value), self.history.count() - 1);
+    fn write(&mut self, key: Id, version: Id) -> Op {
+        let txn = self.history.count() - 1;
         let history = &mut self.history;
         match history.outcome_of(version) {
-            _ if value.is_null() => self.flaw(key, "its initial value is written again"),
+            _ if history.is_initial(version) => self.flaw(key, Flaw::InitialAgain),
             // A client may try again after a failure.
             None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
             Some(_) if history.txn(txn).outcome == Outcome::Fail => {}
             Some(_) => {
-                let why = format!(
-                    "{} is written twice, by {} and {}",
-                    text::value(value),
-                    history.name(history.writer(version)),
-                    history.name(txn)
-                );
-                self.flaw(key, &why);
+                let writers = [history.writer(version), txn];
+                self.flaw(key, Flaw::Twice { version, writers });
             }
         }
         Op { version, key, kind: Access::Write }
@@ -290,7 +279,12 @@ impl Builder {
             .zip(elements)
             .all(|(version, element)| versions[*version as usize].value == atoms.of(element));
         let new = elements.iter().skip(if agrees { known.len() } else { 0 });
-        let new: Vec<Id> = new.map(|element| self.version(key, element)).collect();
+        let new: Vec<Id> = new
+            .map(|element| {
+                let atom = self.history.atoms.of(element);
+                self.version(key, atom)
+            })
+            .collect();
         let (txn, Transactions { keys, forks, .. }) = (self.history.count() - 1, &mut self.history);
         let Key { longest, witness, initial, .. } = &mut keys[key as usize];
         if !agrees {
@@ -330,9 +324,9 @@ impl Builder {
         })
     }
 
-    fn version(&mut self, key: Id, value: &Value) -> Id {
-        let Transactions { keys, versions, atoms, .. } = &mut self.history;
-        match atoms.of(value) {
+    fn version(&mut self, key: Id, value: Atom) -> Id {
+        let Transactions { keys, versions, .. } = &mut self.history;
+        match value {
             Atom::NIL => keys[key as usize].initial,
             value => *self.versions.entry((key, value)).or_insert_with(|| {
                 versions.push(Version { value, key, writer: NONE });
@@ -341,8 +335,8 @@ impl Builder {
         }
     }
 
-    fn flaw(&mut self, key: Id, why: &str) {
-        self.history.keys[key as usize].flaw.get_or_insert_with(|| why.into());
+    fn flaw(&mut self, key: Id, why: Flaw) {
+        self.history.keys[key as usize].flaw.get_or_insert(why);
     }
 
     /// The history. The outcome of transactions that are still open is unknown.
@@ -353,12 +347,21 @@ impl Builder {
             // It was checked when it was invoked.
             let _ = self.complete(&invocation, &invocation, after);
         }
-        let Transactions { keys, versions, atoms, .. } = &mut self.history;
+        let Transactions { keys, versions, atoms, ops, assumptions, .. } = &mut self.history;
+        // Only now it is known which keys are lists. There nil is the empty list, whatever registers hold at first.
+        for op in
+            ops.items_mut().iter_mut().filter(|op| !assumptions.initial.is_null() && op.kind == Access::Read)
+        {
+            let key = &keys[op.key as usize];
+            if key.is_list == Some(true) && versions[op.version as usize].value == Atom::MISSING {
+                op.version = key.initial;
+            }
+        }
         for Version { key, value, .. } in versions.iter().filter(|version| version.writer == NONE) {
             let has_twin = atoms.twin(*value).is_some_and(|twin| self.versions.contains_key(&(*key, twin)));
             let key = &mut keys[*key as usize];
             if has_twin || atoms.twin(key.name).is_some_and(|twin| self.keys.contains_key(&twin)) {
-                key.flaw.get_or_insert_with(|| TWINS.into());
+                key.flaw.get_or_insert(Flaw::Twins);
             }
         }
         self.history

@@ -2,8 +2,10 @@
 
 mod atoms;
 mod builder;
+mod steps;
 
-use ordalia_history::{Event, Name, Outcome, Process, Value};
+use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
+use ordalia_verdict::text::{self, shorten};
 use serde_json::json;
 
 use crate::groups::Groups;
@@ -25,8 +27,23 @@ pub struct Transactions {
     atoms: Atoms,
     /// Without invocations, nothing is known about real time.
     pub has_invocations: bool,
-    /// The number of operations that are not transactions.
+    /// False if the processes are made up, so that nothing is known about sessions.
+    pub has_sessions: bool,
+    /// The number of events that belong neither to a transaction nor to the nemesis.
     pub ignored: u64,
+    /// The numbers by which transactions are named.
+    pub numbering: Numbering,
+    pub(crate) assumptions: Assumptions,
+}
+
+/// What the events of a history do not say themselves.
+#[derive(Clone, Debug, Default)]
+pub struct Assumptions {
+    /// The value of registers before their first write. If it is not null, a read of null has found the key missing.
+    pub initial: Value,
+    /// Whether transactions of different processes are concurrent if one is invoked at the time at which the other completes.
+    /// Otherwise the order of the events decides.
+    pub ties_are_concurrent: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -71,7 +88,20 @@ pub(crate) struct Key {
     pub longest: Vec<Id>,
     pub witness: Id,
     /// Why it cannot be judged.
-    pub flaw: Option<Box<str>>,
+    pub flaw: Option<Flaw>,
+}
+
+/// Why a key cannot be judged.
+#[derive(Clone, Copy)]
+pub(crate) enum Flaw {
+    ListAndRegister,
+    InitialAgain,
+    Twice {
+        version: Id,
+        writers: [Id; 2],
+    },
+    /// A number and its text are both there.
+    Twins,
 }
 
 /// A value of a register, an element of a list, or the initial state of a key.
@@ -92,10 +122,24 @@ impl Transactions {
         if self.keys.iter().any(|key| key.is_list == Some(true)) { "list-append" } else { "rw-register" }
     }
 
+    /// Whether some key is used as a register.
+    pub fn has_registers(&self) -> bool {
+        self.keys.iter().any(|key| key.is_list == Some(false))
+    }
+
     /// Why some keys cannot be judged.
     pub fn flaws(&self) -> impl Iterator<Item = String> {
-        (0..).zip(&self.keys).filter_map(|(id, key)| {
-            key.flaw.as_ref().map(|flaw| format!("key {} is not judged: {flaw}", self.key_name(id)))
+        let why = |flaw| match flaw {
+            Flaw::ListAndRegister => "it is used as a list and as a register".to_owned(),
+            Flaw::InitialAgain => "its initial value is written again".to_owned(),
+            Flaw::Twice { version, writers } => {
+                let [first, second] = writers.map(|txn| self.name(txn));
+                format!("{} is written twice, by {first} and {second}", text::value(&self.value(version)))
+            }
+            Flaw::Twins => "a number is also there as a text; --coerce takes them for equal".to_owned(),
+        };
+        (0..).zip(&self.keys).filter_map(move |(id, key)| {
+            Some(format!("key {} is not judged: {}", self.key_name(id), why(key.flaw?)))
         })
     }
 
@@ -138,32 +182,40 @@ impl Transactions {
     }
 
     pub(crate) fn value(&self, version: Id) -> Value {
-        self.atoms.value(self.versions[version as usize].value)
-    }
-
-    /// A micro-operation as in a file, with these versions if it is a read.
-    pub(crate) fn micro_op(&self, op: Op, seen: &[Id]) -> Value {
-        let (key, is_list) = (self.atoms.value(self.key(op.key).name), self.is_list(op.key));
-        match op.kind {
-            Access::Write => json!([if is_list { "append" } else { "w" }, key, self.value(op.version)]),
-            _ if is_list => {
-                json!(["r", key, seen.iter().map(|version| self.value(*version)).collect::<Value>()])
-            }
-            _ => json!(["r", key, seen.last().map(|version| self.value(*version))]),
+        match self.versions[version as usize] {
+            Version { value: Atom::NIL, key, .. } if !self.is_list(key) => self.assumptions.initial.clone(),
+            Version { value, .. } => self.atoms.value(value),
         }
     }
 
-    /// `T17`: as in Elle, by the index of its completion.
+    pub(crate) fn key_value(&self, key: Id) -> Value {
+        self.atoms.value(self.key(key).name)
+    }
+
+    /// A micro-operation as in a file. A read has these versions, or no result yet.
+    pub(crate) fn micro_op(&self, op: Op, seen: Option<&[Id]>) -> Value {
+        let (key, is_list) = (self.key_value(op.key), self.is_list(op.key));
+        match (op.kind, seen) {
+            (Access::Write, _) => json!([if is_list { "append" } else { "w" }, key, self.value(op.version)]),
+            (_, None) => json!(["r", key, null]),
+            (_, Some(seen)) if is_list => {
+                json!(["r", key, seen.iter().map(|version| self.value(*version)).collect::<Value>()])
+            }
+            (_, Some(_)) => json!(["r", key, self.value(op.version)]),
+        }
+    }
+
+    /// `T17`: as in Elle, by the number of its completion.
     pub(crate) fn name(&self, txn: Id) -> String {
-        format!("T{}", self.txn(txn).events[1])
+        format!("T{}", self.numbering.of(self.txn(txn).events[1].into()))
     }
 
     pub(crate) fn key_name(&self, key: Id) -> String {
-        self.atoms.text(self.key(key).name)
+        short(&self.key_value(key))
     }
 
     pub(crate) fn text(&self, version: Id) -> String {
-        self.atoms.text(self.versions[version as usize].value)
+        short(&self.value(version))
     }
 
     /// What a read has returned. Of a long list, the end.
@@ -180,4 +232,9 @@ impl Transactions {
         let shown: Vec<String> = list[hidden..].iter().map(|version| self.text(*version)).collect();
         format!("[{}{}]", if hidden > 0 { "… " } else { "" }, shown.join(" "))
     }
+}
+
+/// A key or a value in a sentence.
+fn short(value: &Value) -> String {
+    shorten(&value.as_str().map_or_else(|| text::value(value), str::to_owned), 24)
 }

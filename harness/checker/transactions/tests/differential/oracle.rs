@@ -99,9 +99,10 @@ impl Execution<'_> {
         })
     }
 
-    /// The reads of a transaction without its own writes, each with its last value; and whether it saw its own writes.
-    fn external(&self, txn: usize) -> (Vec<(u64, Option<u64>)>, bool) {
-        let (ops, mut reads, mut sees_own) = (&self.all[txn].ops, Vec::new(), true);
+    /// The reads of a transaction without its own writes, each with its last value; whether it saw its own writes; and
+    /// whether it saw one before it made it.
+    fn external(&self, txn: usize) -> (Vec<(u64, Option<u64>)>, bool, bool) {
+        let (ops, mut reads, mut sees_own, mut foresees) = (&self.all[txn].ops, Vec::new(), true, false);
         for (at, op) in ops.iter().enumerate().filter(|_| self.all[txn].outcome == EventType::Ok) {
             let Op::Read(key, seen) = op else { continue };
             let own: Vec<u64> = ops[..at].iter().filter_map(|op| op.value_for(*key)).collect();
@@ -110,10 +111,11 @@ impl Execution<'_> {
                 Some(last) if last.and_then(|last| writer(self.all, last)) != Some(txn) => {
                     reads.push((*key, last))
                 }
-                _ => sees_own = false,
+                Some(_) => foresees = true,
+                None => sees_own = false,
             }
         }
-        (reads, sees_own)
+        (reads, sees_own, foresees)
     }
 
     fn reads(&self, txn: usize) -> Vec<Read> {
@@ -164,9 +166,10 @@ impl Execution<'_> {
                 let is_read = |(key, last): (u64, Option<u64>)| self.state(commits, key).last().copied() == last;
                 misses_none(commits) && self.all[txn].ops.iter().all(is_unchanged) && self.external(txn).0.into_iter().all(is_read)
             };
+            let (_, sees_own, foresees) = self.external(txn);
             match base {
-                Base::ReadUncommitted | Base::ReadCommitted => misses_none(place),
-                _ if !misses_none(place) || !self.external(txn).1 => false,
+                _ if !misses_none(place) || !sees_own || foresees && base > Base::ReadUncommitted => false,
+                Base::ReadUncommitted | Base::ReadCommitted => true,
                 Base::Serializable => is_snapshot(place),
                 Base::SnapshotIsolation => (0..=place).any(is_snapshot),
                 _ => self.reads_newest(txn, Level(base, order)),
