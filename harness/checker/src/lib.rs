@@ -12,8 +12,8 @@ pub use initial::{NoValue, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_verdict::{
     Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Figure, Findings, Gap,
-    History, Judgement, Measured, Message, Progress, Recovery, Scope, Stats, TestVerdict, Unit, Verdict,
-    View, certificate, clients, gaps, message, recoveries, wording,
+    History, Inputs, Judgement, Measured, Message, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
+    Verdict, View, certificate, clients, gaps, message, recoveries, wording,
 };
 
 /// The checkers of this crate: the name in a verdict, and a short description.

@@ -25,6 +25,17 @@ impl Default for Budget {
     }
 }
 
+/// What a checker uses besides the operations of a history. `ordalia check` refuses the flags for everything else.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Inputs {
+    /// The value that it assumes for objects before their first update; `None` if it needs none.
+    pub initial: Option<Value>,
+    /// Whether a [`Budget`] limits it.
+    pub budget: bool,
+    /// Whether it judges the order within each process, so that the processes must be the real sessions.
+    pub sessions: bool,
+}
+
 /// A checker of one property.
 pub trait Checker: Send + Sync {
     /// Its name in `verdict.json`.
@@ -32,6 +43,11 @@ pub trait Checker: Send + Sync {
 
     /// Whose operations the checker sees.
     fn scope(&self) -> Scope;
+
+    /// What it uses besides the operations.
+    fn inputs(&self) -> Inputs {
+        Inputs::default()
+    }
 
     /// Checks the operations that it sees, within the budget.
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement;

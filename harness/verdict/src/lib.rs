@@ -29,7 +29,7 @@ pub mod wording;
 pub use self::core::{Core, Shrunk};
 pub use availability::{Availability, Gap, gaps};
 pub use certificate::Certificate;
-pub use checker::{Budget, Checker, CheckerInfo, TestVerdict};
+pub use checker::{Budget, Checker, CheckerInfo, Inputs, TestVerdict};
 pub use evidence::{EvidenceFile, LINEARIZATION, MINIMAL, examine_with_evidence};
 pub use examination::{Examination, Failure, KeyExamination, LinearizabilityChecker, Unsupported};
 pub use figure::{Better, Figure, Measured, MessageCounts};

@@ -20,7 +20,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::wrong;
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome};
 
 use super::node_events::{NodeEvents, Place, Step, begun, ended, name, number, place, sensor};
@@ -61,6 +61,10 @@ impl Checker for PassesCounted {
 
     fn scope(&self) -> Scope {
         Scope::Everyone
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { initial: self.initial.map(Into::into), ..Inputs::default() }
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

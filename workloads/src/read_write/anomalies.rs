@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, Unit, Verdict, View, message,
-    models,
+    Budget, Checker, Figure, Findings, Inputs, Judgement, Measured, Message, Scope, Unit, Verdict, View,
+    message, models,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::kv::Guarantee;
@@ -99,6 +99,10 @@ impl Checker for Promised {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { budget: self.0 == Guarantee::Atomic, ..Inputs::default() }
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

@@ -36,7 +36,7 @@ use rayon::iter::{ParallelBridge, ParallelIterator};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use crate::certificate::{Proved, Refusal};
-use crate::{Budget, Certificate, Checker, History, Judgement, Scope, Verdict, View};
+use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Scope, Verdict, View};
 
 pub use crate::models::MODELS;
 pub use algorithm::{Algorithm, Call, Counterexample, Finding, Reached, Task};
@@ -147,6 +147,10 @@ impl<M: Model> Checker for Linearizable<M> {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { budget: true, ..Inputs::default() }
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

@@ -14,7 +14,7 @@ use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::FencedLock;
 use crate::linearizable::Linearizable;
-use crate::{Budget, Checker, Judgement, Scope, View};
+use crate::{Budget, Checker, Inputs, Judgement, Scope, View};
 
 /// Checks fenced locks that may be lost.
 #[derive(Clone, Debug)]
@@ -86,6 +86,10 @@ impl Checker for LeaseLock {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { budget: true, ..Inputs::default() }
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

@@ -5,9 +5,7 @@
 //! completes with an object of registers and values, and `write` is invoked with one. A transaction sees its
 //! own writes. Register names are strings: the number 1 in a step means the register "1".
 //!
-//! A register without an initial value holds nil. If a register has an initial value, a read of nil from it
-//! is ignored: Knossos's histories record unknown reads like this. The reads of a crashed transaction are
-//! unknown.
+//! A register without an initial value holds nil. The reads of a crashed transaction are unknown.
 
 use std::sync::Arc;
 
@@ -101,9 +99,7 @@ impl MultiRegister {
             let expected = "steps of the form [\"read\" or \"write\", register, value]";
             return self.unsupported(operation, expected, format!("{} with {value}", operation.f));
         };
-        let is_known = |(writes, name, value): &(bool, Value, &Value)| {
-            *writes || (known && self.is_informative(name, value))
-        };
+        let is_known = |(writes, ..): &(bool, Value, &Value)| *writes || known;
         let number = |(writes, name, value): (bool, Value, &Value)| Step {
             writes,
             register: values.intern(&name),
@@ -111,12 +107,6 @@ impl MultiRegister {
             pair: values.intern(&Value::Array(vec![name, value.clone()])),
         };
         Ok(steps.into_iter().filter(is_known).map(number).collect())
-    }
-
-    /// Whether a read of that value is known.
-    fn is_informative(&self, register: &Value, value: &Value) -> bool {
-        let initial = register.as_str().and_then(|name| self.initial.get(name));
-        !value.is_null() || initial.is_none_or(Value::is_null)
     }
 
     fn show_steps(&self, steps: &[Step], values: &Values, verbs: [&str; 2]) -> String {
@@ -344,8 +334,8 @@ mod tests {
     }
 
     #[test]
-    fn a_read_of_nil_is_ignored_if_the_register_has_an_initial_value() {
-        assert!(legal(&json!({"x": 0}), &[("txn", json!([["read", "x", null]]))]));
+    fn a_read_of_nil_is_an_observation() {
+        assert!(!legal(&json!({"x": 0}), &[("txn", json!([["read", "x", null]]))]));
         assert!(legal(&json!({"x": 0}), &[("txn", json!([["read", "y", null]]))]));
         let written = [("write", json!({"y": 1})), ("txn", json!([["read", "y", null]]))];
         assert!(!legal(&json!({"x": 0}), &written));

@@ -1,7 +1,7 @@
 //! A register with read and write; the cas-register also has compare-and-set.
 //!
-//! `read` completes with the value, `write` is invoked with it, and `cas` is invoked with `[from, to]`. A
-//! register holds nil (JSON null) until it is written, unless an initial value is given.
+//! `read` completes with the value, `write` is invoked with it, and `cas` is invoked with `[from, to]`. `swap`
+//! is a write that completes with the value that it has replaced. A register holds nil (JSON null) until it is written, unless an initial value is given.
 
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -19,7 +19,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "register",
     about: "one value: read, write",
     make: |initial, algorithm| checker(Register::new(any(initial)), algorithm),
-    fits: |words| words.has(&["read", "write"], &[]),
+    fits: |words| words.has(&["read", "write", "swap"], &[]),
 };
 
 /// `cas-register`.
@@ -27,7 +27,7 @@ pub(super) const CAS_INFO: ModelInfo = ModelInfo {
     name: "cas-register",
     about: "one value: read, write, cas; a cas refused for the value is an observation",
     make: |initial, algorithm| checker(Register::with_cas(any(initial)), algorithm),
-    fits: |words| words.has(&["cas"], &["read", "write"]),
+    fits: |words| words.has(&["cas"], &["read", "write", "swap"]),
 };
 
 /// The models `register` and `cas-register`.
@@ -126,7 +126,11 @@ impl Model for Register {
             }
             // It changed nothing, and its result is unknown.
             "read" => Ok(Parsed::Ignored),
-            "write" => Ok(effect(RegisterOp::Write(values.intern(&operation.input)))),
+            "swap" if outcome == Outcome::Ok => Ok(Parsed::Required(RegisterOp::Cas(
+                values.intern(&operation.output),
+                values.intern(&operation.input),
+            ))),
+            "write" | "swap" => Ok(effect(RegisterOp::Write(values.intern(&operation.input)))),
             "cas" if self.with_cas => {
                 let (from, to) = self.parse_cas(operation, values)?;
                 match outcome {

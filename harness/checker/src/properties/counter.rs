@@ -18,7 +18,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
 use crate::wording::{OfKey, by_key, of_key, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
 
 /// Checks the bounds of all reads.
 #[derive(Clone, Copy, Debug, Default)]
@@ -73,6 +73,10 @@ impl Checker for Counter {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { initial: Some(self.initial.into()), ..Inputs::default() }
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

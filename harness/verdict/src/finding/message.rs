@@ -55,8 +55,10 @@ pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
         (Part::Text(text) | Part::Node(text), _) => text.clone(),
         (Part::Actor { process, node }, _) => text::actor(*process, node.as_deref(), concurrency),
         (Part::Events { .. } | Part::AtEvent(_), Some(_)) => String::new(),
-        (Part::Events { invoke, complete: Some(complete) }, None) => format!(" (events {invoke}–{complete})"),
-        (Part::Events { invoke, complete: None }, None) => format!(" (event {invoke})"),
+        (Part::Events { invoke, complete: Some(complete) }, None) if complete != invoke => {
+            format!(" (events {invoke}–{complete})")
+        }
+        (Part::Events { invoke, .. }, None) => format!(" (event {invoke})"),
         (Part::AtEvent(index), None) => format!(" (event {index})"),
         (Part::Event(index), _) => format!("event {index}"),
         (Part::Key(Value::String(name)), _) => format!("key {name}: "),

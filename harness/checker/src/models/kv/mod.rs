@@ -6,6 +6,8 @@
 //! value, as in Porcupine's model of a store with appends. nil in a history stands for a missing key. An
 //! append to a missing key creates it. An append to a value that is not a string is illegal.
 //!
+//! `swap` is a put that completes with the value that it has replaced.
+//!
 //! If a `get`, `cas` or `delete` failed with `key-does-not-exist`, the key was missing. If a `cas` failed
 //! with `precondition-failed`, the key did not hold `from`. Other failures show nothing.
 //!
@@ -30,7 +32,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     name: "kv",
     about: "one value a key: get, put, append to a string, cas, delete",
     make: |initial, algorithm| checker(Kv::new(any(initial)), algorithm),
-    fits: |words| words.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write"]),
+    fits: |words| words.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write", "swap"]),
 };
 
 /// `kv-append`.
@@ -184,7 +186,11 @@ impl Model for Kv {
             }
             "get" | "read" | "delete" if found_nothing(operation) => missing(values),
             "get" | "read" => Parsed::Ignored,
-            "put" | "set" | "write" => effect(KvOp::Put(self.datum(&operation.input, values))),
+            "swap" if outcome == Outcome::Ok => Parsed::Required(KvOp::Cas(
+                self.datum(&operation.output, values),
+                self.datum(&operation.input, values),
+            )),
+            "put" | "set" | "write" | "swap" => effect(KvOp::Put(self.datum(&operation.input, values))),
             "append" => match &operation.input {
                 Value::String(text) => effect(KvOp::Append(Text::new(text))),
                 _ => return Err(self.unsupported(operation, "append with a string")),

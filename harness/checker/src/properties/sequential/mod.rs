@@ -27,7 +27,7 @@ use super::{Guarantee, SessionGuarantee};
 use crate::linearizable::{BudgetTracker, Model, Values};
 use crate::models::Register;
 use crate::wording::{describe, listed, of_key};
-use crate::{Budget, Checker, Judgement, Message, Scope, Verdict, View, message};
+use crate::{Budget, Checker, Inputs, Judgement, Message, Scope, Verdict, View, message};
 use search::{Answer, Program, Search};
 
 /// Checks sequential consistency against a model.
@@ -90,6 +90,10 @@ impl<M: Model> Checker for Sequential<M> {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { initial: self.sessions_of.clone(), budget: true, sessions: true }
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

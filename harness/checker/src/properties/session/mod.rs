@@ -40,7 +40,7 @@ mod traces;
 use ordalia_history::Value;
 
 use crate::linearizable::BudgetTracker;
-use crate::{Budget, Checker, Findings, Judgement, Scope, View};
+use crate::{Budget, Checker, Findings, Inputs, Judgement, Scope, View};
 use constraints::constraints;
 use order::judge;
 use traces::Traces;
@@ -106,6 +106,10 @@ impl Checker for SessionGuarantee {
 
     fn scope(&self) -> Scope {
         Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { initial: Some(self.initial.clone()), budget: true, sessions: true }
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

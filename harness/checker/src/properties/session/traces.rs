@@ -104,9 +104,13 @@ impl<'a> Traces<'a> {
             let mut add =
                 |value, wrote| recorded.steps.push(RecordedStep { operation, session, key, value, wrote });
             match (operation.f.as_str(), operation.outcome) {
-                ("read" | "write" | "cas", Outcome::Fail) | ("read", Outcome::Info) => {}
+                ("read" | "write" | "swap" | "cas", Outcome::Fail) | ("read", Outcome::Info) => {}
                 ("read", Outcome::Ok) => add(&operation.output, false),
-                ("write", _) => add(&operation.input, true),
+                ("swap", Outcome::Ok) => {
+                    add(&operation.output, false);
+                    add(&operation.input, true);
+                }
+                ("write" | "swap", _) => add(&operation.input, true),
                 ("cas", outcome) => match operation.input.as_array().map(Vec::as_slice) {
                     Some([from, to]) => {
                         if outcome == Outcome::Ok {
