@@ -3,6 +3,8 @@
 // The lint does not recognise test helpers, which may panic too.
 #![allow(clippy::unwrap_used)]
 
+#[path = "check/files.rs"]
+mod files;
 mod support;
 
 use std::fs;
@@ -99,7 +101,7 @@ fn only_the_checker_for_linearizability_writes_files() {
     for flag in ["--html", "--minimal", "--certificate"] {
         let (status, _, stderr) =
             check(&path, &["--checker", "read-your-writes", flag, "/no/such/folder/file"]);
-        let expected = format!("{flag} needs the checker linearizable, found --checker read-your-writes");
+        let expected = format!("{flag} has no effect: it needs the checker linearizable or isolation");
         assert!(status == 254 && stderr.contains(&expected), "{status}: {stderr}");
     }
     let (status, stdout, _) = check(&path, &["--checker", "read-your-writes,linearizable"]);

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia_checker::Budget;
 use ordalia_plan::{bytes, span};
 use ordalia_transactions::Level;
 
@@ -23,21 +24,24 @@ pub struct CheckArgs {
     /// Initial value of each object: JSON, nil, empty, or x=0 y=0 [default: depends on the model]
     #[arg(long, value_name = "VALUE")]
     pub initial: Option<String>,
+    /// Sum that the balances of a bank must have [default: that of the first read]
+    #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
+    pub total: Option<i64>,
     /// Check only this key; can be repeated
     #[arg(long = "key", value_name = "KEY")]
     pub keys: Vec<String>,
-    /// Algorithm: auto, wgl, or another one that the model has
-    #[arg(long, value_name = "NAME", default_value = "auto")]
-    pub algorithm: String,
+    /// Algorithm: auto, wgl, or another one that the model has [default: auto]
+    #[arg(long, value_name = "NAME")]
+    pub algorithm: Option<String>,
     /// Isolation level of transactions, such as serializable or snapshot-isolation [default: strict-serializable]
     #[arg(long, value_name = "NAME")]
     pub level: Option<Level>,
-    /// Time limit; beyond it the verdict is unknown
-    #[arg(short, long, value_name = "TIME", default_value = "60s", value_parser = span::parse)]
-    pub time_limit: Duration,
-    /// Memory limit; beyond it the verdict is unknown
-    #[arg(long, value_name = "BYTES", default_value = "1GB", value_parser = bytes::parse)]
-    pub memory: u64,
+    /// Time limit; beyond it the verdict is unknown [default: 60s]
+    #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
+    pub time_limit: Option<Duration>,
+    /// Memory limit; beyond it the verdict is unknown [default: 1GB]
+    #[arg(long, value_name = "BYTES", value_parser = bytes::parse)]
+    pub memory: Option<u64>,
     #[command(flatten)]
     pub display: DisplayArgs,
     /// Write an HTML page that shows the violation on a timeline
@@ -51,4 +55,19 @@ pub struct CheckArgs {
     pub minimal: Option<PathBuf>,
     #[command(flatten)]
     pub import: ImportArgs,
+}
+
+impl CheckArgs {
+    /// The name of the algorithm for linearizability.
+    pub fn algorithm(&self) -> &str {
+        self.algorithm.as_deref().unwrap_or("auto")
+    }
+
+    /// The limits of each check.
+    pub fn budget(&self) -> Budget {
+        Budget {
+            time: self.time_limit.unwrap_or(Duration::from_secs(60)),
+            memory_bytes: self.memory.unwrap_or(1_000_000_000),
+        }
+    }
 }

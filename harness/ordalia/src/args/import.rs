@@ -18,7 +18,10 @@ pub struct ImportArgs {
     /// Name that a field has in the file, such as time=t_ns; can be repeated
     #[arg(long = "map", value_name = "FIELD=NAME", value_delimiter = ',', value_parser = field)]
     fields: Vec<(String, String)>,
-    /// Give an operation another name, such as put=write; can be repeated
+    /// Field that does not matter, although it looks like an outcome, a key or a session; can be repeated
+    #[arg(long = "ignore", value_name = "NAME", value_delimiter = ',')]
+    ignored: Vec<String>,
+    /// Give an operation or an outcome another name, such as put=write or busy=fail; can be repeated
     #[arg(long = "rename", value_name = "OLD=NEW", value_delimiter = ',', value_parser = pair)]
     renames: Vec<(String, String)>,
     /// Each value is [key value], or [key from to] for a cas, as Jepsen prints independent keys
@@ -56,6 +59,11 @@ fn field(text: &str) -> Result<(String, String), String> {
 }
 
 impl ImportArgs {
+    /// Whether this value of `--memory` allows a larger history than usual.
+    pub fn raises_limit(memory: u64) -> bool {
+        memory > HISTORY_BYTES
+    }
+
     /// The settings of the reader. `memory` is the value of `--memory`.
     pub fn import(&self, memory: u64) -> Import {
         use ordalia_history::Format::{Cobra, Csv, Dbcop, Edn, Jepsen, Jsonl, Plume, Porcupine};
@@ -65,6 +73,7 @@ impl ImportArgs {
                 .map(|at| [Jsonl, Edn, Porcupine, Jepsen, Csv, Plume, Dbcop, Cobra][at]),
             keys: if self.plain_keys { Keys::Plain } else { Keys::Tagged },
             fields: self.fields.clone(),
+            ignored: self.ignored.clone(),
             renames: self.renames.clone(),
             fold_case: true,
             coerce: self.coerce,

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_history::edn::Keys;
-use ordalia_history::{Event, EventType, Format, Import, Recorded, Sink, edn, jsonl};
+use ordalia_history::{Event, EventType, Format, Import, Recorded, Setting, Sink, edn, jsonl};
 use ordalia_verdict::text::many;
 
 use crate::args::{ConvertArgs, Written};
@@ -16,7 +16,16 @@ use crate::streams::{note, stdout};
 pub fn convert(args: &ConvertArgs) -> Outcome {
     let written = args.to.map_or_else(|| by_name(&args.output), Ok)?;
     let import = Import { fold_case: false, ..args.import.import(0) };
-    let (recorded, keys) = (super::check::input::recorded(&args.input, &import)?, import.keys);
+    let (mut recorded, keys) = (super::check::input::recorded(&args.input, &import)?, import.keys);
+    // That flag also says how EDN is written.
+    recorded.reading.idle.retain(|setting| *setting != Setting::PlainKeys || written != Written::Edn);
+    super::check::for_reading(&recorded.reading)?;
+    if !recorded.reading.ignored.is_empty() {
+        note!(
+            "ordalia: fields ignored: {}",
+            Vec::from_iter(recorded.reading.ignored.iter().cloned()).join(", ")
+        );
+    }
     if written == Written::Jsonl {
         warn_about_nil_reads(&recorded);
     }

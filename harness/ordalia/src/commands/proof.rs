@@ -1,5 +1,6 @@
 //! The files that prove a verdict: the certificate, and the minimal failing history.
 
+use std::collections::HashMap;
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::Path;
@@ -9,7 +10,7 @@ use ordalia_checker::certificate::Refusal;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Shrunk};
 use ordalia_checker::{Budget, Certificate, History, Verdict};
 use ordalia_history::edn::Keys;
-use ordalia_history::{Event, Value, edn, jsonl};
+use ordalia_history::{Event, EventType, Value, edn, jsonl};
 use ordalia_verdict::text::many;
 
 use crate::streams::note;
@@ -81,12 +82,30 @@ impl CheckedHistory<'_> {
     }
 
     fn write_minimal(&self, path: &Path, shrunk: &Shrunk) -> anyhow::Result<()> {
-        let events = shrunk.shown().events(&self.history.operations);
+        let mut events = shrunk.shown().events(&self.history.operations);
+        restore_process_order(&mut events);
         written(path, |out| events.iter().try_for_each(|event| write_event(path, out, event)))?;
         let few = &shrunk.shown().operations;
         let kind = if shrunk.shown().sound { "prove the failure" } else { "illustrate the failure" };
         note!("ordalia: {} in {} {kind}", many(few.len(), "operation"), path.display());
         Ok(())
+    }
+}
+
+/// Equal times may have put an invocation before the completion of its process's last operation. A file cannot have that.
+fn restore_process_order(events: &mut [Event]) {
+    let mut is_open = HashMap::new();
+    for at in 0..events.len() {
+        let (process, is_invocation) = (events[at].process, events[at].kind == EventType::Invoke);
+        let is_completion = |event: &Event| event.process == process && event.kind != EventType::Invoke;
+        if is_invocation
+            && is_open.get(&process) == Some(&true)
+            && let Some(distance) = events[at..].iter().position(is_completion)
+        {
+            events[at..=at + distance].rotate_right(1);
+        }
+        is_open.insert(process, events[at].kind == EventType::Invoke);
+        events[at].index = at as u64;
     }
 }
 

@@ -10,17 +10,18 @@ use std::fmt;
 use std::io::Write;
 
 use anyhow::{Context, anyhow};
-use ordalia_checker::certificate::{Proved, Refusal};
-use ordalia_checker::{Certificate, Verdict};
+use ordalia_checker::certificate::{Fingerprint, Proved, Refusal};
+use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
 use ordalia_record::read_text;
 use ordalia_transactions::{Level, Order, Transactions};
 use ordalia_verdict::text::{many, shorten};
 
 use super::check::input::{self, Input};
-use super::check::{self, transactions};
+use super::check::ties::untie;
+use super::check::{self, transactions, writes};
 use crate::args::VerifyArgs;
-use crate::exit::Outcome;
+use crate::exit::{Failure, Outcome};
 use crate::streams::{note, stdout};
 
 /// Verifies a certificate.
@@ -31,11 +32,18 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
     let has_level =
         args.level.is_some() || serde_json::from_str::<ordalia_transactions::Certificate>(&text).is_ok();
     let as_transactions = args.model.as_deref().map_or(has_level, transactions::is_model);
-    let recorded =
+    if args.level.is_some() && !as_transactions {
+        return Err(Failure::usage("--level has no effect: it needs the model list-append or rw-register"));
+    }
+    let mut recorded =
         match input::read(&args.history, &args.import.import(0), Some(as_transactions), initial.as_ref())? {
-            Input::Transactions(history, format) => {
-                let level = transactions::level_in(format, args.level);
+            Input::Transactions(history, source) => {
+                let level = transactions::level_in(source.format, args.level);
                 let verdict = of_transactions(&text, &history, level).with_context(named)?;
+                if verdict == Verdict::Valid && level.1 == Order::Session && !history.has_sessions {
+                    note!("ordalia: there are no sessions, so {level} is not proved");
+                    return Ok(Some(Verdict::Unknown));
+                }
                 if verdict == Verdict::Valid
                     && args.level.is_some()
                     && level.1 == Order::RealTime
@@ -49,8 +57,12 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
             Input::Events(recorded) => recorded,
         };
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
-    let (history, _) = input::history(&args.history, recorded, initial.as_ref())?;
+    let mut history = input::history(&args.history, &mut recorded, initial.as_ref())?;
     let model = check::model(args.model.as_deref(), &history.operations)?;
+    if writes::MODELS.contains(&model.as_str()) {
+        writes::interpret(&args.history, &mut history, initial.as_ref(), &mut recorded)?;
+    }
+    let history = as_checked(history, &certificate, input::has_ties(&args.history));
     let checker = check::make(&model, initial.as_ref(), "auto")?;
     let expected = Specification::new(&model, initial.as_ref());
     let found = Specification::new(&certificate.model, certificate.initial.as_ref());
@@ -68,6 +80,20 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
         proved => proved.with_context(named)?,
     };
     Ok(Some(print(&proved, &certificate, &expected)?))
+}
+
+/// The history in the order that a certificate must be about. A violation must not rest on the order of events with equal
+/// times, and a legal order must respect that of each process.
+fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> History {
+    match has_ties.then(|| untie(&history)).flatten() {
+        Some(untied) if certificate.violation.is_some() => untied.history,
+        Some(untied)
+            if untied.loosened.is_none() && certificate.history != Fingerprint::of(&history.operations) =>
+        {
+            untied.history
+        }
+        _ => history,
+    }
 }
 
 fn of_transactions(text: &str, history: &Transactions, level: Level) -> anyhow::Result<Verdict> {

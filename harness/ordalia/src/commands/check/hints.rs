@@ -21,17 +21,17 @@ pub fn of(history: &History, model: &str, initial: Option<&Value>) -> Vec<String
             .is_ok_and(|checker| checker.check(history, &budget).valid == Verdict::Valid)
     };
     let mut hints = Vec::new();
-    let mut events = history.events.clone();
-    events.iter_mut().for_each(|event| event.key.iter_mut().chain([&mut event.value]).for_each(coerce));
-    let changed = history
-        .events
-        .iter()
-        .zip(&events)
-        .find(|(old, new)| old != new)
-        .map(|(old, _)| old.value.to_string());
-    if let Some(example) =
-        changed.filter(|_| History::new(events).is_ok_and(|coerced| is_valid(&coerced, initial)))
-    {
+    let (mut coerced, mut changed) =
+        (History { events: Vec::new(), operations: history.operations.clone() }, None);
+    for (one, old) in coerced.operations.iter_mut().zip(&history.operations) {
+        let values = [(&mut one.input, &old.input), (&mut one.output, &old.output)];
+        for (value, old) in one.key.iter_mut().zip(&old.key).chain(values) {
+            if coerce(value) {
+                changed.get_or_insert(old);
+            }
+        }
+    }
+    if let Some(example) = changed.filter(|_| is_valid(&coerced, initial)) {
         hints.push(format!("hint: a number was written and its text was read, or the reverse, as in {example}; it is valid with --coerce"));
     } else if let Some(value) =
         unwritten(history).filter(|value| initial.is_none() && is_valid(history, Some(value)))

@@ -4,11 +4,12 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use ordalia_checker::History;
-use ordalia_history::{Event, Format, Import, ReadError, Recorded, Streamed, Value, too_large};
+use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Streamed, Value, too_large};
 use ordalia_record::type_processes;
-use ordalia_transactions::{Builder, Transactions};
-use ordalia_verdict::text::many;
+use ordalia_transactions::{Assumptions, Builder, Transactions};
+use ordalia_verdict::text::{many, value};
 
+use super::flags;
 use crate::exit::Failure;
 use crate::streams::note;
 
@@ -16,7 +17,8 @@ use crate::streams::note;
 const LOOKED_AT: usize = 200;
 
 pub enum Input {
-    Transactions(Box<Transactions>, Format),
+    /// The transactions, and all that is known about their file apart from its events.
+    Transactions(Box<Transactions>, Recorded),
     Events(Recorded),
 }
 
@@ -30,7 +32,11 @@ fn is_of_elle(event: &Event) -> bool {
 }
 
 fn failure(error: ReadError) -> Failure {
-    if matches!(error, ReadError::Foreign { .. }) { Failure::usage(error.to_string()) } else { error.into() }
+    if matches!(error, ReadError::Foreign { .. } | ReadError::Ambiguous { .. }) {
+        Failure::usage(error.to_string())
+    } else {
+        error.into()
+    }
 }
 
 fn tell(file: &Path, recorded: &Recorded) {
@@ -38,6 +44,30 @@ fn tell(file: &Path, recorded: &Recorded) {
     if recorded.torn_tail {
         note!("ordalia: the last line of {} is incomplete and is ignored", file.display());
     }
+}
+
+/// Prints something about the way in which a file is read, and keeps it for the JSON output.
+pub fn notice(source: &mut Recorded, text: impl Into<String>) {
+    let text = text.into();
+    note!("ordalia: {text}");
+    source.notices.push(text);
+}
+
+/// Whether events with equal times may have happened in any order. The history of a run has them in their true order.
+pub fn has_ties(file: &Path) -> bool {
+    ![file.with_file_name("run.json"), file.join("run.json")].iter().any(|run| run.is_file())
+}
+
+/// For checks that depend on sessions.
+///
+/// # Errors
+/// An unused field may have the sessions.
+pub fn demand_plain_sessions(source: &Recorded) -> Result<(), Failure> {
+    source.reading.session_candidate.as_ref().map_or(Ok(()), |name| {
+        Err(Failure::usage(format!(
+            "the unused field {name} looks like a session, and the verdict depends on sessions; use --map process={name}, or --ignore {name}"
+        )))
+    })
 }
 
 /// Reads all events, and prints what was repaired or ignored.
@@ -55,7 +85,12 @@ pub fn read(
     as_transactions: Option<bool>,
     initial: Option<&Value>,
 ) -> Result<Input, Failure> {
-    let builder = || Builder::starting_at(initial.cloned().unwrap_or_default());
+    let builder = || {
+        Builder::assuming(Assumptions {
+            initial: initial.cloned().unwrap_or_default(),
+            ties_are_concurrent: has_ties(file),
+        })
+    };
     // A pipe could not be read again.
     if as_transactions != Some(false)
         && (file.is_file() || file.is_dir())
@@ -64,9 +99,11 @@ pub fn read(
         return Ok(input);
     }
     let mut recorded = recorded(file, import)?;
+    flags::for_reading(&recorded.reading)?;
     if recorded.split_evident_keys() {
-        note!(
-            "ordalia: each value begins with a key, so the keys are checked independently, as with --plain-keys"
+        notice(
+            &mut recorded,
+            "each value begins with a key, so the keys are checked independently, as with --plain-keys",
         );
     }
     if !as_transactions.unwrap_or_else(|| {
@@ -77,7 +114,14 @@ pub fn read(
     let history = builder()
         .finish_with(&recorded.events)
         .map_err(|(event, why)| anyhow!("{}: {why}", recorded.lines.place(file, event)))?;
-    Ok(Input::Transactions(Box::new(history), recorded.format))
+    recorded.events = Vec::new();
+    Ok(transactions(history, recorded))
+}
+
+fn transactions(mut history: Transactions, mut source: Recorded) -> Input {
+    (history.numbering, history.has_sessions) = (source.numbering.clone(), !source.reading.lacks_processes);
+    source.reading.drop_records(Dropped::NoTransaction, history.ignored / source.events_per_record());
+    Input::Transactions(Box::new(history), source)
 }
 
 /// Reads transactions without keeping their events, which take fifty times the memory. `None` if the file has none, or if
@@ -102,19 +146,16 @@ fn streamed(
     match read {
         Ok(recorded) if is_certain && !recorded.has_whole_operations => {
             tell(file, &recorded);
-            Ok(Some(Input::Transactions(Box::new(builder.finish()), recorded.format)))
+            flags::for_reading(&recorded.reading)?;
+            Ok(Some(transactions(builder.finish(), recorded)))
         }
         Err(error) if builder.bytes() > most / 10 => Err(failure(error)),
         _ => Ok(None),
     }
 }
 
-/// Pairs the events. Also returns the number of reads whose result counts as unknown.
-pub fn history(
-    file: &Path,
-    mut recorded: Recorded,
-    initial: Option<&Value>,
-) -> Result<(History, usize), Failure> {
+/// Takes the events out of a file, and pairs them.
+pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) -> Result<History, Failure> {
     let initial = initial.unwrap_or(&Value::Null);
     let unknown_reads = recorded.forget_unknown_reads(initial);
     if unknown_reads > 0 {
@@ -123,7 +164,25 @@ pub fn history(
             many(unknown_reads, "read")
         );
     }
-    let history =
-        History::new(recorded.events).map_err(|error| anyhow!(recorded.lines.explain(file, &error)))?;
-    Ok((history, unknown_reads))
+    let mut history = History::new(std::mem::take(&mut recorded.events)).map_err(|error| {
+        anyhow!("{}: {}", recorded.lines.place(file, error.index()), error.renumbered(&recorded.numbering))
+    })?;
+    for operation in history.operations.iter_mut().filter(|one| one.outcome == Outcome::Ok) {
+        let Some(completion) = operation.complete_index.and_then(|index| history.events.get(index as usize))
+        else {
+            continue;
+        };
+        let Some(found) = &completion.key else { continue };
+        let key = operation.key.get_or_insert_with(|| found.clone());
+        if key != found {
+            let place = recorded.lines.place(file, completion.index);
+            return Err(anyhow!(
+                "{place}: expected the key {} of the invocation, found {}",
+                value(key),
+                value(found)
+            )
+            .into());
+        }
+    }
+    Ok(history)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Dropped, Operation, Recorded, Value};
 
 use crate::exit::Failure;
 
@@ -13,14 +13,17 @@ const NAMED: usize = 8;
 ///
 /// # Errors
 /// The history does not have one of the keys.
-pub fn keep(operations: &mut Vec<Operation>, keys: &[String]) -> Result<(), Failure> {
+pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recorded) -> Result<(), Failure> {
     if keys.is_empty() {
         return Ok(());
     }
     if let Some(absent) = keys.iter().find(|key| !operations.iter().any(|one| is(one.key.as_ref(), key))) {
         return Err(Failure::usage(format!("--key: {}", unknown_key(absent, operations))));
     }
-    operations.retain(|operation| keys.iter().any(|key| is(operation.key.as_ref(), key)));
+    let others = operations.extract_if(.., |one| !keys.iter().any(|key| is(one.key.as_ref(), key)));
+    let events: u64 =
+        others.filter(Operation::is_client).map(|one| 1 + u64::from(one.complete_index.is_some())).sum();
+    source.reading.drop_records(Dropped::OtherKey, events / source.events_per_record());
     Ok(())
 }
 

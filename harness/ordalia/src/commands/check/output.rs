@@ -7,6 +7,7 @@ use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_verdict::text::{abridge, many, one_line};
 use serde_json::{Map, Value};
 
+use super::flags::has_proofs;
 use super::properties::LINEARIZABLE;
 use crate::args::CheckArgs;
 use crate::streams::stdout;
@@ -145,6 +146,7 @@ fn mention(operation: &Map<String, Value>) -> Option<String> {
 fn events(operation: &Map<String, Value>) -> Option<String> {
     let invoke = number(operation, "invoke_index")?;
     Some(match number(operation, "complete_index") {
+        Some(complete) if complete == invoke => format!("event {invoke}"),
         Some(complete) => format!("events {invoke}–{complete}"),
         None => format!("event {invoke}, never completed"),
     })
@@ -177,8 +179,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
     let mut hints = Vec::new();
     match judgement.valid {
         Verdict::Invalid => {
-            // The model barrier has no shrinking and no certificates.
-            let proofs = string(&judgement.details, "model") != Some("barrier");
+            let proofs = has_proofs(string(&judgement.details, "model"));
             let more = [
                 (args.html.is_none(), "--html FILE writes a page that shows it"),
                 (proofs && args.minimal.is_none(), "--minimal FILE writes a minimal failing history"),
@@ -198,7 +199,7 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
         }
         Verdict::Unknown if number(&judgement.details, "unknown_key_count").is_some_and(|keys| keys > 0) => {
             let mut more = vec!["try a higher --memory or --time-limit"];
-            if args.algorithm != "auto" {
+            if args.algorithm() != "auto" {
                 more.push("--algorithm auto is often faster");
             }
             if number(&judgement.details, "keys_checked").is_some_and(|keys| keys > 1) {

@@ -1,19 +1,23 @@
 //! The properties other than linearizability that `--checker` selects.
 
+use std::collections::BTreeMap;
+
 use ordalia_checker::linearizable::Progress;
+use ordalia_checker::properties::Bank;
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Recorded, Value};
 use ordalia_plan::unknown;
 
-use super::output;
 use crate::Catalog;
 use crate::args::CheckArgs;
-use crate::commands::verdict::print_json;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Failure;
 use crate::streams::note;
 
 /// The only checker with models and algorithms.
 pub const LINEARIZABLE: &str = "linearizable";
+
+/// The only checker with a total.
+pub const BANK: &str = "bank";
 
 /// Whether linearizability is to be checked.
 pub fn with_linearizable(args: &CheckArgs) -> bool {
@@ -22,7 +26,7 @@ pub fn with_linearizable(args: &CheckArgs) -> bool {
 
 /// The checkers that never ask when an operation began.
 const TIMELESS: [&str; 8] = [
-    "bank",
+    BANK,
     "long-fork",
     "unique-ids",
     "sequential",
@@ -48,26 +52,6 @@ pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Resu
     Ok(())
 }
 
-/// Checks that the selected checkers can write the requested files.
-///
-/// # Errors
-/// They cannot.
-pub fn check_files(args: &CheckArgs) -> Result<(), Failure> {
-    let files = [
-        ("--html", args.html.is_some()),
-        ("--minimal", args.minimal.is_some()),
-        ("--certificate", args.certificate.is_some()),
-        ("--algorithm", args.algorithm != "auto"),
-    ];
-    match files.iter().find(|(_, asked)| *asked) {
-        Some((flag, _)) if !with_linearizable(args) => Err(Failure::usage(format!(
-            "{flag} needs the checker {LINEARIZABLE}, found --checker {}",
-            args.checkers.join(",")
-        ))),
-        _ => Ok(()),
-    }
-}
-
 /// The selected checkers, without linearizability.
 ///
 /// # Errors
@@ -81,19 +65,22 @@ pub fn named(
     let make = |name: &String| {
         let info = catalog.checkers().find(|checker| checker.name == name);
         let info = info.ok_or_else(|| Failure::usage(unknown("checker", name, names())))?;
-        Ok((info.make)(initial.unwrap_or(&Value::Null)))
+        Ok(match args.total {
+            total @ Some(_) if name == BANK => Box::new(Bank { total, ..Bank::default() }),
+            _ => (info.make)(initial.unwrap_or(&Value::Null)),
+        })
     };
     args.checkers.iter().filter(|name| *name != LINEARIZABLE).map(make).collect()
 }
 
-/// Runs the checkers and adds their judgements to the verdict. After an interrupt these are unknown.
-pub fn add(
+/// Runs the checkers. After an interrupt their judgements are unknown.
+pub fn judge(
     checkers: &[Box<dyn Checker>],
     budget: &Budget,
     history: &History,
     progress: &Progress,
-    verdict: &mut TestVerdict,
-) {
+) -> TestVerdict {
+    let mut verdict = TestVerdict { valid: Verdict::Valid, ..TestVerdict::compose(BTreeMap::new()) };
     for checker in checkers {
         let judgement = if progress.is_interrupted() {
             let mut judgement = Judgement::new(Verdict::Unknown);
@@ -104,23 +91,5 @@ pub fn add(
         };
         verdict.add(checker.name(), judgement);
     }
-}
-
-/// Checks the history with these checkers only.
-pub fn check(
-    checkers: &[Box<dyn Checker>],
-    args: &CheckArgs,
-    history: &History,
-    unknown_reads: usize,
-) -> Outcome {
-    let mut verdict = TestVerdict::reach(checkers, history, &super::budget(args));
-    if unknown_reads > 0 {
-        verdict.checkers.values_mut().for_each(|judgement| judgement.detail("unknown_reads", unknown_reads));
-    }
-    if args.display.json {
-        print_json(&verdict)?;
-    } else {
-        output::print(&verdict, args)?;
-    }
-    Ok(Some(verdict.valid))
+    verdict
 }

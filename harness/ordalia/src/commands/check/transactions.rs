@@ -5,14 +5,16 @@ use std::path::Path;
 use std::time::Instant;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_history::{EventType, Format, Value};
+use ordalia_history::{EventType, Format, Recorded, Value};
 use ordalia_transactions::{Analysis, Example, Isolation, Level, Order, Transactions};
-use ordalia_verdict::text::{abridge, many};
+use ordalia_verdict::text::{abridge, count, many};
 use serde::Deserialize;
 
+use super::renumber::renumber;
+use super::{account, input};
 use crate::args::CheckArgs;
 use crate::commands::proof::{write_event, written};
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
 /// The models of transactions. One checker judges both, and their mix.
@@ -39,27 +41,18 @@ pub fn level_in(format: Format, given: Option<Level>) -> Level {
     meant
 }
 
-pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcome {
-    if args.initial.as_ref().is_some_and(|each| each.contains(['=', '{']))
-        || !args.keys.is_empty()
-        || args.algorithm != "auto"
-        || args.checkers.iter().any(|name| name != Isolation::NAME)
-    {
-        return Err(Failure::usage(
-            "an --initial for each key, --key, --algorithm and other checkers do not apply to isolation levels; see --model multi-register",
-        ));
-    }
-    if args.model.as_deref() != Some(history.model()) {
+pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Outcome {
+    if args.model.is_none() {
         note!(
             "ordalia: using the model {}, because of the micro-operations of its transactions",
             history.model()
         );
     }
-    if history.ignored > 0 {
-        note!("ordalia: ignored, because they are no transactions: {}", many(history.ignored, "operation"));
+    let (level, begun) = (level_in(source.format, args.level), Instant::now());
+    if level.1 == Order::Session || level.1 == Order::RealTime && !history.has_invocations {
+        input::demand_plain_sessions(source)?;
     }
-    let (level, begun) = (level_in(format, args.level), Instant::now());
-    let analysis = Analysis::of(history, level, &super::budget(args));
+    let analysis = Analysis::of(history, level, &args.budget());
     let mut judgement = analysis.judgement();
     judgement.detail("seconds", begun.elapsed().as_secs_f64());
     if level.1 == Order::RealTime && !history.has_invocations {
@@ -77,10 +70,12 @@ pub fn check(args: &CheckArgs, history: &Transactions, format: Format) -> Outcom
         note!("ordalia: hint: if all keys have a value at first, name it, as in --initial 0");
     }
     write_files(args, &analysis, &judgement)?;
+    renumber(&mut judgement, &source.numbering);
     if args.display.json {
-        print_json(&judgement)?
+        account::print_json(json(&judgement)?, source)?;
     } else {
-        print(&judgement)?
+        print(&judgement)?;
+        account::print(source)?;
     }
     Ok(Some(judgement.valid))
 }
@@ -120,22 +115,23 @@ fn write_files(args: &CheckArgs, analysis: &Analysis<'_>, judgement: &Judgement)
 }
 
 /// The usual verdict, with the main results at the top too.
-fn print_json(judgement: &Judgement) -> anyhow::Result<()> {
+fn json(judgement: &Judgement) -> anyhow::Result<Value> {
     let mut json =
         serde_json::to_value(TestVerdict::compose([(Isolation::NAME.to_owned(), judgement.clone())].into()))?;
-    ["anomalies", "holds", "violated"]
+    ["anomalies", "holds", "violated", "transactions", "committed"]
         .into_iter()
         .for_each(|name| json[name] = judgement.details[name].clone());
-    Ok(writeln!(stdout(), "{json:#}")?)
+    Ok(json)
 }
 
 fn print(judgement: &Judgement) -> anyhow::Result<()> {
     let (mut out, details) = (stdout(), &judgement.details);
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     let transactions = many(details["transactions"].as_u64().unwrap_or(0), "transaction");
+    let committed = count(details["committed"].as_u64().unwrap_or(0));
     writeln!(
         out,
-        "{}: {}, {}, {transactions}\n",
+        "{}: {}, {}, {transactions}, {committed} committed\n",
         judgement.valid,
         text(&details["level"]),
         text(&details["model"])

@@ -1,0 +1,133 @@
+//! Says how a file was read: the fields that were used and ignored, and the records that were dropped.
+
+use std::collections::BTreeMap;
+use std::io::Write;
+
+use ordalia_history::{Dropped, NumberedBy, Operation, Outcome, Recorded};
+use ordalia_verdict::text::{abridge, count, many, one_line};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::streams::stdout;
+
+/// The most characters of a list of fields.
+const LISTED: usize = 400;
+
+/// The member `input` of the JSON output.
+#[derive(Serialize)]
+struct Account<'a> {
+    records: u64,
+    dropped: u64,
+    dropped_by_reason: BTreeMap<&'static str, u64>,
+    /// The name of each field in the file, with its meaning.
+    fields_used: &'a BTreeMap<String, &'static str>,
+    fields_ignored: Vec<&'a str>,
+    /// The number of operations that are taken for ok because they have returned.
+    assumed_ok: u64,
+    numbered_by: &'static str,
+    notices: &'a [String],
+}
+
+/// How the operations of clients have ended.
+#[derive(Clone, Copy, Default, Serialize)]
+pub struct Outcomes {
+    ok: u64,
+    fail: u64,
+    info: u64,
+}
+
+impl Outcomes {
+    /// Counts the outcomes of the clients' operations.
+    pub fn of(operations: &[Operation]) -> Self {
+        let mut outcomes = Self::default();
+        for operation in operations.iter().filter(|one| one.is_client()) {
+            *match operation.outcome {
+                Outcome::Ok => &mut outcomes.ok,
+                Outcome::Fail => &mut outcomes.fail,
+                Outcome::Info => &mut outcomes.info,
+            } += 1;
+        }
+        outcomes
+    }
+
+    /// Prints them in one line.
+    pub fn print(self) -> anyhow::Result<()> {
+        let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);
+        Ok(writeln!(stdout(), "operations: {ok} ok, {fail} failed, {info} with an unknown outcome")?)
+    }
+}
+
+/// The name of a reason in JSON, and its words after a number of records.
+fn reason(why: Dropped) -> (&'static str, &'static str) {
+    match why {
+        Dropped::Torn => ("torn", "incomplete"),
+        Dropped::NoOperation => ("no_operation", "without an operation"),
+        Dropped::Nemesis => ("nemesis", "of the nemesis"),
+        Dropped::NoClient => ("no_client", "of nodes and services"),
+        Dropped::NoTransaction => ("no_transaction", "without a transaction"),
+        Dropped::OtherKey => ("other_key", "on other keys"),
+        Dropped::NilRead => ("nil_read", "with a read of nil"),
+    }
+}
+
+/// The name of a numbering in JSON, and its words.
+fn numbering(by: NumberedBy) -> (&'static str, &'static str) {
+    match by {
+        NumberedBy::Index => ("index", "their index"),
+        NumberedBy::Line => ("line", "their line"),
+        NumberedBy::Position => ("position", "their position in the file, from 0"),
+    }
+}
+
+/// Prints a verdict as JSON, with the account as its member `input`.
+pub fn print_json(mut verdict: Value, source: &Recorded) -> anyhow::Result<()> {
+    let reading = &source.reading;
+    verdict["input"] = serde_json::to_value(Account {
+        records: reading.records,
+        dropped: reading.dropped.values().sum(),
+        dropped_by_reason: reading.dropped.iter().map(|(why, count)| (reason(*why).0, *count)).collect(),
+        fields_used: &reading.used,
+        fields_ignored: reading.ignored.iter().map(String::as_str).collect(),
+        assumed_ok: reading.assumed_ok,
+        numbered_by: numbering(source.numbering.by).0,
+        notices: &source.notices,
+    })?;
+    Ok(writeln!(stdout(), "{verdict:#}")?)
+}
+
+/// Prints the account as text.
+pub fn print(source: &Recorded) -> anyhow::Result<()> {
+    let (mut out, reading) = (stdout(), &source.reading);
+    let reasons =
+        reading.dropped.iter().map(|(why, records)| format!("{} {}", count(*records), reason(*why).1));
+    let reasons =
+        Some(listed(reasons)).filter(|_| !reading.dropped.is_empty()).map(|reasons| format!(" ({reasons})"));
+    writeln!(
+        out,
+        "\nread {}, dropped {}{}; events are numbered by {}",
+        many(reading.records, "record"),
+        count(reading.dropped.values().sum()),
+        reasons.unwrap_or_default(),
+        numbering(source.numbering.by).1
+    )?;
+    if !reading.used.is_empty() {
+        let used = |(theirs, ours): (&String, &&str)| {
+            if theirs == ours { theirs.clone() } else { format!("{theirs} (as {ours})") }
+        };
+        writeln!(out, "fields used: {}", listed(reading.used.iter().map(used)))?;
+        writeln!(out, "fields ignored: {}", listed(reading.ignored.iter().cloned()))?;
+    }
+    if reading.assumed_ok > 0 {
+        writeln!(
+            out,
+            "taken for ok, because no field has an outcome: {}",
+            many(reading.assumed_ok, "operation")
+        )?;
+    }
+    Ok(())
+}
+
+fn listed(items: impl Iterator<Item = String>) -> String {
+    let items: Vec<String> = items.collect();
+    if items.is_empty() { "none".to_owned() } else { abridge(&one_line(&items.join(", ")), LISTED) }
+}

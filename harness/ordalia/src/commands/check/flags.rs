@@ -1,0 +1,187 @@
+//! A flag that has no effect is an error.
+//!
+//! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::of`] names all fields of
+//! the arguments, so a new flag does not compile before it is listed there.
+
+use ordalia_checker::{Checker, Inputs};
+use ordalia_history::{Format, Reading, Setting, Value};
+use ordalia_transactions::{Isolation, Transactions};
+
+use super::properties::{BANK, with_linearizable};
+use crate::args::{CheckArgs, ImportArgs};
+use crate::exit::Failure;
+
+/// A flag that only some checkers use.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Flag {
+    Model,
+    Initial,
+    Total,
+    Key,
+    Algorithm,
+    Level,
+    TimeLimit,
+    Memory,
+    Html,
+    Certificate,
+    Minimal,
+}
+
+impl Flag {
+    /// Its name, and what it needs to have an effect.
+    fn describe(self) -> (&'static str, &'static str) {
+        const WITH_PROOFS: &str = "the checker linearizable or isolation, and another model than barrier";
+        match self {
+            Self::Model => ("--model", "the checker linearizable, or transactions of that model"),
+            Self::Initial => {
+                ("--initial", "objects that can begin with that value (for a bank, use --total)")
+            }
+            Self::Total => ("--total", "the checker bank"),
+            Self::Key => ("--key", "operations on single objects"),
+            Self::Algorithm => ("--algorithm", "the checker linearizable"),
+            Self::Level => ("--level", "the checker isolation"),
+            Self::TimeLimit => ("--time-limit", "a checker that searches"),
+            Self::Memory => ("--memory", "a checker that searches"),
+            Self::Html => ("--html", "the checker linearizable or isolation"),
+            Self::Certificate => ("--certificate", WITH_PROOFS),
+            Self::Minimal => ("--minimal", WITH_PROOFS),
+        }
+    }
+}
+
+/// The flags that were given, and that no checker has claimed yet.
+struct Unclaimed(Vec<Flag>);
+
+impl Unclaimed {
+    fn of(args: &CheckArgs) -> Self {
+        // The reader accounts for `import`. The other fields without a name here apply to every check.
+        let CheckArgs {
+            file: _,
+            checkers: _,
+            display: _,
+            import: _,
+            model,
+            initial,
+            total,
+            keys,
+            algorithm,
+            level,
+            time_limit,
+            memory,
+            html,
+            certificate,
+            minimal,
+        } = args;
+        let given = [
+            (Flag::Model, model.is_some()),
+            (Flag::Initial, initial.is_some()),
+            (Flag::Total, total.is_some()),
+            (Flag::Key, !keys.is_empty()),
+            (Flag::Algorithm, algorithm.is_some()),
+            (Flag::Level, level.is_some()),
+            (Flag::TimeLimit, time_limit.is_some()),
+            (Flag::Memory, memory.is_some_and(|bytes| !ImportArgs::raises_limit(bytes))),
+            (Flag::Html, html.is_some()),
+            (Flag::Certificate, certificate.is_some()),
+            (Flag::Minimal, minimal.is_some()),
+        ];
+        Self(given.into_iter().filter_map(|(flag, is_given)| is_given.then_some(flag)).collect())
+    }
+
+    fn claim_if(&mut self, is_used: bool, flags: &[Flag]) {
+        self.0.retain(|flag| !(is_used && flags.contains(flag)));
+    }
+
+    /// `found` describes what is checked.
+    fn refuse(self, found: &str) -> Result<(), Failure> {
+        let Some((name, needs)) = self.0.first().map(|flag| flag.describe()) else { return Ok(()) };
+        Err(Failure::usage(format!("{name} has no effect: it needs {needs}, found {found}")))
+    }
+}
+
+/// Checks the flags for a history of objects. `others` are the checkers besides linearizability, and `model` is the model of
+/// that one, as soon as it is known.
+///
+/// # Errors
+/// A flag has no effect.
+pub fn for_objects(
+    args: &CheckArgs,
+    model: Option<&str>,
+    others: &[Box<dyn Checker>],
+    initial: Option<&Value>,
+) -> Result<(), Failure> {
+    use Flag::*;
+    let (mut flags, is_linearizable) = (Unclaimed::of(args), with_linearizable(args));
+    flags.claim_if(true, &[Key]);
+    // Each model refuses an initial value and an algorithm that it does not have.
+    flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory, Html]);
+    flags.claim_if(is_linearizable && has_proofs(model), &[Certificate, Minimal]);
+    for checker in others {
+        let Inputs { initial: used, budget, sessions: _ } = checker.inputs();
+        flags.claim_if(used.as_ref() == initial, &[Initial]);
+        flags.claim_if(budget, &[TimeLimit, Memory]);
+        flags.claim_if(checker.name() == BANK, &[Total]);
+    }
+    flags.refuse(&match model {
+        Some(model) if others.is_empty() => format!("the model {model}"),
+        _ if args.checkers.is_empty() => "the checker linearizable".to_owned(),
+        _ => format!("--checker {}", args.checkers.join(",")),
+    })
+}
+
+/// Whether failures of a model can be shrunk and certified.
+pub fn has_proofs(model: Option<&str>) -> bool {
+    model != Some("barrier")
+}
+
+/// Checks the flags for a history of transactions.
+///
+/// # Errors
+/// A flag has no effect, or another checker is selected too.
+pub fn for_transactions(
+    args: &CheckArgs,
+    history: &Transactions,
+    format: Format,
+    initial: Option<&Value>,
+) -> Result<(), Failure> {
+    use Flag::*;
+    if let Some(other) = args.checkers.iter().find(|name| *name != Isolation::NAME) {
+        return Err(Failure::usage(format!("--checker {other} cannot be combined with an isolation level")));
+    }
+    if initial.is_some_and(Value::is_object) {
+        return Err(Failure::usage(
+            "an --initial for each key does not apply to isolation levels; see --model multi-register",
+        ));
+    }
+    let (mut flags, has_lists) = (Unclaimed::of(args), history.model() == "list-append");
+    flags.claim_if(true, &[Level, TimeLimit, Memory, Html, Certificate, Minimal]);
+    // A history in which only nil was read is of both models.
+    let is_of_both = has_lists == history.has_registers();
+    flags.claim_if(is_of_both || args.model.as_deref() == Some(history.model()), &[Model]);
+    // These formats define their initial value themselves.
+    let has_registers = (history.has_registers() || !has_lists) && !format.has_only_sessions();
+    flags.claim_if(has_registers || initial == Some(&Value::Null), &[Initial]);
+    flags.refuse(&format!("transactions of the model {}", history.model()))
+}
+
+/// Checks the flags that say how a file is read.
+///
+/// # Errors
+/// One of them has changed nothing.
+pub fn for_reading(reading: &Reading) -> Result<(), Failure> {
+    let Some(setting) = reading.idle.first() else { return Ok(()) };
+    let (flag, why) = match setting {
+        Setting::Map(ours, theirs) => {
+            (format!("--map {ours}={theirs}"), "no record has such a field for that")
+        }
+        Setting::Ignore(name) => (format!("--ignore {name}"), "no record has such a field"),
+        Setting::Rename(old, new) => {
+            (format!("--rename {old}={new}"), "no operation has such a name or outcome")
+        }
+        Setting::PlainKeys => {
+            ("--plain-keys".to_owned(), "no operation without a key has a value [key value]")
+        }
+        Setting::Coerce => ("--coerce".to_owned(), "no integer is written as a text or a float"),
+    };
+    Err(Failure::usage(format!("{flag} has no effect: {why}")))
+}

@@ -1,0 +1,231 @@
+//! `ordalia check` for a history of operations on objects.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
+use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
+use ordalia_history::{Dropped, Process, Recorded, Value};
+use ordalia_verdict::message;
+
+use super::renumber::renumber;
+use super::ties::{Untied, untie};
+use super::{account, choice, draw, flags, hints, input, keys, make, output, progress, properties, writes};
+use crate::Catalog;
+use crate::args::CheckArgs;
+use crate::commands::interrupt;
+use crate::commands::proof::CheckedHistory;
+use crate::exit::{Failure, Outcome};
+use crate::streams::note;
+
+/// The selected checkers, and what they need.
+struct Checks<'a> {
+    args: &'a CheckArgs,
+    initial: Option<&'a Value>,
+    /// The name of the model and its checker, if linearizability is checked.
+    linearizable: Option<(String, Box<dyn LinearizabilityChecker>)>,
+    others: Vec<Box<dyn Checker>>,
+    progress: Arc<Progress>,
+}
+
+/// What the checkers have found in one order of the events.
+struct Found {
+    linearizable: Option<Examination>,
+    others: TestVerdict,
+}
+
+impl Found {
+    fn verdict(&self) -> Verdict {
+        self.linearizable.iter().map(|found| found.judgement.valid).fold(self.others.valid, Verdict::max)
+    }
+}
+
+/// Checks the events of a file, and prints the verdict.
+pub fn check(
+    catalog: &Catalog,
+    args: &mut CheckArgs,
+    initial: Option<&Value>,
+    mut source: Recorded,
+) -> Outcome {
+    if args.model.is_none() && args.checkers.is_empty() {
+        args.checkers.extend(choice::checker(&source.events));
+    }
+    let others = properties::named(catalog, args, initial)?;
+    flags::for_objects(args, args.model.as_deref(), &others, initial)?;
+    if args.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
+        input::notice(
+            &mut source,
+            "the total of the bank is taken from the first read; --total gives the true one",
+        );
+    }
+    let uses_sessions = others.iter().any(|checker| checker.inputs().sessions);
+    if uses_sessions {
+        input::demand_plain_sessions(&source)?;
+    }
+    properties::allow_completions_only(args, &mut source)?;
+    let mut history = input::history(&args.file, &mut source, initial)?;
+    keys::keep(&mut history.operations, &args.keys, &mut source)?;
+    if others.iter().all(|checker| checker.scope() == Scope::Clients) {
+        let of_nodes = history
+            .events
+            .iter()
+            .filter(|event| matches!(event.process, Process::Node(_) | Process::Service(_)));
+        source.reading.drop_records(Dropped::NoClient, of_nodes.count() as u64);
+    }
+    let is_guessed = args.model.is_none() && args.checkers.is_empty();
+    let verdict = match choice::too_little(&history.operations).filter(|_| is_guessed) {
+        Some(unknown) => {
+            for path in [&args.html, &args.certificate, &args.minimal].into_iter().flatten() {
+                note!("ordalia: {} was not written: the model is unknown", path.display());
+            }
+            unknown
+        }
+        None => {
+            let checks = Checks::new(args, initial, others, &history)?;
+            if uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model)) {
+                writes::interpret(&args.file, &mut history, initial, &mut source)?;
+            }
+            checks.judge(&history, &source)?
+        }
+    };
+    let outcomes = account::Outcomes::of(&history.operations);
+    if args.display.json {
+        let mut json = serde_json::to_value(&verdict)?;
+        json["outcomes"] = serde_json::to_value(outcomes)?;
+        account::print_json(json, &source)?;
+    } else {
+        output::print(&verdict, args)?;
+        account::print(&source)?;
+        outcomes.print()?;
+    }
+    Ok(Some(verdict.valid))
+}
+
+impl<'a> Checks<'a> {
+    fn new(
+        args: &'a CheckArgs,
+        initial: Option<&'a Value>,
+        others: Vec<Box<dyn Checker>>,
+        history: &History,
+    ) -> Result<Self, Failure> {
+        let mut checks = Self { args, initial, linearizable: None, others, progress: Arc::default() };
+        if properties::with_linearizable(args) {
+            let model = choice::model(args.model.as_deref(), &history.operations)?;
+            flags::for_objects(args, Some(&model), &checks.others, initial)?;
+            let checker = make(&model, initial, args.algorithm())?;
+            checks.linearizable = Some((model, checker));
+            let progress = Arc::clone(&checks.progress);
+            interrupt::on_interrupt("stopping the check", move || progress.interrupt())?;
+        }
+        Ok(checks)
+    }
+
+    fn model(&self) -> Option<&str> {
+        self.linearizable.as_ref().map(|(model, _)| model.as_str())
+    }
+
+    /// Checks a history, and writes the requested files. Events are named as in the file.
+    fn judge(&self, history: &History, source: &Recorded) -> Result<TestVerdict, Failure> {
+        let mut found = self.examine(history);
+        // Less order can only help, so it matters only for a history that is invalid.
+        let is_in_doubt = found.verdict() == Verdict::Invalid && input::has_ties(&self.args.file);
+        let untied = is_in_doubt.then(|| untie(history)).flatten();
+        let (history, numbering) = match &untied {
+            Some(untied) => {
+                found = self.examine_untied(untied, &found);
+                (&untied.history, &source.numbering.reordered(untied.order.iter().copied()))
+            }
+            None => (history, &source.numbering),
+        };
+        let mut verdict = found.others;
+        if let Some(mut examination) = found.linearizable {
+            self.explain(history, &mut examination)?;
+            verdict.add(properties::LINEARIZABLE, examination.judgement);
+        }
+        self.qualify(&mut verdict, source);
+        verdict.checkers.values_mut().for_each(|judgement| renumber(judgement, numbering));
+        Ok(verdict)
+    }
+
+    /// Runs all checkers, and displays the progress. An interrupt ends the check.
+    fn examine(&self, history: &History) -> Found {
+        let budget = self.args.budget();
+        let linearizable = self.linearizable.as_ref().map(|(_, checker)| {
+            let _display = progress::Display::start(Arc::clone(&self.progress), self.args.display.plain);
+            let started = Instant::now();
+            let mut examination = checker.examine(history, &budget, &self.progress);
+            examination.judgement.detail("seconds", started.elapsed().as_secs_f64());
+            examination
+        });
+        Found { linearizable, others: properties::judge(&self.others, &budget, history, &self.progress) }
+    }
+
+    /// Checks again without the order that equal times gave. `tied` is what was found with that order.
+    fn examine_untied(&self, untied: &Untied, tied: &Found) -> Found {
+        let mut found = self.examine(&untied.history);
+        let Some(index) = untied.loosened else { return found };
+        let others = found.others.checkers.values_mut().zip(tied.others.checkers.values());
+        let linearizable = found
+            .linearizable
+            .iter_mut()
+            .zip(&tied.linearizable)
+            .map(|(now, before)| (&mut now.judgement, &before.judgement));
+        for (judgement, _) in others
+            .chain(linearizable)
+            .filter(|(now, before)| now.valid == Verdict::Valid && before.valid != Verdict::Valid)
+        {
+            let why = message!(
+                "the clock is too coarse: several processes complete and invoke operations at one time, first at {}, and the verdict depends on their order",
+                wording::event(index)
+            );
+            judgement.unknown("coarse-clock", why);
+        }
+        found
+    }
+
+    /// Adds hints to the result for linearizability, and writes the requested files.
+    fn explain(&self, history: &History, examination: &mut Examination) -> Result<(), Failure> {
+        let (Some((model, checker)), Self { args, initial, .. }) = (&self.linearizable, self) else {
+            return Ok(());
+        };
+        let (checker, initial, judgement) = (checker.as_ref(), *initial, &mut examination.judgement);
+        if judgement.valid == Verdict::Unknown
+            && examination.keys.is_empty()
+            && checker.fits(&history.operations).is_err()
+        {
+            judgement.detail("other_models", choice::other_models(model, &history.operations));
+        }
+        let hints =
+            if judgement.valid == Verdict::Invalid { hints::of(history, model, initial) } else { Vec::new() };
+        hints.iter().for_each(|hint| note!("ordalia: {hint}"));
+        if !hints.is_empty() {
+            judgement.detail("hints", hints);
+        }
+        let checked =
+            CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
+        checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
+        if let Some(path) = &args.html {
+            draw::draw(path, &args.file, checker, history, examination)?;
+        }
+        Ok(())
+    }
+
+    /// Adds what the file does not say to the judgements.
+    fn qualify(&self, verdict: &mut TestVerdict, source: &Recorded) {
+        for checker in
+            self.others.iter().filter(|checker| checker.inputs().sessions && source.reading.lacks_processes)
+        {
+            let why =
+                "the operations have no sessions; if that field has another name, use --map process=NAME";
+            verdict
+                .checkers
+                .get_mut(checker.name())
+                .into_iter()
+                .for_each(|judgement| judgement.unknown("no-sessions", why));
+        }
+        if let Some(reads) = source.reading.dropped.get(&Dropped::NilRead) {
+            verdict.checkers.values_mut().for_each(|judgement| judgement.detail("unknown_reads", reads));
+        }
+        *verdict = TestVerdict::compose(std::mem::take(&mut verdict.checkers));
+    }
+}

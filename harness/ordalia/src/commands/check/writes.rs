@@ -1,0 +1,111 @@
+//! What the writes to registers have returned. Models do not look at it, but it may be the value that was replaced.
+
+use std::collections::{HashMap, HashSet};
+use std::mem::discriminant;
+use std::path::Path;
+
+use anyhow::anyhow;
+use ordalia_checker::History;
+use ordalia_history::{Operation, Outcome, Recorded, Value};
+use ordalia_verdict::text::{many, value};
+
+use super::input::notice;
+use crate::exit::Failure;
+
+/// The models in which a write returns nothing, and that have `swap`.
+pub const MODELS: [&str; 4] = ["register", "cas-register", "kv", "kv-append"];
+
+fn is_write(operation: &Operation) -> bool {
+    operation.is_client() && ["write", "put", "set"].contains(&operation.f.as_str())
+}
+
+/// Whether a write has returned more than its argument or an acknowledgement.
+fn has_result(write: &Operation) -> bool {
+    let is_ack =
+        write.output == true || write.output.as_str().is_some_and(|word| word.eq_ignore_ascii_case("ok"));
+    !write.output.is_null() && write.output != write.input && !is_ack
+}
+
+/// Turns writes into swaps if they return the values that they replace, and otherwise says that their results are not checked.
+///
+/// # Errors
+/// A result may be an outcome, or contradicts its invocation.
+pub fn interpret(
+    file: &Path,
+    history: &mut History,
+    initial: Option<&Value>,
+    source: &mut Recorded,
+) -> Result<(), Failure> {
+    let ok = || history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
+    let place = |one: &Operation| source.lines.place(file, one.complete_index.unwrap_or(one.invoke_index));
+    let differs = |one: &Operation| {
+        anyhow!(
+            "{}: expected the {} of {} that was invoked, found {}",
+            place(one),
+            one.f,
+            value(&one.input),
+            value(&one.output)
+        )
+    };
+    let has_outputs = source.reading.used.values().any(|ours| *ours == "output");
+    let is_other_cas =
+        |one: &&Operation| one.f == "cas" && one.output.get(1).is_some() && one.output != one.input;
+    if let Some(cas) = ok().find(is_other_cas).filter(|_| !has_outputs) {
+        return Err(differs(cas).into());
+    }
+    let results: Vec<&Operation> = ok().filter(|one| is_write(one) && has_result(one)).collect();
+    let Some(first) = results.first() else { return Ok(()) };
+    if are_replaced_values(&history.operations, &results, initial) {
+        let is_swap = |one: &&mut Operation| {
+            is_write(one) && one.outcome == Outcome::Ok && (one.output.is_null() || has_result(one))
+        };
+        history.operations.iter_mut().filter(is_swap).for_each(|write| write.f = "swap".into());
+        notice(
+            source,
+            "writes return values that were written before, so each is checked as a swap, which returns the value that it replaces",
+        );
+        return Ok(());
+    }
+    let is_word = |one: &&&Operation| {
+        one.output.as_str().is_some_and(|text| !text.contains(|letter: char| letter.is_ascii_digit()))
+    };
+    if let Some(write) = results.iter().find(is_word).filter(|_| source.reading.assumed_ok > 0) {
+        let (place, word) = (place(write), value(&write.output));
+        return Err(Failure::usage(format!(
+            "{place}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
+            write.f
+        )));
+    }
+    let echoes = ok().filter(|one| is_write(one) && one.output == one.input).count();
+    let is_like_argument = discriminant(&first.input) == discriminant(&first.output);
+    if !has_outputs && is_like_argument && results.len() <= echoes.max(1) {
+        return Err(differs(first).into());
+    }
+    let unchecked = format!(
+        "the results of {} are not checked, because they are not the values before",
+        many(results.len(), "write")
+    );
+    notice(source, unchecked);
+    Ok(())
+}
+
+/// Whether these results are values that their keys had, and not revisions or counts that happen to be equal to some.
+fn are_replaced_values(operations: &[Operation], results: &[&Operation], initial: Option<&Value>) -> bool {
+    let mut written = HashMap::new();
+    for one in operations.iter().filter(|one| is_write(one) || one.f == "cas") {
+        written
+            .entry((&one.key, if one.f == "cas" { &one.input[1] } else { &one.input }))
+            .or_insert(one.invoke_index);
+    }
+    let was_written = |one: &&&Operation| {
+        Some(&one.output) == initial
+            || written.get(&(&one.key, &one.output)).is_some_and(|at| Some(*at) < one.complete_index)
+    };
+    let held = results.iter().filter(was_written).count();
+    // The first write to a key finds nothing, or a value of which the history does not know.
+    let finds_nothing =
+        operations.iter().any(|one| is_write(one) && one.outcome == Outcome::Ok && one.output.is_null());
+    let keys: HashSet<_> = results.iter().map(|one| &one.key).collect();
+    let vary = results.iter().any(|one| one.output != results[0].output);
+    2 * held >= results.len() && (finds_nothing || vary && held + keys.len() >= results.len())
+}
