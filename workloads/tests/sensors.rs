@@ -209,6 +209,68 @@ fn a_missing_measurement_of_a_slow_sensor_is_found() {
     );
 }
 
+/// The events of a session that a sensor opens at a time.
+fn session_opened(events: &[Event], who: &str, time: u64) -> [Event; 2] {
+    let opened = events.iter().find(|event| event.f == "session" && event.value["sensor"] == who).unwrap();
+    let process = Process::Client(events.iter().map(simulation::number).max().unwrap() + 1);
+    [EventType::Invoke, EventType::Ok].map(|kind| Event { time, kind, process, ..opened.clone() })
+}
+
+/// Gives n3 a new session just before it measures in one round, and removes it from these members of the releases of all
+/// rounds from another one on.
+fn omit_rejoined(events: &mut Vec<Event>, rejoins: u64, omitted: u64, members: &[&str]) {
+    let time = events[find(events, "measure", EventType::Invoke, rejoins, Some("n3"))].time - 1;
+    events.extend(session_opened(events, "n3", time));
+    for event in events.iter_mut().filter(|event| event.f == "release") {
+        if event.value["round"].as_u64() >= Some(omitted) {
+            for member in members {
+                match &mut event.value[member] {
+                    Value::Array(names) => names.retain(|name| name != "n3"),
+                    values => drop(values.as_object_mut().unwrap().remove("n3")),
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn an_earlier_session_does_not_excuse_a_missing_measurement() {
+    let words = |round| [round, "without the measurement of n3"];
+    expect_violation("barrier-safety", &words("round 4: "), |events| {
+        omit_rejoined(events, 4, 4, &["values"])
+    });
+    expect_violation("barrier-safety", &words("round 5: "), |events| {
+        omit_rejoined(events, 4, 4, &["values", "expected"]);
+    });
+}
+
+#[test]
+fn a_sensor_that_rejoins_during_a_round_may_be_omitted_from_it() {
+    for seed in 0..30 {
+        let mut events = Simulation::run(seed, 8, false);
+        omit_rejoined(&mut events, 8, 8, &["values", "expected"]);
+        assert_eq!(judge("barrier-safety", &settle(events)).valid, Verdict::Valid, "{seed}");
+    }
+}
+
+#[test]
+fn a_mean_that_a_new_leader_does_not_post_is_found() {
+    let words = ["round 4: n2 released it", "had not tried to post its mean"];
+    let take_over = |events: &mut Vec<Event>| {
+        events.retain(|event| event.f != "posted" || event.value["round"] != 4);
+        change(events, &["release"], 4, |value| (value["sensor"], value["epoch"]) = (json!("n2"), json!(2)));
+    };
+    expect_violation("means", &words, |events| {
+        take_over(events);
+        events.retain(|event| event.f != "post" || event.value["round"] != 4);
+    });
+    expect_violation("means", &words, |events| {
+        take_over(events);
+        let post = find(events, "post", EventType::Ok, 4, None);
+        events[post].kind = EventType::Fail;
+    });
+}
+
 #[test]
 fn two_leaders_in_one_epoch_are_found() {
     expect_violation("one-leader", &["epoch 1: n1", "and n3", "both acted as its leader"], |events| {

@@ -30,6 +30,12 @@ ordalia_node::bugs! {
         "a malformed setting is accepted";
     StaleRound = "stale-round",
         "a sensor whose session ended at the barrier continues with the next round number";
+    IgnoreRejoined = "ignore-rejoined",
+        "a leader that has seen a sensor leave never waits for it again, although it has rejoined",
+        with "session-timeout-ms" = "700";
+    SkipRepost = "skip-repost",
+        "a new leader assumes that a stored mean was posted, and only releases the round",
+        with "api" = "slow", with "session-timeout-ms" = "700";
 }
 
 /// The defects of the service that are visible here.

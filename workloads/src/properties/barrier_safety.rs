@@ -9,21 +9,21 @@
 //! - a sensor passes round r only after a release of r began that did not fail;
 //! - no sensor begins to measure round r + 1 before a release of r began;
 //! - a sensor that measured r goes on to a later round only after it passed r, unless its session ended;
-//! - a release has a value of each expected sensor that was a member without interruption.
+//! - a release has a value of each sensor that takes part in the round and was a member without interruption.
 //!
 //! Without this property a mean lacks some measurements, or the sensors are in different rounds.
 //!
 //! A release of unknown outcome may have taken effect, so sensors may pass after it. A release may omit a sensor whose
 //! session ended, and the sensor learns of this late, or never if it crashed. So a missing value is a violation only if
-//! the session was certainly open: the sensor measured in an earlier release or never had another session, and it wrote
-//! to the ensemble in the same session after the release began. A pass does not prove this. So the last round, and
-//! sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
+//! the session was certainly open during the round, whatever happened to earlier sessions; see `attendance.rs`. So the last
+//! round, and sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
 //! not checked.
 
 use ordalia_checker::wording::{events, node, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, Value};
 
+use super::attendance::Attendance;
 use super::node_events::{NodeEvents, Place, Step, begun, ended, name, seconds, sensor};
 
 /// Checks the barrier.
@@ -164,53 +164,22 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
 }
 
 fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
-    let mut proofs = std::collections::BTreeMap::<&str, Vec<Step<'_>>>::new();
-    let mut measured = std::collections::BTreeMap::<(u64, &str), Vec<Step<'_>>>::new();
-    for step in node_events
-        .steps
-        .iter()
-        .filter(|step| step.operation.outcome == Outcome::Ok && step.operation.f != "wait")
-    {
-        proofs.entry(step.sensor).or_default().push(*step);
-        if step.operation.f == "measure" {
-            measured.entry((step.round, step.sensor)).or_default().push(*step);
-        }
-    }
-    // The last measurement of each sensor that is in a release. From then on the sensor was a member in that session.
-    let mut member = std::collections::BTreeMap::<&str, u64>::new();
+    let attendance = Attendance::of(node_events);
     for (round, releases) in &node_events.releases {
         for release in releases {
-            for who in expected(release).filter(|who| !has_value(release, who)) {
-                let since = member.get(who).copied().or_else(|| only_session(node_events, who, release));
-                let after = proofs.get(who).map_or(&[][..], |of| of.as_slice());
-                let next = after.partition_point(|step| step.operation.invoked_ns <= release.invoked_ns);
-                let (Some(since), Some(proof)) = (since, after.get(next)) else { continue };
-                let until = proof.operation.completed_ns.unwrap_or(u64::MAX);
-                if node_events.unbroken(who, since, until) {
-                    let own = measured.get(&(*round, who)).and_then(|of| of.last());
-                    let place = Place { round: Some(*round), sensor: Some(who) };
+            let mut omitted = attendance.sensors(*round);
+            omitted.extend(expected(release));
+            omitted.retain(|who| !has_value(release, who));
+            for who in omitted {
+                let is_listed = expected(release).any(|name| name == who);
+                if attendance.had_to_be_awaited(*round, release, who, is_listed) {
+                    let (own, place) =
+                        (attendance.written(*round, who), Place { round: Some(*round), sensor: Some(who) });
                     findings
                         .broken_at("left_out", &[place], || left_out(node_events, *round, release, who, own));
                 }
             }
         }
-        for release in releases {
-            for who in expected(release).filter(|who| has_value(release, who)) {
-                let before = |step: &&Step<'_>| step.operation.invoked_ns <= release.invoked_ns;
-                if let Some(step) = measured.get(&(*round, who)).and_then(|of| of.iter().rev().find(before)) {
-                    member.insert(step.sensor, step.operation.invoked_ns);
-                }
-            }
-        }
-    }
-}
-
-/// The start of the sensor's session, if it had only one session up to the release.
-fn only_session(node_events: &NodeEvents<'_>, who: &str, release: &Operation) -> Option<u64> {
-    match node_events.boundaries_until(who, release.invoked_ns) {
-        // If the history begins later, an earlier session may be missing.
-        [opened] if node_events.on_record(1) => Some(*opened),
-        _ => None,
     }
 }
 

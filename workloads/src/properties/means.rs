@@ -9,7 +9,9 @@
 //!   measurement that did not fail and began before the post;
 //! - the mean of each first record is that of the values of a release of the round that did not fail; if the history
 //!   has no such release, of a post of the round;
-//! - each round has at most one first record, and a successful post has one.
+//! - each round has at most one first record, and a successful post has one;
+//! - a leader releases a round with values only after it has tried to post the mean, unless a post was acknowledged. So
+//!   posting is tried again after a takeover, even if the sink happens to have the mean: the new leader cannot know that.
 //!
 //! Without this property users see means that nobody measured, or a round counts twice.
 //!
@@ -45,8 +47,14 @@ impl Checker for Means {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings =
-            Findings::of(&["wrong_mean", "wrong_value", "recorded_twice", "unrecorded", "unposted"]);
+        let mut findings = Findings::of(&[
+            "wrong_mean",
+            "wrong_value",
+            "recorded_twice",
+            "unrecorded",
+            "unposted",
+            "post_skipped",
+        ]);
         let node_events = NodeEvents::of(&seen.operations);
         let mut measured = Measured::new();
         for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
@@ -67,6 +75,7 @@ impl Checker for Means {
             sources.map(|one| check_values(one, &node_events, &measured, &mut findings)).sum();
         let records = check_records(named("posted"), &node_events, &posts, &mut findings);
         check_kept(&records, &node_events, &posts, &mut findings);
+        check_posted(&records, &node_events, &posts, named("lead"), &mut findings);
         if records.is_empty() {
             findings.unknown("nothing", || "the sink recorded no mean".to_owned());
         }
@@ -249,4 +258,40 @@ fn check_kept(
             });
         }
     }
+}
+
+/// Checks that each leader has tried to post the mean of a round that it released, unless a post was acknowledged.
+fn check_posted<'a>(
+    records: &BTreeMap<u64, &Operation>,
+    node_events: &NodeEvents<'_>,
+    posts: &BTreeMap<u64, Vec<&Operation>>,
+    leads: impl Iterator<Item = &'a Operation>,
+    findings: &mut Findings,
+) {
+    let takeovers: BTreeMap<Option<u64>, &Operation> = leads
+        .filter(|lead| field(lead, "ended").is_none())
+        .map(|lead| (number(lead, "epoch"), lead))
+        .collect();
+    for (round, releases) in &node_events.releases {
+        let opening = round.checked_sub(1).and_then(|before| node_events.first_release(before));
+        for release in releases.iter().filter(|release| mean(release).is_some()) {
+            let epoch = number(release, "epoch");
+            // The history must begin before this leader could post.
+            let is_complete = opening.iter().chain(takeovers.get(&epoch)).any(|start| start.invoked_ns > 0);
+            let is_tried = |post: &&Operation| number(post, "epoch") == epoch || post.outcome == Outcome::Ok;
+            if is_complete && !posts.get(round).into_iter().flatten().any(is_tried) {
+                findings.broken_at("post_skipped", &[place(release)], || {
+                    skipped(*round, release, takeovers.get(&epoch).copied(), records.contains_key(round))
+                });
+            }
+        }
+    }
+}
+
+fn skipped(round: u64, release: &Operation, takeover: Option<&Operation>, is_recorded: bool) -> Message {
+    let since = takeover.map(|lead| message!(" since it took over {}", begun(lead))).unwrap_or_default();
+    let harm = if is_recorded { "no earlier post was acknowledged" } else { "the sink never recorded it" };
+    let what = message!("had not tried to post its mean{}; {harm}", since);
+    message!("round {round}: {} released it {}, but {}", name(release), begun(release), what)
+        .with([wrong(release)])
 }

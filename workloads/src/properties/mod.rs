@@ -5,6 +5,7 @@
 //! workload registers its own checkers ([`WorkloadInfo::checkers`](ordalia_workload::WorkloadInfo::checkers)); a
 //! checker that several workloads share is registered by one of them.
 
+mod attendance;
 pub(crate) mod averages;
 mod barrier_safety;
 mod configuration;

@@ -140,12 +140,6 @@ impl<'a> NodeEvents<'a> {
         let next = times.partition_point(|time| *time <= after_ns);
         times.get(next).is_some_and(|time| *time <= until_ns)
     }
-
-    /// The boundaries of the sensor up to a time.
-    pub(super) fn boundaries_until(&self, sensor: &str, until_ns: u64) -> &[u64] {
-        let times = self.boundaries.get(sensor).map_or(&[][..], Vec::as_slice);
-        &times[..times.partition_point(|time| *time <= until_ns)]
-    }
 }
 
 /// A process ended when an event has the error `crashed`, or when a session was opened although the end of the earlier

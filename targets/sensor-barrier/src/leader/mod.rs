@@ -9,6 +9,8 @@ mod posting;
 mod round;
 mod sweep;
 
+use std::collections::BTreeSet;
+
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_coordination::recipes::Members;
 use ordalia_node::{ErrorCode, HttpCallError, NodeEventKind, Refusal, Value};
@@ -55,6 +57,8 @@ pub(crate) struct Leader {
     version: u64,
     is_registered: bool,
     members: Members,
+    /// The sensors that it has seen leave; only a planted defect collects them.
+    departed: BTreeSet<String>,
     round: Round,
     sweep: Sweep,
     step: Step,
@@ -84,6 +88,7 @@ impl Leader {
             version: 0,
             is_registered: false,
             members: Members::new(paths::SENSORS, cx.session),
+            departed: BTreeSet::new(),
             round: Round::default(),
             sweep: Sweep::default(),
             step: Step::Preparing(calls),
@@ -306,6 +311,7 @@ impl Leader {
         match result {
             Ok(CoordinationAnswer::Got { value, .. }) if !cx.has(Bug::MeanAnew) => {
                 match Mean::read(number, value) {
+                    Some(mean) if cx.has(Bug::SkipRepost) => self.release(mean, cx),
                     Some(mean) => self.post(mean, posts, cx),
                     None => self.step = Step::Deposed,
                 }
@@ -329,7 +335,12 @@ impl Leader {
     /// Stores the mean if all expected sensors have written.
     fn gather(&mut self, posts: &mut u64, cx: &mut Cx<'_>) {
         let Some(present) = self.members.names() else { return };
-        let Some(mean) = self.round.complete(present, &cx.settings.bugs) else { return };
+        if cx.has(Bug::IgnoreRejoined) {
+            self.departed.extend(self.round.absent(present));
+        }
+        let present: Vec<String> =
+            present.iter().filter(|name| !self.departed.contains(*name)).cloned().collect();
+        let Some(mean) = self.round.complete(&present, &cx.settings.bugs) else { return };
         if mean.values.is_empty() {
             // All sensors of the round have left: there is no mean to post.
             return self.release(mean, cx);

@@ -78,6 +78,11 @@ impl Round {
         }
     }
 
+    /// The expected sensors that have left.
+    pub fn absent(&self, present: &[String]) -> impl Iterator<Item = String> {
+        self.expected.iter().filter(|name| !present.contains(name)).cloned()
+    }
+
     /// The result of the round, once every expected sensor that is still alive has written.
     pub fn complete(&self, present: &[String], bugs: &Bugs) -> Option<Mean> {
         let expected = self.expected.iter().filter(|name| present.contains(name));
