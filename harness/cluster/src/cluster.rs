@@ -64,7 +64,7 @@ impl Cluster {
         }
         let incarnation = state.incarnation + 1;
         let command = state.spec.command(node, incarnation)?;
-        let running = self.spawner.spawn(command).await.map_err(|source| {
+        let running = self.spawner.spawn(command, &state.spec).await.map_err(|source| {
             let program = state.spec.program.clone();
             ClusterError::Spawn { node, program, source }
         })?;

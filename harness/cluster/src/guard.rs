@@ -4,11 +4,15 @@
 //! of its own escapes both. So each node is the child of a guard, which adopts all orphans among the node's descendants
 //! (`PR_SET_CHILD_SUBREAPER`). When the node ends or the controller dies, the guard kills its own children until it has
 //! none: what they leave becomes its own too. Then it ends, and the controller adopts the node, whose end it reports.
+//!
+//! In a [PID namespace](crate::pid_namespace) the orphans go to its process 1 instead. There the guard sees no children in
+//! `/proc`, and its own end kills them.
 
 #![expect(unsafe_code, reason = "a fork, and what a forked process may do: see the SAFETY comments")]
 
 use std::fs::File;
-use std::io::{self, PipeWriter, Write};
+use std::io::{self, PipeWriter, Read, Write};
+use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::sync::Arc;
@@ -23,24 +27,61 @@ use nix::sys::stat::Mode;
 use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::{self, ForkResult, Pid};
 
+use crate::pid_namespace::PidNamespace;
+
 /// Files are closed one by one up to this number if the system has no `close_range` (before Linux 5.9).
 const MOST_FILES: i32 = 1 << 16;
 
-/// Lets the command start a guard, which then starts the program. So the child of [`Command::spawn`] is the guard. The
-/// process of the program writes its id to `pid_pipe`, in the byte order of the machine.
-pub(crate) fn put_before(command: &mut Command, mut pid_pipe: PipeWriter) {
+/// The ids of the processes that a guard leaves to the controller.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Started {
+    pub node: Pid,
+    /// Process 1 of the node's PID namespace, if it has one.
+    pub init: Option<Pid>,
+}
+
+impl Started {
+    /// Reads what the guard has written to its pipe.
+    pub fn read(mut pipe: impl Read) -> io::Result<Self> {
+        let mut ids = [[0; size_of::<i32>()]; 2];
+        pipe.read_exact(ids.as_flattened_mut())?;
+        let [node, init] = ids.map(i32::from_ne_bytes);
+        Ok(Self { node: Pid::from_raw(node), init: (init != 0).then(|| Pid::from_raw(init)) })
+    }
+
+    fn write(self, mut pipe: impl Write) -> io::Result<()> {
+        let ids = [self.node.as_raw(), self.init.map_or(0, Pid::as_raw)];
+        pipe.write_all(ids.map(i32::to_ne_bytes).as_flattened())
+    }
+
+    /// Waits until the namespace is empty. The node must have been reaped, because it belongs to the namespace until then.
+    pub fn reap_init(self) {
+        while self.init.is_some_and(|init| waitpid(init, None) == Err(Errno::EINTR)) {}
+    }
+}
+
+/// Lets the command start a guard, which then starts the program. So the child of [`Command::spawn`] is the guard. It
+/// writes [`Started`] to `pid_pipe`.
+pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_namespace: bool) {
     let controller = unistd::getpid();
     let set_up = move || -> io::Result<()> {
         begin_session(controller, Signal::SIGTERM)?;
         prctl::set_child_subreaper(true)?;
-        let guard = unistd::getpid();
+        let namespace = with_namespace.then(PidNamespace::create).transpose()?;
+        // A parent outside of the namespace has no id inside.
+        let guard = if with_namespace { Pid::from_raw(0) } else { unistd::getpid() };
         // SAFETY: this process has a single thread. Both sides go on with async-signal-safe calls only.
         match unsafe { unistd::fork() }? {
-            ForkResult::Parent { child } => watch(child, controller),
-            ForkResult::Child => {
-                pid_pipe.write_all(&unistd::getpid().as_raw().to_ne_bytes())?;
-                begin_session(guard, Signal::SIGKILL)
+            ForkResult::Parent { child } => {
+                Started { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
+                    .write(&pid_pipe)?;
+                match &namespace {
+                    Some(namespace) => _ = close_files_except(&namespace.lifeline),
+                    None => close_files(0),
+                }
+                watch(child, controller)
             }
+            ForkResult::Child => begin_session(guard, Signal::SIGKILL),
         }
     };
     // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls with copied values. It
@@ -70,7 +111,6 @@ fn begin_session(parent: Pid, on_its_death: Signal) -> io::Result<()> {
 /// The guard. It executes no program, because this crate knows of none that could do this. So it must not allocate or
 /// lock either.
 fn watch(node: Pid, controller: Pid) -> ! {
-    close_files();
     let _ = prctl::set_name(c"ordalia-guard");
     // Both signals are blocked before the first look, so none is missed.
     let mut signals = SigSet::from(Signal::SIGTERM);
@@ -88,12 +128,20 @@ fn watch(node: Pid, controller: Pid) -> ! {
     unsafe { libc::_exit(0) }
 }
 
-/// Closes all files of the controller. An open pipe, lock or socket would not end with it.
-fn close_files() {
+/// Closes all files of the controller but one, and returns its new descriptor.
+pub(crate) fn close_files_except(kept: impl AsFd) -> BorrowedFd<'static> {
+    let _ = unistd::dup2_stdin(kept);
+    close_files(1);
+    // SAFETY: the standard input stays open until the process ends.
+    unsafe { BorrowedFd::borrow_raw(0) }
+}
+
+/// Closes the files of the controller from this descriptor on. An open pipe, lock or socket would not end with it.
+fn close_files(first: i32) {
     // SAFETY: this process uses none of the files that were open before the fork.
     unsafe {
-        if libc::syscall(libc::SYS_close_range, 0, libc::c_uint::MAX, 0) != 0 {
-            (0..MOST_FILES).for_each(|file| {
+        if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) != 0 {
+            (first..MOST_FILES).for_each(|file| {
                 libc::close(file);
             });
         }

@@ -32,4 +32,7 @@ pub struct LaunchSpec {
     pub pipes: Option<Pipes>,
     /// The network namespace in which it runs.
     pub namespace: Option<Arc<File>>,
+    /// Whether each incarnation gets a PID namespace, where the machine allows that. Then none of its processes survives,
+    /// even if the controller and the guard are killed together. The process ids that it sees are not those outside.
+    pub pid_namespace: bool,
 }

@@ -16,6 +16,7 @@ use nix::unistd::Pid;
 use tokio::sync::watch;
 
 use crate::Exit;
+use crate::guard::Started;
 use crate::proc_stat::thread_states;
 
 #[derive(Debug, Default)]
@@ -54,14 +55,14 @@ pub(crate) struct Running {
 
 impl Running {
     /// Starts to wait for a process that leads a process group, and for its guard, which is a child.
-    pub fn watch(mut guard: Child, pid: Pid) -> io::Result<Self> {
-        let stdin = guard.stdin.take();
+    pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
+        let (stdin, pid) = (guard.stdin.take(), started.node);
         let guard_pid = Pid::from_raw(i32::try_from(guard.id()).map_err(io::Error::other)?);
         let shared = Shared::default();
         let (report, exit) = watch::channel(None);
         let for_reaper = Arc::clone(&shared);
         let reaper = thread::Builder::new().name(format!("reaper-{pid}")).spawn(move || {
-            reap(guard_pid, pid, &for_reaper, &report);
+            reap(guard_pid, started, &for_reaper, &report);
         });
         match reaper {
             Ok(reaper) => Ok(Self { pid, shared, exit, reaper: Some(reaper), _stdin: stdin }),
@@ -70,6 +71,7 @@ impl Running {
                 let _ = killpg(pid, Signal::SIGKILL);
                 let _ = guard.wait();
                 let _ = waitpid(pid, None);
+                started.reap_init();
                 Err(error)
             }
         }
@@ -137,7 +139,8 @@ fn has_ended(pid: Pid) -> bool {
     thread_states(pid.as_raw()).iter().all(|state| matches!(state, 'Z' | 'X'))
 }
 
-fn reap(guard: Pid, pid: Pid, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
+fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
+    let pid = started.node;
     while waitpid(guard, None) == Err(Errno::EINTR) {}
     // From here on the process is a child of the controller. If somebody killed its guard, it is just being killed too.
     while waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
@@ -160,5 +163,6 @@ fn reap(guard: Pid, pid: Pid, shared: &Shared, report: &watch::Sender<Option<Exi
             Err(_) => break,
         }
     }
+    started.reap_init();
     report.send_replace(Some(exit));
 }

@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use ordalia_cluster::LaunchSpec;
+use ordalia_cluster::{LaunchSpec, copy_log};
 use ordalia_node::NodeId;
 use ordalia_target::NodePlace;
 
@@ -215,7 +215,12 @@ impl Member {
         Path::new(&self.values["folder"]).join(self.render(text))
     }
 
-    pub fn log_bytes(&self) -> u64 {
+    /// The bytes that its log takes on the disk, without the holes of the cap.
+    pub fn log_space(&self) -> u64 {
+        fs::metadata(&self.values["log"]).map_or(0, |log| log.blocks() * 512)
+    }
+
+    fn log_bytes(&self) -> u64 {
         fs::metadata(&self.values["log"]).map_or(0, |log| log.len())
     }
 
@@ -230,7 +235,7 @@ impl Member {
     pub fn keep_log(&self) -> io::Result<()> {
         if self.path("{log}") != self.place.log {
             fs::create_dir_all(&self.place.data)?;
-            io::copy(&mut self.open_log()?, &mut File::create(&self.place.log)?)?;
+            copy_log(&self.open_log()?, &mut File::create(&self.place.log)?)?;
         }
         Ok(())
     }

@@ -1,10 +1,10 @@
 //! Asks a node whether it is ready, healthy, or the leader.
 
-use std::io::{self, Read};
+use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ordalia_cluster::RESTART_MARK;
+use ordalia_cluster::{RESTART_MARK, copy_log};
 use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -124,7 +124,7 @@ impl Deployment {
         }
         let mut bytes = Vec::new();
         if let Some(wanted) = probe.log.as_ref().map(|wanted| member.render(wanted)) {
-            member.open_log()?.read_to_end(&mut bytes)?;
+            copy_log(&member.open_log()?, &mut bytes)?;
             let log = String::from_utf8_lossy(&bytes);
             let line = log
                 .lines()

@@ -27,6 +27,7 @@ pub(crate) struct Description {
     pub install: Option<String>,
     #[serde(default)]
     pub not_as_root: bool,
+    pub pid_namespace: Option<bool>,
     pub level: Option<String>,
     #[serde(default)]
     pub network: Network,

@@ -28,7 +28,7 @@ use crate::template::Values;
 /// The time limit of `build`, `reset` and `setup`.
 const COMMAND_LIMIT: Duration = Duration::from_secs(600);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
-/// A longer log ends the run, before the disk is full.
+/// A log that takes more space ends the run before the disk is full. On most file systems the cap prevents that.
 const LONGEST_LOG: u64 = 1 << 30;
 
 pub(crate) struct External {
@@ -235,6 +235,7 @@ impl Target for External {
             data_folder: member.path("{data}"),
             log_file: member.path("{log}"),
             files: member.render_all(&member.role.files),
+            pid_namespace: self.file.pid_namespace.unwrap_or(true),
             pipes: self.hub.get().map(|hub| hub.pipes_of(place.node)),
             ..member
                 .role
@@ -316,7 +317,7 @@ impl Target for External {
 
     fn complaint(&self) -> Option<String> {
         let deployment = self.deployment.get()?;
-        let flooding = deployment.members.iter().find(|(_, member)| member.log_bytes() > LONGEST_LOG);
+        let flooding = deployment.members.iter().find(|(_, member)| member.log_space() > LONGEST_LOG);
         deployment
             .complaint
             .get()

@@ -1,0 +1,160 @@
+//! Limits the size of a log, and keeps its start, its end, and the lines around each restart.
+//!
+//! A node writes directly to its file, so that it never waits for the controller. The cap frees the blocks in the middle
+//! of the file (`FALLOC_FL_PUNCH_HOLE`). Offsets stay valid during the run; afterwards [`copy_log`] drops the holes.
+
+use std::collections::VecDeque;
+use std::fs::{self, File};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::ops::Range;
+use std::path::Path;
+
+use nix::errno::Errno;
+use nix::fcntl::{FallocateFlags, fallocate};
+use nix::unistd::{Whence, lseek};
+
+/// The bytes that are kept at the start of a log, and at its end.
+const HEAD: u64 = 4 << 20;
+const TAIL: u64 = 8 << 20;
+/// Holes begin and end at multiples of this, so that they consist of whole blocks. At least as much is kept on each side of
+/// a restart.
+const BLOCK: u64 = 128 << 10;
+
+/// The cap of one log.
+#[derive(Debug)]
+pub(crate) struct LogCap {
+    /// Everything before this offset has been kept or freed.
+    decided: u64,
+    /// The later ranges that are kept, in order.
+    kept: VecDeque<Range<u64>>,
+}
+
+impl LogCap {
+    /// The cap of a log that had this length in bytes before the first start. Earlier content is never freed.
+    pub fn new(length: u64) -> Self {
+        Self { decided: length.next_multiple_of(BLOCK) + HEAD, kept: VecDeque::new() }
+    }
+
+    /// Keeps the lines around a restart at this offset.
+    pub fn keep_restart(&mut self, offset: u64) {
+        let block = offset - offset % BLOCK;
+        self.kept.push_back(block.saturating_sub(BLOCK)..block + 2 * BLOCK);
+    }
+
+    /// Frees what is no longer at the end of the log. It fails on the few file systems that have no holes.
+    pub fn trim(&mut self, path: &Path) -> io::Result<()> {
+        let end = fs::metadata(path)?.len().saturating_sub(TAIL) / BLOCK * BLOCK;
+        while self.decided < end {
+            match self.kept.front() {
+                Some(kept) if kept.start <= self.decided => {
+                    self.decided = self.decided.max(kept.end);
+                    self.kept.pop_front();
+                }
+                next => {
+                    let until = next.map_or(end, |kept| kept.start.min(end));
+                    free(path, self.decided..until)?;
+                    self.decided = until;
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+fn free(path: &Path, range: Range<u64>) -> io::Result<()> {
+    let flags = FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_KEEP_SIZE;
+    let file = File::options().write(true).open(path)?;
+    Ok(fallocate(file, flags, range.start.cast_signed(), (range.end - range.start).cast_signed())?)
+}
+
+/// The parts of a log that [`copy_log`] has replaced with a line.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct LogGaps(Vec<Gap>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Gap {
+    /// Its bytes in the original.
+    original: Range<u64>,
+    /// The offset after its line in the copy.
+    resumed: u64,
+}
+
+impl LogGaps {
+    /// Whether the log was copied completely.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The offset in the copy that corresponds to an offset in the original. An offset within a gap corresponds to the end
+    /// of the line that replaces the gap.
+    pub fn offset_in_copy(&self, offset: u64) -> u64 {
+        let before = self.0.iter().rfind(|gap| gap.original.start < offset);
+        before.map_or(offset, |gap| gap.resumed + offset.saturating_sub(gap.original.end))
+    }
+}
+
+/// Copies a log from the present position of the file, with one line in place of each part that the cap has freed.
+///
+/// # Errors
+/// Fails if the log cannot be read or the copy cannot be written.
+pub fn copy_log(mut log: &File, copy: &mut impl Write) -> io::Result<LogGaps> {
+    let (mut at, length) = (log.stream_position()?, log.metadata()?.len());
+    let (mut gaps, mut written) = (Vec::new(), 0);
+    while at < length {
+        let hole = next(log, at, Whence::SeekHole, length)?;
+        log.seek(SeekFrom::Start(at))?;
+        written += io::copy(&mut log.take(hole - at), copy)?;
+        at = next(log, hole, Whence::SeekData, length)?;
+        if at > hole {
+            let line =
+                format!("\n--- ordalia: the log is too long; {} bytes are left out here ---\n", at - hole);
+            copy.write_all(line.as_bytes())?;
+            written += line.len() as u64;
+            gaps.push(Gap { original: hole..at, resumed: written });
+        }
+    }
+    Ok(LogGaps(gaps))
+}
+
+/// Whether the cap has freed a part of the log.
+pub fn is_capped(log: &File) -> bool {
+    let has_hole = |length| next(log, 0, Whence::SeekHole, length).is_ok_and(|hole| hole < length);
+    let found = log.metadata().is_ok_and(|file| has_hole(file.len()));
+    found & lseek(log, 0, Whence::SeekSet).is_ok()
+}
+
+/// The offset of the next hole or the next data, or else the length.
+fn next(log: &File, from: u64, what: Whence, length: u64) -> io::Result<u64> {
+    match lseek(log, from.cast_signed(), what) {
+        Err(Errno::ENXIO) => Ok(length),
+        found => Ok(found?.cast_unsigned().min(length)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn start_restart_and_end_are_kept_and_offsets_lead_to_the_same_lines() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("log");
+        let (mut log, mut cap) = (File::create(&path).unwrap(), LogCap::new(0));
+        let (flood, mut marks) = ("noise\n".repeat(3 << 20), Vec::new());
+        for (line, after) in [("first\n", &flood[..]), ("restart\n", &flood), ("last\n", "")] {
+            cap.keep_restart(log.stream_position().unwrap());
+            log.write_all(line.as_bytes()).unwrap();
+            marks.push((line, log.stream_position().unwrap()));
+            log.write_all(after.as_bytes()).unwrap();
+            cap.trim(&path).unwrap();
+        }
+        let (log, mut copy) = (File::open(&path).unwrap(), Vec::new());
+        assert!(is_capped(&log));
+        let gaps = copy_log(&log, &mut copy).unwrap();
+        assert!(copy.len() as u64 <= HEAD + TAIL + 5 * BLOCK && !copy.contains(&0), "{}", copy.len());
+        marks.push(("bytes are left out here ---\n", HEAD + BLOCK));
+        for (line, offset) in marks {
+            assert!(copy[..gaps.offset_in_copy(offset) as usize].ends_with(line.as_bytes()), "{line}");
+        }
+    }
+}
