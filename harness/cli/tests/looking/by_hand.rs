@@ -1,7 +1,10 @@
 //! `up` and `ctl`. The tutorial has the usual path; see `documents.rs`.
 
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+
 use crate::start;
-use crate::support::{assert_same_verdict_again, expect_in, has, processes_of, results};
+use crate::support::{Background, assert_same_verdict_again, expect_in, has, ordalia, processes_of, results};
 
 #[test]
 fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
@@ -26,6 +29,20 @@ fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
     assert_eq!(up.0.wait().unwrap().code(), Some(0));
     assert!(processes_of(folder.path()).is_empty());
     assert_same_verdict_again(&folder.path().join("results/latest"));
+}
+
+#[test]
+fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
+    let folder = results();
+    let mut command = ordalia();
+    command.current_dir(&folder).args("up echo -n 1 --http --http-port 0".split(' ')).stdout(Stdio::piped());
+    let mut up = Background(command.spawn().unwrap());
+    let mut lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
+    let url = lines.find(|line| line.contains("/status")).unwrap();
+    crate::serve::expect(&url, "/status", "Host: localhost:80\r\n", 200, "n1");
+    for path in ["/status", "/client_request", "/other"] {
+        crate::serve::expect(&url, path, "Host: rebound.example.com\r\n", 403, "Host");
+    }
 }
 
 #[test]

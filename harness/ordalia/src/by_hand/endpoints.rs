@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use axum::Router;
 use axum::body::Bytes;
-use axum::extract::State;
+use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode, header};
+use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use axum::{Router, middleware};
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
 use ordalia_runner::Done;
@@ -15,6 +16,7 @@ use ordalia_workload::Op;
 use serde_json::{Value, json};
 
 use super::operator::{Operator, typed};
+use crate::http::names_loopback;
 
 const FORMS: &str = r#"expected {"op": "put", "key": "x", "value": 1}, "get" with a key, "cas" with "from" and "to", or {"command": "SET x 1"}"#;
 
@@ -25,7 +27,18 @@ pub fn router(operator: &Arc<Operator>, node: NodeId) -> Router {
         .route("/client_request", post(client_request))
         .route("/status", get(status))
         .fallback(async || refusal(StatusCode::NOT_FOUND, "expected POST /client_request or GET /status"))
+        .layer(middleware::from_fn(check_host))
         .with_state((Arc::clone(operator), node))
+}
+
+/// Refuses a web site that has pointed its own name at loopback (DNS rebinding).
+async fn check_host(request: Request, next: Next) -> Response {
+    match names_loopback(request.headers()) {
+        true => next.run(request).await,
+        false => {
+            refusal(StatusCode::FORBIDDEN, "expected localhost or a loopback address in the header Host")
+        }
+    }
 }
 
 fn answer(status: StatusCode, body: &Value) -> Response {
