@@ -8,10 +8,9 @@
 //! | `summary.json` | [`Summary`]: the results |
 //! | `index.html` | the results as a web page |
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use ordalia_record::{create_folder, folders, link_latest, read_json, write_json};
+use ordalia_record::{ConfinedPath, RecordError, create_folder, folders, link_latest, read_json, write_json};
 
 use crate::{CampaignError, PlanRecord, Summary};
 
@@ -43,13 +42,13 @@ impl CampaignFolder {
         record: &PlanRecord,
         text: &str,
     ) -> Result<Self, CampaignError> {
-        let parent = results.join("campaigns").join(&record.name);
+        let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
         let name = create_folder(&parent, stamp)?;
-        let folder = Self { root: parent.join(&name) };
-        let file = folder.root.join("campaign.toml");
-        fs::write(&file, text).map_err(|source| CampaignError::Io { path: file, source })?;
+        let folder = Self { root: parent.path().join(&name) };
+        let file = folder.file("campaign.toml");
+        file.write(text).map_err(RecordError::at(&file))?;
         write_json(&folder.plan(), record)?;
-        link_latest(&parent, Path::new(&name))?;
+        link_latest(parent.path(), Path::new(&name))?;
         Ok(folder)
     }
 
@@ -58,10 +57,10 @@ impl CampaignFolder {
     /// # Errors
     /// The folder of campaigns cannot be read.
     pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
-        let parent = results.join("campaigns").join(&record.name);
+        let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
         let mut other = Stored::Nothing;
         for name in folders(&parent)?.into_iter().rev() {
-            let folder = Self { root: parent.join(name) };
+            let folder = Self { root: parent.path().join(name) };
             let Ok(stored) = folder.record() else { continue };
             let finished = folder.read_summary().is_ok_and(|summary| summary.finished);
             if finished || stored.checksum != record.checksum {
@@ -87,24 +86,28 @@ impl CampaignFolder {
         &self.root
     }
 
+    fn file(&self, name: &str) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join(name)
+    }
+
     /// `plan.json`
-    pub fn plan(&self) -> PathBuf {
-        self.root.join("plan.json")
+    pub fn plan(&self) -> ConfinedPath {
+        self.file("plan.json")
     }
 
     /// `journal.jsonl`
-    pub fn journal(&self) -> PathBuf {
-        self.root.join("journal.jsonl")
+    pub fn journal(&self) -> ConfinedPath {
+        self.file("journal.jsonl")
     }
 
     /// `summary.json`
-    pub fn summary(&self) -> PathBuf {
-        self.root.join("summary.json")
+    pub fn summary(&self) -> ConfinedPath {
+        self.file("summary.json")
     }
 
     /// `index.html`
-    pub fn page(&self) -> PathBuf {
-        self.root.join("index.html")
+    pub fn page(&self) -> ConfinedPath {
+        self.file("index.html")
     }
 
     /// The recorded plan.

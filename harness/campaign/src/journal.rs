@@ -5,11 +5,11 @@
 //! file is locked while the campaign runs, so that no two processes run the same campaign.
 
 use std::collections::BTreeMap;
-use std::fs::{File, OpenOptions, TryLockError};
-use std::io::{self, BufRead, BufReader, Seek, SeekFrom, Write};
-use std::path::{Path, PathBuf};
+use std::fs::{File, TryLockError};
+use std::io::{self, BufRead, BufReader, Write};
+use std::path::PathBuf;
 
-use ordalia_record::each_json_line;
+use ordalia_record::{ConfinedPath, each_json_line};
 use serde::{Deserialize, Serialize};
 
 use crate::{CampaignError, JobResult};
@@ -99,10 +99,10 @@ impl Journal {
     ///
     /// # Errors
     /// Another process has it open, it cannot be read, or a line is invalid.
-    pub fn open(path: &Path) -> Result<(Self, Past), CampaignError> {
+    pub fn open(journal: &ConfinedPath) -> Result<(Self, Past), CampaignError> {
+        let path = journal.path();
         let io_error = |source| CampaignError::Io { path: path.to_owned(), source };
-        let options = OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path);
-        let mut file = options.map_err(io_error)?;
+        let file = journal.open_to_append().map_err(io_error)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(CampaignError::UnderWay { path: path.to_owned() }),
@@ -110,15 +110,14 @@ impl Journal {
         }
         let whole = whole_lines(&file).map_err(io_error)?;
         file.set_len(whole).map_err(io_error)?;
-        file.seek(SeekFrom::End(0)).map_err(io_error)?;
-        Ok((Self { file, path: path.to_owned() }, Self::read(path)?))
+        Ok((Self { file, path: path.to_owned() }, Self::read(journal)?))
     }
 
     /// Reads a journal whose campaign may still be running.
     ///
     /// # Errors
     /// It cannot be read, or a line is invalid.
-    pub fn read(path: &Path) -> Result<Past, CampaignError> {
+    pub fn read(path: &ConfinedPath) -> Result<Past, CampaignError> {
         let mut past = Past::default();
         each_json_line(path, "a line of a campaign's journal", |line| past.add(line))?;
         Ok(past)
@@ -173,7 +172,7 @@ mod tests {
     #[test]
     fn what_was_begun_and_not_done_is_told_and_a_torn_line_is_dropped() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("journal.jsonl");
+        let path = ConfinedPath::new(folder.path()).join("journal.jsonl");
         let (mut journal, past) = Journal::open(&path).unwrap();
         assert_eq!(past, Past::default());
         for line in [begun(1), done(1), begun(2), begun(3)] {
@@ -196,7 +195,7 @@ mod tests {
     #[test]
     fn a_journal_is_locked_and_errors_name_the_line() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("journal.jsonl");
+        let path = ConfinedPath::new(folder.path()).join("journal.jsonl");
         let (open, _) = Journal::open(&path).unwrap();
         assert!(matches!(Journal::open(&path), Err(CampaignError::UnderWay { .. })));
         drop(open);

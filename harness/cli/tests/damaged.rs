@@ -126,7 +126,7 @@ fn panics(run: impl FnOnce()) -> bool {
 #[test]
 fn a_damaged_simulated_test_is_refused_or_ends() {
     let (_results, folder) = run();
-    let (catalog, file) = (catalog::catalog(), folder.simulation());
+    let (catalog, file) = (catalog::catalog(), folder.simulation().path().to_owned());
     let hostile = [
         json!(null),
         json!(-1),

@@ -46,6 +46,6 @@ pub use read_error::{ParseError, ReadError, too_large};
 pub use reading::{Dropped, Reading, Setting};
 pub use recorded::Recorded;
 pub use sink::Sink;
-pub use source::open;
+pub use source::{decompress, open};
 
 pub use serde_json::Value;

@@ -41,6 +41,11 @@ impl Sink {
         Self(Inner::Plain(BufWriter::new(Box::new(output))))
     }
 
+    /// Writes to any output, compressed with zstd.
+    pub fn zstd(output: impl Write + 'static) -> Self {
+        Self(Inner::Zstd(zstd::Encoder::new(BufWriter::new(Box::new(output) as Box<dyn Write>))))
+    }
+
     /// Writes all remaining data.
     ///
     /// # Errors

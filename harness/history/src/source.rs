@@ -33,14 +33,19 @@ pub(crate) type Rejoined<R> = io::Chain<Cursor<Vec<u8>>, R>;
 /// # Errors
 /// It cannot be opened.
 pub fn open(path: &Path) -> Result<Box<dyn BufRead>, ReadError> {
-    let io_error = |source| ReadError::Io { path: path.to_owned(), source };
-    let file = File::open(path).map_err(io_error)?;
-    let meta = file.metadata().map_err(io_error)?;
+    File::open(path).and_then(decompress).map_err(|source| ReadError::Io { path: path.to_owned(), source })
+}
+
+/// The content of an open file, decompressed and limited as by [`open`].
+///
+/// # Errors
+/// Fails if its first bytes cannot be read.
+pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
+    let meta = file.metadata()?;
     // The size of a pipe is unknown.
     let most = if meta.is_file() { meta.len().saturating_mul(MAX_EXPANSION) } else { u64::MAX };
     let left = most.max(EXPANDED_BYTES);
-    let (magic, file) =
-        with_head(BufReader::with_capacity(CHUNK_BYTES, file), zstd::MAGIC.len()).map_err(io_error)?;
+    let (magic, file) = with_head(BufReader::with_capacity(CHUNK_BYTES, file), zstd::MAGIC.len())?;
     if magic.starts_with(&GZIP) {
         return Ok(expanded(MultiGzDecoder::new(file), left));
     }

@@ -1,11 +1,11 @@
 //! The figures of a stored run.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use ordalia_history::{PairError, fault_windows, pair};
 use ordalia_record::{
-    DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history, read_json,
-    read_json_lines,
+    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
+    read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
 use thiserror::Error;
@@ -36,7 +36,8 @@ pub fn figures_of(folder: &RunFolder) -> Result<Figures, MeasureError> {
     let info: RunInfo = read_json(&folder.run_json(), "the settings of a run")?;
     let path = folder.history();
     let events = read_history(&path).map_err(RecordError::from)?.events;
-    let operations = pair(&events).map_err(|source| MeasureError::Pairing { path, source })?;
+    let operations =
+        pair(&events).map_err(|source| MeasureError::Pairing { path: path.path().to_owned(), source })?;
     let status: Vec<StatusSample> = read_json_lines(&folder.status(), "a node's status")?;
     let links: Vec<LinkTotals> = read_list(&folder.links(), "a list of link totals")?;
     let disks: Vec<DiskTotals> = read_list(&folder.disks(), "a list of disk totals")?;
@@ -52,6 +53,9 @@ pub fn figures_of(folder: &RunFolder) -> Result<Figures, MeasureError> {
 }
 
 /// Reads a file with a list. An absent file is an empty list.
-fn read_list<T: DeserializeOwned>(path: &Path, expected: &'static str) -> Result<Vec<T>, RecordError> {
+fn read_list<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    expected: &'static str,
+) -> Result<Vec<T>, RecordError> {
     if path.exists() { read_json(path, expected) } else { Ok(Vec::new()) }
 }

@@ -1,15 +1,13 @@
 //! The assertions of the processes of a real run, in files that Antithesis's SDK writes.
 
-use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read};
-use std::path::Path;
 
 use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
 use ordalia_verdict::{Message, wording};
 
 use crate::judge::ASSERTIONS;
-use crate::{Finding, RecordError, RunFolder};
+use crate::{ConfinedPath, Finding, RecordError, RunFolder};
 
 /// How much of a file is read, in bytes. The SDK writes a few lines for each assertion.
 const MAX_BYTES: u64 = 64 << 20;
@@ -27,7 +25,7 @@ pub fn read_assertions(
     let (mut all, mut findings) = (Assertions::default(), Vec::new());
     for node in NodeId::all(nodes) {
         let path = folder.node(node);
-        let asserted = read_folder(&path).map_err(|source| RecordError::Io { path, source })?;
+        let asserted = read_folder(&path).map_err(RecordError::at(&path))?;
         for AssertionLine { antithesis_assert: one, time } in asserted {
             let ago = time.map(|time| time.elapsed().unwrap_or_default());
             let when = ago.map(|ago| wording::at(now_ns.saturating_sub(ago.as_nanos() as u64)));
@@ -48,16 +46,11 @@ pub fn read_assertions(
     Ok((all, findings))
 }
 
-fn read_folder(folder: &Path) -> io::Result<Vec<AssertionLine>> {
-    let entries = match fs::read_dir(folder) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries?,
-    };
+fn read_folder(folder: &ConfinedPath) -> io::Result<Vec<AssertionLine>> {
     let mut asserted = Vec::new();
-    for entry in entries {
-        let entry = entry?;
-        if entry.file_name().to_string_lossy().starts_with(FILES) {
-            let reader = BufReader::new(File::open(entry.path())?.take(MAX_BYTES));
+    for (name, _) in folder.entries()? {
+        if name.starts_with(FILES) {
+            let reader = BufReader::new(folder.join(name).open()?.take(MAX_BYTES));
             for line in reader.split(b'\n') {
                 let parsed = serde_json::from_slice::<AssertionLine>(&line?);
                 asserted.extend(parsed.ok());
@@ -69,6 +62,8 @@ fn read_folder(folder: &Path) -> io::Result<Vec<AssertionLine>> {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     fn line(kind: &str, message: &str, hit: bool, condition: bool) -> String {

@@ -1,12 +1,10 @@
 //! Compression of the large files of a run.
 
-use std::fs::{self, File};
 use std::io::{self, BufRead, Write};
-use std::path::{Path, PathBuf};
 
-use ordalia_history::{Sink, open};
+use ordalia_history::{Sink, decompress};
 
-use crate::{RecordError, RunFolder, temporary};
+use crate::{ConfinedPath, RecordError, RunFolder};
 
 /// The sizes before and after compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,14 +16,14 @@ pub struct Saved {
 }
 
 /// The path with `.zst` appended.
-pub(crate) fn compressed(path: &Path) -> PathBuf {
-    let mut name = path.as_os_str().to_owned();
+fn compressed(path: &ConfinedPath) -> ConfinedPath {
+    let mut name = path.path().file_name().unwrap_or_default().to_owned();
     name.push(".zst");
-    name.into()
+    path.with_file_name(name)
 }
 
 /// The path of the file, or of its compressed form if only that exists.
-pub fn plain_or_compressed(plain: PathBuf) -> PathBuf {
+pub fn plain_or_compressed(plain: ConfinedPath) -> ConfinedPath {
     let packed = compressed(&plain);
     if !plain.exists() && packed.exists() { packed } else { plain }
 }
@@ -40,10 +38,9 @@ impl RunFolder {
     pub fn compress(&self) -> Result<Saved, RecordError> {
         let (folder, mut saved) = (self.locked()?, Saved::default());
         for name in ["history.jsonl", "trace.jsonl"] {
-            let path = folder.root().join(name);
-            if path.is_file() {
-                let (before, after) =
-                    compress(&path).map_err(|source| RecordError::Io { path: path.clone(), source })?;
+            let path = folder.file(name);
+            if path.exists() {
+                let (before, after) = compress(&path).map_err(RecordError::at(&path))?;
                 saved.before += before;
                 saved.after += after;
             }
@@ -53,27 +50,28 @@ impl RunFolder {
 }
 
 /// Compresses one file; returns the bytes before and after.
-fn compress(path: &Path) -> io::Result<(u64, u64)> {
-    // `Sink` compresses because of the extension.
-    let part = temporary::beside(path, "part.zst")?.into_temp_path();
-    let mut sink = Sink::create(&part)?;
-    let before = io::copy(&mut File::open(path)?, &mut sink)?;
-    sink.finish()?;
-    let file = File::open(&part)?;
-    file.sync_all()?;
-    let after = file.metadata()?.len();
-    if !same(path, &part)? {
+fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
+    let packed = compressed(path);
+    // Readers prefer the plain file as long as it exists.
+    let sizes = packed.replace(|file| {
+        let mut sink = Sink::zstd(file.try_clone()?);
+        let before = io::copy(&mut path.open()?, &mut sink)?;
+        sink.finish()?;
+        file.sync_all()?;
+        Ok((before, file.metadata()?.len()))
+    })?;
+    if !same(path, &packed)? {
+        packed.remove()?;
         return Err(io::Error::other("the compressed file differs from the original"));
     }
-    part.persist(compressed(path))?;
-    fs::remove_file(path)?;
-    Ok((before, after))
+    path.remove()?;
+    Ok(sizes)
 }
 
 /// Whether a plain and a compressed file have the same content.
-fn same(plain: &Path, packed: &Path) -> io::Result<bool> {
-    let mut one = io::BufReader::new(File::open(plain)?);
-    let mut other = open(packed).map_err(io::Error::other)?;
+fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
+    let mut one = io::BufReader::new(plain.open()?);
+    let mut other = decompress(packed.open()?)?;
     loop {
         let (left, right) = (one.fill_buf()?, other.fill_buf()?);
         let length = left.len().min(right.len());
@@ -92,17 +90,18 @@ fn same(plain: &Path, packed: &Path) -> io::Result<bool> {
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn append_line(path: &Path, line: &impl serde::Serialize) -> Result<(), RecordError> {
-    let io_error = |source| RecordError::Io { path: path.to_owned(), source };
+pub fn append_line(path: &ConfinedPath, line: &impl serde::Serialize) -> Result<(), RecordError> {
+    let io_error = RecordError::at(path);
     let mut text = serde_json::to_vec(line).map_err(io::Error::from).map_err(io_error)?;
     text.push(b'\n');
-    let file = fs::OpenOptions::new().append(true).create(true).open(path);
-    let mut file = file.map_err(io_error)?;
+    let mut file = path.open_to_append().map_err(io_error)?;
     file.write_all(&text).and_then(|()| file.sync_all()).map_err(io_error)
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::read_json_lines;
 
@@ -116,7 +115,7 @@ mod tests {
         fs::write(folder.trace(), "1\n2\n").unwrap();
         let saved = folder.compress().unwrap();
         assert!(saved.after * 2 < saved.before, "{saved:?}");
-        assert_eq!(folder.history().file_name().unwrap(), "history.jsonl.zst");
+        assert_eq!(folder.history().path().file_name().unwrap(), "history.jsonl.zst");
         assert!(RunFolder::open(folder.root()).is_ok());
         assert_eq!(read_json_lines::<u64>(&folder.history(), "a number").unwrap().len(), 200_000);
         assert_eq!(read_json_lines::<u64>(&folder.trace(), "a number").unwrap(), [1, 2]);

@@ -13,7 +13,7 @@ use thiserror::Error;
 
 use crate::compress::plain_or_compressed;
 use crate::latest::{followed, link_latest};
-use crate::{FolderLock, temporary};
+use crate::{ConfinedPath, FolderLock};
 
 /// Why a file of a run could not be read or written.
 #[derive(Debug, Error)]
@@ -71,6 +71,13 @@ pub enum RecordError {
     },
 }
 
+impl RecordError {
+    /// A function that adds the path to an I/O error.
+    pub fn at(path: &ConfinedPath) -> impl Fn(io::Error) -> Self + Copy {
+        move |source| Self::Io { path: path.path().to_owned(), source }
+    }
+}
+
 /// The folder of one run.
 #[derive(Clone, Debug)]
 pub struct RunFolder {
@@ -86,7 +93,7 @@ impl RunFolder {
     /// # Errors
     /// The folder cannot be made.
     pub fn create(results: &Path, test: &str, stamp: &str, seed: u64) -> Result<Self, RecordError> {
-        let name = create_folder(&results.join(test), &format!("{stamp}-{seed}"))?;
+        let name = create_folder(&ConfinedPath::new(results).join(test), &format!("{stamp}-{seed}"))?;
         let inside = Path::new(test).join(name);
         let root = results.join(&inside);
         let lock = Some(Arc::new(FolderLock::new(&root)?));
@@ -97,100 +104,108 @@ impl RunFolder {
     /// The folder of a stored run, for reading. [`RunFolder::locked`] is for those who change it.
     ///
     /// # Errors
-    /// There is no run in it.
+    /// There is no run in it, or its settings or its history are not regular files.
     pub fn open(root: &Path) -> Result<Self, RecordError> {
         let folder = Self { root: followed(root), lock: None };
-        if folder.run_json().is_file() && folder.history().is_file() {
-            return Ok(folder);
+        for file in [folder.run_json(), folder.history()] {
+            if !file.exists() {
+                return Err(RecordError::NoRun { path: root.to_owned() });
+            }
+            file.open().map_err(RecordError::at(&file))?;
         }
-        Err(RecordError::NoRun { path: root.to_owned() })
+        Ok(folder)
     }
 
-    /// The folder itself.
+    /// The path of the folder, for messages and commands.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
+    /// A file or folder of the run, by its relative path.
+    pub fn file(&self, name: impl AsRef<Path>) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join(name)
+    }
+
     /// `run.json`
-    pub fn run_json(&self) -> PathBuf {
-        self.root.join("run.json")
+    pub fn run_json(&self) -> ConfinedPath {
+        self.file("run.json")
     }
 
     /// `schedule.json`
-    pub fn schedule(&self) -> PathBuf {
-        self.root.join("schedule.json")
+    pub fn schedule(&self) -> ConfinedPath {
+        self.file("schedule.json")
     }
 
     /// `history.jsonl`, or `history.jsonl.zst` of a run that was compressed.
-    pub fn history(&self) -> PathBuf {
-        plain_or_compressed(self.root.join("history.jsonl"))
+    pub fn history(&self) -> ConfinedPath {
+        plain_or_compressed(self.file("history.jsonl"))
     }
 
     /// `faults.jsonl`
-    pub fn faults(&self) -> PathBuf {
-        self.root.join("faults.jsonl")
+    pub fn faults(&self) -> ConfinedPath {
+        self.file("faults.jsonl")
     }
 
     /// `status.jsonl`
-    pub fn status(&self) -> PathBuf {
-        self.root.join("status.jsonl")
+    pub fn status(&self) -> ConfinedPath {
+        self.file("status.jsonl")
     }
 
     /// `links.json`
-    pub fn links(&self) -> PathBuf {
-        self.root.join("links.json")
+    pub fn links(&self) -> ConfinedPath {
+        self.file("links.json")
     }
 
     /// `disks.json`; absent for systems that do not count their fsync calls.
-    pub fn disks(&self) -> PathBuf {
-        self.root.join("disks.json")
+    pub fn disks(&self) -> ConfinedPath {
+        self.file("disks.json")
     }
 
     /// `node-events.json`: when the load began, and whether the events of the nodes were merged into the history.
     /// `acts.json` in runs of earlier versions.
-    pub fn node_events_json(&self) -> PathBuf {
-        renamed(self.root.join("node-events.json"), "acts.json")
+    pub fn node_events_json(&self) -> ConfinedPath {
+        renamed(self.file("node-events.json"), "acts.json")
     }
 
     /// `nodes/nI/events.jsonl`: the events of a node of a real run, in lines of
     /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine). `acts.jsonl` in runs of earlier versions.
-    pub fn node_events(&self, node: NodeId) -> PathBuf {
+    pub fn node_events(&self, node: NodeId) -> ConfinedPath {
         renamed(self.node(node).join("events.jsonl"), "acts.jsonl")
     }
 
     /// `verdict.json`
-    pub fn verdict(&self) -> PathBuf {
-        self.root.join("verdict.json")
+    pub fn verdict(&self) -> ConfinedPath {
+        self.file("verdict.json")
     }
 
     /// `linearization.json`: data to draw a history that is not linearizable; absent otherwise.
-    pub fn linearization(&self) -> PathBuf {
-        self.root.join(LINEARIZATION)
+    pub fn linearization(&self) -> ConfinedPath {
+        self.file(LINEARIZATION)
     }
 
     /// `sim.json`: all that is needed to repeat a simulated run exactly; absent for a real run.
-    pub fn simulation(&self) -> PathBuf {
-        self.root.join("sim.json")
+    pub fn simulation(&self) -> ConfinedPath {
+        self.file("sim.json")
     }
 
     /// `trace.jsonl` or `trace.jsonl.zst`: the events of a simulated run.
-    pub fn trace(&self) -> PathBuf {
-        plain_or_compressed(self.root.join("trace.jsonl"))
+    pub fn trace(&self) -> ConfinedPath {
+        plain_or_compressed(self.file("trace.jsonl"))
     }
 
     /// `minimal.jsonl`: a minimal history that still fails; absent if the history is linearizable.
-    pub fn minimal(&self) -> PathBuf {
-        self.root.join(MINIMAL)
+    pub fn minimal(&self) -> ConfinedPath {
+        self.file(MINIMAL)
     }
 
     /// `nodes/nI`
-    pub fn node(&self, node: NodeId) -> PathBuf {
-        self.root.join("nodes").join(node.to_string())
+    pub fn node(&self, node: NodeId) -> ConfinedPath {
+        self.file("nodes").join(node.to_string())
     }
 
     /// `report/`
-    pub fn report(&self) -> PathBuf {
-        self.root.join("report")
+    pub fn report(&self) -> ConfinedPath {
+        self.file("report")
     }
 }
 
@@ -199,14 +214,14 @@ impl RunFolder {
 ///
 /// # Errors
 /// It cannot be made.
-pub fn create_folder(parent: &Path, name: &str) -> Result<String, RecordError> {
-    fs::create_dir_all(parent).map_err(|source| RecordError::Io { path: parent.to_owned(), source })?;
+pub fn create_folder(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
+    parent.create_dir_all().map_err(RecordError::at(parent))?;
     let (mut free, mut number) = (name.to_owned(), 2);
     loop {
         match fs::create_dir(parent.join(&free)) {
             Ok(()) => return Ok(free),
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => free = format!("{name}.{number}"),
-            Err(source) => return Err(RecordError::Io { path: parent.join(free), source }),
+            Err(source) => return Err(RecordError::at(&parent.join(free))(source)),
         }
         number += 1;
     }
@@ -216,21 +231,9 @@ pub fn create_folder(parent: &Path, name: &str) -> Result<String, RecordError> {
 ///
 /// # Errors
 /// It cannot be read.
-pub fn folders(parent: &Path) -> Result<Vec<String>, RecordError> {
-    let io_error = |source| RecordError::Io { path: parent.to_owned(), source };
-    let entries = match fs::read_dir(parent) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(io_error)?,
-    };
-    let mut names = Vec::new();
-    for entry in entries {
-        let entry = entry.map_err(io_error)?;
-        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            names.extend(entry.file_name().into_string().ok());
-        }
-    }
-    names.sort();
-    Ok(names)
+pub fn folders(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
+    let entries = parent.entries().map_err(RecordError::at(parent))?;
+    Ok(entries.into_iter().filter_map(|(name, is_folder)| is_folder.then_some(name)).collect())
 }
 
 /// The path of a folder that a file names relative to the folder of results. It need not exist.
@@ -250,7 +253,7 @@ pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
 }
 
 /// The path of a file, or its path in a run of an earlier version if only that file exists.
-fn renamed(path: PathBuf, old_name: &str) -> PathBuf {
+fn renamed(path: ConfinedPath, old_name: &str) -> ConfinedPath {
     let old = path.with_file_name(old_name);
     if !path.exists() && old.exists() { old } else { path }
 }
@@ -259,7 +262,7 @@ fn renamed(path: PathBuf, old_name: &str) -> PathBuf {
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), RecordError> {
+pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), RecordError> {
     write_whole(path, |writer| {
         serde_json::to_writer_pretty(&mut *writer, value)?;
         writer.write_all(b"\n")
@@ -270,7 +273,7 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> Result<(), RecordError
 ///
 /// # Errors
 /// The file cannot be written.
-pub(crate) fn write_bytes(path: &Path, content: &[u8]) -> Result<(), RecordError> {
+pub(crate) fn write_bytes(path: &ConfinedPath, content: &[u8]) -> Result<(), RecordError> {
     write_whole(path, |writer| writer.write_all(content))
 }
 
@@ -278,39 +281,41 @@ pub(crate) fn write_bytes(path: &Path, content: &[u8]) -> Result<(), RecordError
 ///
 /// # Errors
 /// The file cannot be written.
-pub fn write_history(path: &Path, events: &[Event]) -> Result<(), RecordError> {
+pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), RecordError> {
     write_whole(path, |writer| events.iter().try_for_each(|event| jsonl::write_event(writer, event)))
 }
 
 /// Writes a file under a temporary name, syncs it, and renames it.
 fn write_whole(
-    path: &Path,
+    path: &ConfinedPath,
     write: impl FnOnce(&mut BufWriter<&File>) -> io::Result<()>,
 ) -> Result<(), RecordError> {
-    let io_error = |source| RecordError::Io { path: path.to_owned(), source };
-    let temporary = temporary::beside(path, "part").map_err(io_error)?;
-    let mut writer = BufWriter::new(temporary.as_file());
-    write(&mut writer).map_err(io_error)?;
-    let file = writer.into_inner().map_err(|error| io_error(error.into_error()))?;
-    file.sync_all().map_err(io_error)?;
-    temporary.persist(path).map(drop).map_err(|failed| io_error(failed.error))
+    let written = path.replace(|file| {
+        let mut writer = BufWriter::new(file);
+        write(&mut writer)?;
+        writer.flush()?;
+        file.sync_all()
+    });
+    written.map_err(RecordError::at(path))
 }
 
-/// Writes one JSON value a line.
+/// Writes one JSON value a line, atomically.
 ///
 /// # Errors
 /// The file cannot be written.
 pub fn write_json_lines<T: Serialize>(
-    path: &Path,
+    path: &ConfinedPath,
     values: impl IntoIterator<Item = T>,
 ) -> Result<(), RecordError> {
-    let io_error = |source| RecordError::Io { path: path.to_owned(), source };
-    let mut writer = BufWriter::new(File::create(path).map_err(io_error)?);
-    for value in values {
-        serde_json::to_writer(&mut writer, &value).map_err(|error| io_error(error.into()))?;
-        writer.write_all(b"\n").map_err(io_error)?;
-    }
-    writer.flush().map_err(io_error)
+    let written = path.replace(|file| {
+        let mut writer = BufWriter::new(file);
+        for value in values {
+            serde_json::to_writer(&mut writer, &value)?;
+            writer.write_all(b"\n")?;
+        }
+        writer.flush()
+    });
+    written.map_err(RecordError::at(path))
 }
 
 #[cfg(test)]

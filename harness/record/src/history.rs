@@ -1,10 +1,11 @@
 //! Reading the history of a run.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-use ordalia_history::{Event, Process, ReadError, Recorded, jsonl};
+use ordalia_history::{Event, Process, ReadError, Recorded, decompress, jsonl};
 
 use crate::numbers::MOST;
+use crate::{ConfinedPath, RecordError, plain_or_compressed};
 
 /// In runs of earlier versions all processes are numbers. Numbers from here on are external services …
 const FIRST_SERVICE: u64 = 1_000_000_000;
@@ -16,8 +17,10 @@ const FIRST_NODE: u64 = 2_000_000_000;
 ///
 /// # Errors
 /// The file cannot be read, or is not a history.
-pub fn read_history(path: &Path) -> Result<Recorded, ReadError> {
-    let mut recorded = jsonl::read(path)?;
+pub fn read_history(file: &ConfinedPath) -> Result<Recorded, ReadError> {
+    let path = file.path();
+    let unreadable = |source| ReadError::Io { path: path.to_owned(), source };
+    let mut recorded = jsonl::read_from(file.open().and_then(decompress).map_err(unreadable)?, path)?;
     if let Some(late) = recorded.events.iter().find(|event| event.time > MOST) {
         let line = recorded.lines.of(late.index).unwrap_or_default();
         let (expected, found) = ("a time up to 2^57 ns".to_owned(), late.time.to_string());
@@ -25,6 +28,27 @@ pub fn read_history(path: &Path) -> Result<Recorded, ReadError> {
     }
     type_processes(path, &mut recorded.events);
     Ok(recorded)
+}
+
+/// The path of a history that the user has named, or of its compressed form if only that exists.
+///
+/// # Errors
+/// Fails if the path names a run or a file of a run, and a file that would be read is a link, a pipe or a device. Elsewhere these
+/// are the user's own, and are allowed.
+pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
+    let path = plain_or_compressed(ConfinedPath::new(named));
+    let (directory, prefix) = match (named.is_dir(), named.parent(), named.file_name()) {
+        (false, Some(parent), Some(name)) => (ConfinedPath::new(parent), name.to_string_lossy()),
+        _ => (ConfinedPath::new(named), "".into()),
+    };
+    if directory.join("run.json").exists() {
+        let entries = directory.entries().map_err(RecordError::at(&directory))?;
+        for (name, _) in entries.iter().filter(|(name, is_folder)| !is_folder && name.starts_with(&*prefix)) {
+            let file = directory.join(name);
+            file.open().map_err(RecordError::at(&file))?;
+        }
+    }
+    Ok(path.path().to_owned())
 }
 
 /// Sets the types of the processes in a history of an earlier version, where nodes and services were numbers. `path` is
@@ -53,7 +77,7 @@ mod tests {
     #[test]
     fn large_process_numbers_are_nodes_only_in_the_folder_of_a_run() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("history.jsonl");
+        let path = ConfinedPath::new(folder.path()).join("history.jsonl");
         let line = |index: u64, process: &str| {
             format!(r#"{{"index":{index},"time":0,"process":{process},"type":"invoke","f":"read"}}"#)
         };

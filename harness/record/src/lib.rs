@@ -3,6 +3,7 @@
 //! | file | content |
 //! |---|---|
 //! | `run.json` | [`RunInfo`]: every setting, the seed, the command that repeats it |
+//! | `run.seal` | shows its maker that `run.json` is unchanged: [`RunFolder::was_made_here`] |
 //! | `schedule.json` | the fault schedule |
 //! | `history.jsonl` | the history, one event a line, in time order; `history.jsonl.zst` if compressed |
 //! | `faults.jsonl` | [`FaultRecord`]: the injected faults, with evidence |
@@ -20,10 +21,11 @@
 //! | `run.lock`, `report.lock` | empty; locked by the process that writes to the folder: [`FolderLock`] |
 //!
 //! Runners write these files, reports and comparisons read them, and [`judge`] computes the verdict from them. This
-//! crate does not run anything.
+//! crate does not run anything. A stored run is not trusted, so its files are opened only through [`ConfinedPath`].
 
 mod assertions;
 mod compress;
+mod confined;
 mod evidence;
 mod fits;
 mod folder;
@@ -35,19 +37,20 @@ mod lock;
 mod node_events;
 mod nodes;
 mod numbers;
+mod origin;
 mod reading;
 mod samples;
-mod temporary;
 mod trace;
 
 pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
+pub use confined::ConfinedPath;
 pub use evidence::judge_faults;
 pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 pub use folder::{
     RecordError, RunFolder, create_folder, folders, inside, write_history, write_json, write_json_lines,
 };
-pub use history::{read_history, type_processes};
+pub use history::{history_file, read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, RunInfo, TargetSettings};
 pub use judge::{
     ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, REQUIRED_AVAILABILITY, Recorded, judge, judge_folder,

@@ -8,7 +8,7 @@ use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::{RecordError, RunFolder, temporary};
+use crate::{ConfinedPath, RecordError, RunFolder};
 
 /// The lock of a folder, until it is dropped.
 #[derive(Debug)]
@@ -22,16 +22,19 @@ impl FolderLock {
     /// # Errors
     /// [`RecordError::UnderWay`] if another process has locked it; an I/O error if its files cannot be written.
     pub fn new(folder: &Path) -> Result<Self, RecordError> {
-        let run = LockFile::open(folder.join("run.lock"))?;
+        let run = LockFile::open(folder, "run.lock")?;
         run.file.try_lock().map_err(|error| run.refused(error))?;
-        temporary::sweep(folder)?;
+        remove_parts(folder)?;
         Ok(Self { _files: vec![run] })
     }
 
     /// Whether a process is making the folder now. The table of the kernel is read, because trying the lock could make that
     /// process fail.
     pub fn is_held(folder: &Path) -> bool {
-        let Ok(lock) = folder.join("run.lock").metadata() else { return false };
+        let Ok(lock) = ConfinedPath::new(folder).join("run.lock").open().and_then(|file| file.metadata())
+        else {
+            return false;
+        };
         let inode = format!(":{} ", std::os::unix::fs::MetadataExt::ino(&lock));
         std::fs::read_to_string("/proc/locks")
             .is_ok_and(|all| all.lines().any(|line| line.contains("WRITE") && line.contains(&inode)))
@@ -39,13 +42,19 @@ impl FolderLock {
 
     /// Locks a run that has ended, or whose process was killed. Waits for others who do the same.
     fn of_stored(folder: &Path) -> Result<Self, RecordError> {
-        let run = LockFile::open(folder.join("run.lock"))?;
+        let run = LockFile::open(folder, "run.lock")?;
         run.file.try_lock_shared().map_err(|error| run.refused(error))?;
-        let report = LockFile::open(folder.join("report.lock"))?;
+        let report = LockFile::open(folder, "report.lock")?;
         report.file.lock().map_err(|source| report.refused(TryLockError::Error(source)))?;
-        temporary::sweep(folder)?;
+        remove_parts(folder)?;
         Ok(Self { _files: vec![run, report] })
     }
+}
+
+/// Removes the temporary files that killed processes left in a folder. The folder must be locked.
+fn remove_parts(folder: &Path) -> Result<(), RecordError> {
+    let folder = ConfinedPath::new(folder);
+    folder.remove_parts().map_err(RecordError::at(&folder))
 }
 
 impl RunFolder {
@@ -71,11 +80,10 @@ struct LockFile {
 }
 
 impl LockFile {
-    fn open(path: PathBuf) -> Result<Self, RecordError> {
-        match File::options().read(true).append(true).create(true).open(&path) {
-            Ok(file) => Ok(Self { path, file }),
-            Err(source) => Err(RecordError::Io { path, source }),
-        }
+    fn open(folder: &Path, name: &str) -> Result<Self, RecordError> {
+        let path = ConfinedPath::new(folder).join(name);
+        let file = path.open_to_append().map_err(RecordError::at(&path))?;
+        Ok(Self { path: folder.join(name), file })
     }
 
     fn refused(&self, error: TryLockError) -> RecordError {
@@ -130,7 +138,7 @@ mod tests {
     fn files_that_a_killed_writer_left_are_removed() {
         let results = tempfile::tempdir().unwrap();
         let root = run(results.path()).root().to_owned();
-        for name in ["x1.part", "x2.part.zst", "run.json.part"] {
+        for name in ["x1.part", "run.json.part"] {
             fs::write(root.join(name), "{").unwrap();
         }
         drop(RunFolder::open(&root).unwrap().locked().unwrap());

@@ -3,13 +3,12 @@
 //! A file may be damaged, or come from somewhere else. So it is never read without a limit: a few kilobytes can
 //! decompress to gigabytes.
 
-use std::fs::File;
 use std::io::{BufRead, Read, Seek, SeekFrom};
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
 
-use crate::RecordError;
+use crate::{ConfinedPath, RecordError};
 
 /// The largest file that is read as a whole, after decompression, in MiB. The trace of a usual simulated run has 15.
 const MOST_MIB: u64 = 256;
@@ -29,28 +28,29 @@ fn bytes(mib: u64) -> u64 {
     mib.saturating_mul(1 << 20)
 }
 
-fn too_large(path: &Path) -> RecordError {
+fn too_large(path: &ConfinedPath) -> RecordError {
     let expected = format!("at most {} MiB ({MOST_MIB_VARIABLE} replaces this limit)", most_mib());
-    RecordError::TooLarge { path: path.to_owned(), expected }
+    RecordError::TooLarge { path: path.path().to_owned(), expected }
 }
 
-fn read_bytes(path: &Path) -> Result<Vec<u8>, RecordError> {
+pub(crate) fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
     let (most, mut text) = (bytes(most_mib()), Vec::new());
-    let read = File::open(path).and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
-    match read.map_err(|source| RecordError::Io { path: path.to_owned(), source })? {
+    let read = path.open().and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
+    match read.map_err(RecordError::at(path))? {
         length if length as u64 > most => Err(too_large(path)),
         _ => Ok(text),
     }
 }
 
-/// Reads a text file.
+/// Reads a text file that the user has named.
 ///
 /// # Errors
 /// The file cannot be read, is too large, or is not UTF-8.
 pub fn read_text(path: &Path) -> Result<String, RecordError> {
+    let path = &ConfinedPath::new(path);
     String::from_utf8(read_bytes(path)?).map_err(|error| {
         let source = std::io::Error::new(std::io::ErrorKind::InvalidData, error.utf8_error());
-        RecordError::Io { path: path.to_owned(), source }
+        RecordError::Io { path: path.path().to_owned(), source }
     })
 }
 
@@ -58,10 +58,10 @@ pub fn read_text(path: &Path) -> Result<String, RecordError> {
 ///
 /// # Errors
 /// The file cannot be read, is too large, or has other content.
-pub fn read_json<T: DeserializeOwned>(path: &Path, expected: &'static str) -> Result<T, RecordError> {
+pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static str) -> Result<T, RecordError> {
     serde_json::from_slice(&read_bytes(path)?).map_err(|source| {
         let line = source.line();
-        RecordError::Shape { path: path.to_owned(), line, expected, source }
+        RecordError::Shape { path: path.path().to_owned(), line, expected, source }
     })
 }
 
@@ -71,7 +71,7 @@ pub fn read_json<T: DeserializeOwned>(path: &Path, expected: &'static str) -> Re
 /// # Errors
 /// The file cannot be read, is too large, or a line has other content.
 pub fn read_json_lines<T: DeserializeOwned>(
-    path: &Path,
+    path: &ConfinedPath,
     expected: &'static str,
 ) -> Result<Vec<T>, RecordError> {
     let (mut values, mut left) = (Vec::new(), bytes(most_mib()));
@@ -89,7 +89,7 @@ pub fn read_json_lines<T: DeserializeOwned>(
 /// # Errors
 /// The file cannot be read, or a line is too long or has other content.
 pub fn each_json_line<T: DeserializeOwned>(
-    path: &Path,
+    path: &ConfinedPath,
     expected: &'static str,
     mut take: impl FnMut(T),
 ) -> Result<(), RecordError> {
@@ -101,7 +101,7 @@ pub fn each_json_line<T: DeserializeOwned>(
 
 /// The value of a line. `None` for a last line that is cut off.
 fn parse_line<T: DeserializeOwned>(
-    path: &Path,
+    path: &ConfinedPath,
     line: usize,
     text: &[u8],
     expected: &'static str,
@@ -109,7 +109,7 @@ fn parse_line<T: DeserializeOwned>(
     match serde_json::from_slice(text) {
         Ok(value) => Ok(Some(value)),
         Err(_) if text.last() != Some(&b'\n') => Ok(None),
-        Err(source) => Err(RecordError::Shape { path: path.to_owned(), line, expected, source }),
+        Err(source) => Err(RecordError::Shape { path: path.path().to_owned(), line, expected, source }),
     }
 }
 
@@ -119,14 +119,14 @@ fn parse_line<T: DeserializeOwned>(
 /// # Errors
 /// The file cannot be read, a line is too long, or `take` failed.
 pub fn each_line(
-    path: &Path,
+    path: &ConfinedPath,
     mut take: impl FnMut(usize, &[u8]) -> Result<(), RecordError>,
 ) -> Result<(), RecordError> {
-    let io_error = |source| RecordError::Io { path: path.to_owned(), source };
-    if !path.try_exists().map_err(io_error)? {
-        return Ok(());
-    }
-    let mut reader = ordalia_history::open(path)?;
+    let io_error = RecordError::at(path);
+    let mut reader = match path.open() {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
+        file => file.and_then(ordalia_history::decompress).map_err(io_error)?,
+    };
     let (mut text, mut line, longest) = (Vec::new(), 0, bytes(LONGEST_LINE_MIB));
     loop {
         text.clear();
@@ -136,7 +136,7 @@ pub fn each_line(
         }
         if length as u64 > longest {
             let expected = format!("lines of at most {LONGEST_LINE_MIB} MiB");
-            return Err(RecordError::TooLarge { path: path.to_owned(), expected });
+            return Err(RecordError::TooLarge { path: path.path().to_owned(), expected });
         }
         line += 1;
         take(line, &text)?;
@@ -147,14 +147,14 @@ pub fn each_line(
 ///
 /// # Errors
 /// The file cannot be read.
-pub fn last_lines(path: &Path, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
+pub fn last_lines(path: &ConfinedPath, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
     let mut tail = Vec::new();
-    let read = File::open(path).and_then(|mut file| {
+    let read = path.open().and_then(|mut file| {
         let end = end.min(file.metadata()?.len());
         let start = file.seek(SeekFrom::Start(end.saturating_sub(bytes(1))))?;
         file.take(end - start).read_to_end(&mut tail)
     });
-    read.map_err(|source| RecordError::Io { path: path.to_owned(), source })?;
+    read.map_err(RecordError::at(path))?;
     let mut last: Vec<String> =
         String::from_utf8_lossy(&tail).lines().rev().take(lines).map(str::to_owned).collect();
     last.reverse();
@@ -169,13 +169,16 @@ mod tests {
     #[test]
     fn errors_name_the_file_and_the_line() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("faults.jsonl");
+        let path = ConfinedPath::new(folder.path()).join("faults.jsonl");
         fs::write(&path, "1\nx\n3\n").unwrap();
         let error = read_json_lines::<u64>(&path, "a number").unwrap_err().to_string();
         assert!(error.contains("faults.jsonl:2: expected a number"), "{error}");
         fs::write(&path, "1\n2\n{\"to").unwrap();
         assert_eq!(read_json_lines::<u64>(&path, "a number").unwrap(), [1, 2]);
-        assert_eq!(read_json_lines::<u64>(&folder.path().join("absent"), "a number").unwrap(), [0; 0]);
+        assert_eq!(
+            read_json_lines::<u64>(&ConfinedPath::new(folder.path()).join("absent"), "a number").unwrap(),
+            [0; 0]
+        );
     }
 
     #[test]
@@ -184,7 +187,7 @@ mod tests {
         let zeros = Path::new("/dev/zero");
         let whole = read_text(zeros).unwrap_err().to_string();
         assert!(whole.contains("/dev/zero: expected at most 256 MiB (ORDALIA_MAX_FILE_MIB"), "{whole}");
-        let line = each_line(zeros, |_, _| Ok(())).unwrap_err().to_string();
+        let line = each_line(&ConfinedPath::new(zeros), |_, _| Ok(())).unwrap_err().to_string();
         assert_eq!(line, "/dev/zero: expected lines of at most 32 MiB, found more");
     }
 
@@ -197,7 +200,7 @@ mod tests {
     #[test]
     fn a_few_kilobytes_do_not_become_gigabytes() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("trace.jsonl.zst");
+        let path = ConfinedPath::new(folder.path()).join("trace.jsonl.zst");
         let frame = [0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3];
         // Each line has 20 MiB of blanks, in blocks that repeat a single byte.
         let line = [block(1, 1 << 17, b" ").repeat(160), block(0, 2, b"1\n")].concat();

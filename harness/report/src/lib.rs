@@ -40,11 +40,10 @@ mod texts;
 mod throughput;
 mod violation;
 
-use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
-use ordalia_record::RunFolder;
+use ordalia_record::{ConfinedPath, RunFolder};
 use thiserror::Error;
 
 pub use campaign::draw_campaign;
@@ -104,7 +103,9 @@ impl Reporter<'_> {
         let plots = plots::all(&loaded)?;
         let sections = section::Shown::all(&loaded, self.sections)?;
         let folder = run.report();
-        fs::create_dir_all(&folder).map_err(|source| ReportError::Write { path: folder.clone(), source })?;
+        folder
+            .create_dir_all()
+            .map_err(|source| ReportError::Write { path: folder.path().to_owned(), source })?;
         loaded.space_time = spacetime::draw(run, &mut loaded, self)?;
         for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
             write(&folder.join(plot.file), &plot.stand_alone())?;
@@ -120,15 +121,15 @@ impl Reporter<'_> {
             };
             write(&folder.join(LINEARIZATION), &page.render())?;
         }
-        let story = run.root().join(Story::FILE);
+        let story = run.file(Story::FILE);
         match finding::Explanation::of(&loaded) {
             Some(finding) => write(&story, &format!("{:#}\n", serde_json::json!(Story::of(&finding, self))))?,
             // An earlier check, with other limits, may have left one.
-            None => drop(fs::remove_file(story)),
+            None => drop(story.remove()),
         }
         let index = folder.join("index.html");
         write(&index, &page::render(&loaded, self, &plots, &sections).into_string())?;
-        Ok(index)
+        Ok(index.path().to_owned())
     }
 
     /// Writes the plots of a drawn report as PNG files too.
@@ -163,6 +164,6 @@ pub fn style() -> String {
 }
 
 /// Writes a file.
-fn write(path: &Path, text: &str) -> Result<(), ReportError> {
-    fs::write(path, text).map_err(|source| ReportError::Write { path: path.to_owned(), source })
+fn write(path: &ConfinedPath, text: &str) -> Result<(), ReportError> {
+    path.write(text).map_err(|source| ReportError::Write { path: path.path().to_owned(), source })
 }

@@ -1,15 +1,13 @@
 //! Reads the files of a run, and notes which are missing or damaged.
 
 use std::collections::{BTreeSet, HashSet};
-use std::fs::File;
 use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
 
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_record::{
-    FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
-    read_json, read_json_lines,
+    ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample,
+    read_history, read_json, read_json_lines,
 };
 use ordalia_verdict::TestVerdict;
 use ordalia_verdict::Visualization;
@@ -22,7 +20,7 @@ use crate::names::Names;
 #[derive(Debug, Default)]
 pub(crate) struct Loaded {
     /// The run's folder.
-    pub root: PathBuf,
+    pub root: ConfinedPath,
     /// The settings, if they could be read.
     pub info: Option<RunInfo>,
     /// All operations in order of invocation: those of clients, and the events of nodes and external services.
@@ -42,7 +40,7 @@ pub(crate) struct Loaded {
     /// The result of the linearizability checker, for its page.
     pub visualization: Option<Visualization>,
     /// The file with the minimal failing history, if there is one.
-    pub minimal: Option<PathBuf>,
+    pub minimal: Option<ConfinedPath>,
     /// Whether there is a space–time diagram. Only simulated runs have one.
     pub space_time: bool,
     /// The events of that diagram. They are read only for the page.
@@ -56,14 +54,14 @@ pub(crate) struct Loaded {
 impl Loaded {
     /// Reads a run. Files that cannot be read are noted in `missing`.
     pub(crate) fn read(run: &RunFolder) -> Self {
-        let mut loaded = Self { root: run.root().to_owned(), ..Self::default() };
+        let mut loaded = Self { root: ConfinedPath::new(run.root()), ..Self::default() };
         loaded.info = loaded.single(&run.run_json(), "the settings of a run");
         loaded.verdict = loaded.single(&run.verdict(), "a verdict");
         if run.linearization().exists() {
             loaded.visualization =
                 loaded.single(&run.linearization(), "the result of the linearizability checker");
         }
-        loaded.minimal = Some(run.minimal()).filter(|path| path.exists());
+        loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
         loaded.faults = loaded.lines(&run.faults(), "a fault's record");
         loaded.status = loaded.lines(&run.status(), "a node's status");
@@ -121,7 +119,7 @@ impl Loaded {
     }
 
     /// Reads a file with one JSON value, and notes if it is missing or damaged.
-    fn single<T: DeserializeOwned>(&mut self, path: &Path, expected: &'static str) -> Option<T> {
+    fn single<T: DeserializeOwned>(&mut self, path: &ConfinedPath, expected: &'static str) -> Option<T> {
         match read_json(path, expected) {
             Ok(value) => Some(value),
             Err(error) => {
@@ -132,7 +130,11 @@ impl Loaded {
     }
 
     /// Reads a file with one JSON value per line, and notes if it is missing or damaged.
-    pub(crate) fn lines<T: DeserializeOwned>(&mut self, path: &Path, expected: &'static str) -> Vec<T> {
+    pub(crate) fn lines<T: DeserializeOwned>(
+        &mut self,
+        path: &ConfinedPath,
+        expected: &'static str,
+    ) -> Vec<T> {
         if !path.exists() {
             self.missing.push(format!("{} is missing.", self.short(path)));
             return Vec::new();
@@ -147,7 +149,7 @@ impl Loaded {
     }
 
     /// Notes that a file could not be read.
-    fn note(&mut self, path: &Path, error: &RecordError) {
+    fn note(&mut self, path: &ConfinedPath, error: &RecordError) {
         let name = self.short(path);
         self.missing.push(match error {
             RecordError::Io { source, .. } if source.kind() == std::io::ErrorKind::NotFound => {
@@ -161,12 +163,12 @@ impl Loaded {
     }
 
     /// The path relative to the run's folder.
-    fn short(&self, path: &Path) -> String {
-        path.strip_prefix(&self.root).unwrap_or(path).display().to_string()
+    fn short(&self, path: &ConfinedPath) -> String {
+        path.path().strip_prefix(&self.root).unwrap_or(path.path()).display().to_string()
     }
 
     /// Reads the history and pairs its events into operations, up to the first event that is not valid.
-    fn read_history(&mut self, path: &Path) -> Vec<Event> {
+    fn read_history(&mut self, path: &ConfinedPath) -> Vec<Event> {
         let recorded = match read_history(path) {
             Ok(recorded) => recorded,
             Err(error) => {
@@ -211,10 +213,9 @@ impl Loaded {
     }
 }
 
-fn ends_within_a_line(path: &Path) -> bool {
+fn ends_within_a_line(path: &ConfinedPath) -> bool {
     let mut last = [b'\n'];
-    let read =
-        File::open(path).and_then(|file| file.read_at(&mut last, file.metadata()?.len().saturating_sub(1)));
+    let read = path.open().and_then(|file| file.read_at(&mut last, file.metadata()?.len().saturating_sub(1)));
     read.is_ok() && last != [b'\n']
 }
 

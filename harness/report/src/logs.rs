@@ -39,7 +39,7 @@ impl<'a> Logs<'a> {
 
     fn lines(&self, node: NodeId, end: u64, lines: usize) -> Vec<String> {
         let path = self.loaded.root.join(format!("nodes/{node}/log"));
-        let length = path.symlink_metadata().map_or(0, |file| file.len());
+        let length = path.bytes().unwrap_or(0);
         let marks: Vec<LogMark> = self.marks.iter().filter(|mark| mark.node == node).copied().collect();
         timed(&last_lines(&path, end, lines).unwrap_or_default(), end.min(length), &marks)
     }

@@ -1,9 +1,8 @@
 //! Sections that workloads add to the page of a run.
 
-use std::path::Path;
-
 use maud::{Markup, html};
 use ordalia_history::{FaultWindow, Operation};
+use ordalia_record::ConfinedPath;
 use ordalia_verdict::TestVerdict;
 
 use crate::load::Loaded;
@@ -24,7 +23,7 @@ pub struct Section {
 #[derive(Clone, Copy, Debug)]
 pub struct Run<'a> {
     /// The run's folder, for files that only this section reads.
-    pub folder: &'a Path,
+    pub folder: &'a ConfinedPath,
     /// All operations in order of invocation: those of clients, nodes and external services.
     pub operations: &'a [Operation],
     /// The faults with their times, in order of their start.

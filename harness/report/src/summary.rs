@@ -1,8 +1,8 @@
 //! The summary that the command line prints after a run.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::Path;
 
+use ordalia_record::ConfinedPath;
 use ordalia_verdict::TestVerdict;
 use serde_json::Value;
 
@@ -13,7 +13,7 @@ use crate::quantiles::Basis;
 use crate::statistics;
 
 /// The whole text.
-pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Path) -> String {
+pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
     let mut lines = Vec::new();
     let explanation = Explanation::of(loaded);
     verdict(loaded, explanation.as_ref(), &mut lines);

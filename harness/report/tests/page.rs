@@ -101,7 +101,7 @@ fn missing_files_are_listed() {
     let folder = tempfile::tempdir().unwrap();
     let run = synthetic::write(folder.path());
     for path in [run.verdict(), run.links(), run.faults(), run.status()] {
-        remove(&path);
+        remove(path.path());
     }
     let history = fs::read_to_string(run.history()).unwrap();
     fs::write(run.history(), &history[..history.len() - 30]).unwrap();

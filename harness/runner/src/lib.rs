@@ -32,6 +32,7 @@ mod heal;
 mod journal;
 mod live;
 mod load;
+mod logs;
 mod monitor;
 mod nemesis;
 mod node_state;

@@ -121,10 +121,10 @@ pub(crate) async fn ask_all(
 
 /// Records how the logs grow, until the future is dropped.
 pub(crate) async fn mark_logs(world: &World<'_>, recorder: &Recorder, folder: &RunFolder) -> io::Result<()> {
-    let (mut file, mut lengths) = (File::create(folder.root().join(LogMark::FILE))?, BTreeMap::new());
+    let (mut file, mut lengths) = (folder.file(LogMark::FILE).open_to_append()?, BTreeMap::new());
     loop {
         for &node in &world.nodes {
-            let bytes = folder.node(node).join("log").metadata().map_or(0, |log| log.len());
+            let bytes = folder.node(node).join("log").bytes().unwrap_or(0);
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
                     (serde_json::to_string(&LogMark { time: recorder.now_ns(), node, bytes })? + "\n")

@@ -270,7 +270,7 @@ fn places(
 ) -> Result<Vec<NodePlace>, RunError> {
     let token = format!("{:016x}", rand::random::<u64>());
     let place = |(&node, &listen)| {
-        let root = folder.node(node);
+        let root = folder.node(node).path().to_owned();
         // The node may run in another working directory, so its paths must be absolute.
         let absolute =
             std::path::absolute(&root).map_err(|source| RunError::Recording { path: root, source })?;
@@ -286,7 +286,7 @@ fn places(
             service_url: service_url.map(str::to_owned),
             token: token.clone(),
             seed: settings.seed(),
-            trace: folder.trace(),
+            trace: folder.trace().path().to_owned(),
         })
     };
     wires.addresses.iter().map(place).collect()

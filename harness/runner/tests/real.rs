@@ -246,7 +246,9 @@ fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
     let error = tried(&sensors(), &Writes { last: 0 }, &settings).unwrap_err();
     assert!(matches!(error, RunError::Panicked { .. }), "{error}");
     assert!(error.to_string().contains("a node knows all nodes"), "{error}");
-    let info: RunInfo = read_json(&results.path().join("latest/run.json"), "settings").unwrap();
+    let info: RunInfo =
+        read_json(&ordalia_record::ConfinedPath::new(results.path().join("latest/run.json")), "settings")
+            .unwrap();
     assert_eq!(info.ended_early, Some(error.to_string()));
 }
 
@@ -266,7 +268,7 @@ fn tried(
 }
 
 fn examine(folder: &RunFolder) {
-    let history = History::new(jsonl::read(&folder.history()).unwrap().events).unwrap();
+    let history = History::new(jsonl::read(folder.history().path()).unwrap().events).unwrap();
     let of = |f: &str| -> Vec<&Operation> { history.operations.iter().filter(|op| op.f == f).collect() };
     let is_at = |op: &Operation, node: &str| op.node.as_ref().is_some_and(|name| *name == node);
     let posts = of("post");

@@ -8,7 +8,7 @@ use crate::SimRun;
 impl SimRun {
     /// Writes the files of the run, except `sim.json`, which the caller writes.
     pub fn store(&self, schedule: &Schedule, folder: &RunFolder) -> Result<(), RecordError> {
-        write_json(&folder.run_json(), &self.info)?;
+        folder.write_info(&self.info)?;
         write_json(&folder.schedule(), schedule)?;
         write_json_lines(&folder.faults(), &self.faults)?;
         write_json_lines(&folder.status(), &self.status)?;

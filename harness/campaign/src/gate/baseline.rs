@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use ordalia_record::{RecordError, read_json, write_json};
+use ordalia_record::{ConfinedPath, RecordError, read_json, write_json};
 use ordalia_verdict::Verdict;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -119,11 +119,12 @@ impl Baseline {
     /// # Errors
     /// It cannot be read, is of another version, or lists a finding without a reason.
     pub fn read(path: &Path) -> Result<Self, BaselineError> {
-        let Versioned { version: found } = read_json(path, "a baseline, with its version")?;
+        let Versioned { version: found } =
+            read_json(&ConfinedPath::new(path), "a baseline, with its version")?;
         if found != VERSION {
             return Err(BaselineError::Version { path: path.to_owned(), found });
         }
-        let baseline: Self = read_json(path, "a baseline")?;
+        let baseline: Self = read_json(&ConfinedPath::new(path), "a baseline")?;
         for (cell, known) in baseline.known() {
             if known.reason.trim().is_empty() {
                 let (cell, checker) = (cell.to_owned(), known.checker.clone());
@@ -150,7 +151,7 @@ impl Baseline {
     /// # Errors
     /// The file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), BaselineError> {
-        Ok(write_json(path, self)?)
+        Ok(write_json(&ConfinedPath::new(path), self)?)
     }
 
     /// All known findings with their cells.

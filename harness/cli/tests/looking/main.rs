@@ -6,6 +6,7 @@ mod by_hand;
 mod documents;
 mod pages;
 mod serve;
+mod stranger;
 #[path = "../support/mod.rs"]
 mod support;
 mod terminal;

@@ -32,7 +32,10 @@ pub fn read(path: &Path) -> Result<Recorded, ReadError> {
 }
 
 /// Reads a history from a stream; the path is for messages.
-pub(crate) fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadError> {
+///
+/// # Errors
+/// Fails if the stream cannot be read, or is not a history.
+pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadError> {
     parse(reader).map_err(|error| error.of(path))
 }
 

@@ -23,6 +23,9 @@ pub struct RunArgs {
     /// Repeat a stored run with its settings and its faults
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub repeat: Option<PathBuf>,
+    /// Repeat a run that was not made here without asking
+    #[arg(long, requires = "repeat", help_heading = "Test")]
+    pub yes: bool,
     /// Test the nodes of another build of this program
     #[arg(long, value_name = "FILE", help_heading = "Test")]
     pub executable: Option<PathBuf>,

@@ -10,7 +10,7 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_measure::{Figures, figures_of};
 use ordalia_node::Assertions;
 use ordalia_plan::{Mode, TestPlan, span};
-use ordalia_record::{FolderLock, RunInfo, inside, read_json, write_json};
+use ordalia_record::{ConfinedPath, FolderLock, RunFolder, RunInfo, inside, read_json, write_json};
 use ordalia_runner::{Observer, Progress};
 use tokio::sync::watch;
 
@@ -132,7 +132,7 @@ impl<'a> LocalExecutor<'a> {
         }
         let (folder, verdict) = ran?;
         let figures = figures_of(&folder)?;
-        let RunInfo { assertions, .. } = read_json(&folder.root().join("run.json"), "the settings of a run")?;
+        let RunInfo { assertions, .. } = read_json(&folder.run_json(), "the settings of a run")?;
         self.campaign.catalog.draw(&folder)?;
         folder.compress()?;
         let folder = Some(self.relative(folder.root()));
@@ -187,7 +187,7 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
 
     fn abandon(&self, folder: &str) -> Result<(), String> {
         let run = inside(&self.campaign.results, folder).map_err(|error| error.to_string())?;
-        let run_json = run.join("run.json");
+        let run_json = ConfinedPath::new(&run).join("run.json");
         // If the run was killed before its settings were written, there is nothing to mark.
         if !run_json.exists() {
             return Ok(());
@@ -200,6 +200,11 @@ impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
             return Ok(());
         }
         info.ended_early.get_or_insert_with(|| "its campaign was killed".to_owned());
-        write_json(&run_json, &info).map_err(|error| error.to_string())
+        // A stranger's run must not get a seal.
+        let written = match RunFolder::open(&run).ok().filter(RunFolder::was_made_here) {
+            Some(own) => own.write_info(&info),
+            None => write_json(&run_json, &info),
+        };
+        written.map_err(|error| error.to_string())
     }
 }

@@ -3,13 +3,13 @@
 mod markdown;
 mod testing;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
 use ordalia_node::Claim;
 use ordalia_plan::{Mode, TestPlan};
-use ordalia_record::{read_json, write_json};
+use ordalia_record::{ConfinedPath, read_json, write_json};
 use ordalia_verdict::text::{count, many};
 use serde::{Deserialize, Serialize};
 
@@ -65,8 +65,8 @@ pub struct Example {
     pub reason: String,
 }
 
-fn file(results: &Path) -> PathBuf {
-    results.join("claims.json")
+fn file(results: &Path) -> ConfinedPath {
+    ConfinedPath::new(results).join("claims.json")
 }
 
 /// All claims of the catalog, with their stored results.

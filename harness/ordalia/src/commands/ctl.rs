@@ -5,7 +5,7 @@ use std::path::Path;
 
 use ordalia_checker::{Budget, View};
 use ordalia_history::{Event, EventType, Process, pair};
-use ordalia_record::{RunFolder, last_lines, read_history};
+use ordalia_record::{ConfinedPath, RunFolder, last_lines, read_history};
 use ordalia_report::format::{many, shorten, time, value};
 use ordalia_runner::NodeState;
 use ordalia_verdict::{TestVerdict, Verdict};
@@ -29,7 +29,9 @@ pub fn ctl(catalog: &Catalog, args: &CtlArgs) -> Outcome {
             let faults = if faults.is_empty() { "none".to_owned() } else { faults.join("; ") };
             table([NodeState::HEADS.map(str::to_owned)].into_iter().chain(rows), &[]) + "faults: " + &faults
         }
-        (Reply::File(log), Action::Logs { lines, .. }) => last_lines(&log, u64::MAX, *lines)?.join("\n"),
+        (Reply::File(log), Action::Logs { lines, .. }) => {
+            last_lines(&ConfinedPath::new(log), u64::MAX, *lines)?.join("\n")
+        }
         (Reply::File(file), Action::History) => history(&file)?,
         (Reply::File(file), _) => return check(catalog, &RunFolder::open(file.parent().unwrap_or(&file))?),
     };
@@ -119,7 +121,7 @@ fn history(file: &Path) -> anyhow::Result<String> {
     Ok(table(
         [["event", "time", "what"].map(str::to_owned)]
             .into_iter()
-            .chain(read_history(file)?.events.iter().filter_map(row)),
+            .chain(read_history(&ConfinedPath::new(file))?.events.iter().filter_map(row)),
         &[0, 1],
     ))
 }

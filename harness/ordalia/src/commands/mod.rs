@@ -5,6 +5,7 @@ mod campaign;
 mod check;
 mod claims;
 mod compare;
+mod consent;
 mod convert;
 mod ctl;
 mod doctor;
@@ -28,7 +29,7 @@ mod up;
 mod verdict;
 mod verify;
 
-use ordalia_record::plain_or_compressed;
+use ordalia_record::history_file;
 
 use crate::Catalog;
 use crate::args::{Command, NewCommand, TargetCommand};
@@ -57,15 +58,15 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Mutants(args) => mutants::mutants(catalog, &args),
         Command::Sim(args) => sim::sim(catalog, &args),
         Command::Check(mut args) => {
-            args.file = plain_or_compressed(args.file);
+            args.file = history_file(&args.file)?;
             check::check(catalog, &mut args)
         }
         Command::Verify(mut args) => {
-            args.history = plain_or_compressed(args.history);
+            args.history = history_file(&args.history)?;
             waiting("verifying", || verify::verify(&args))
         }
         Command::Convert(mut args) => {
-            args.input = plain_or_compressed(args.input);
+            args.input = history_file(&args.input)?;
             waiting("converting", || convert::convert(&args))
         }
         Command::Compare(args) => compare::compare(catalog, &args),

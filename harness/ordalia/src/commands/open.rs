@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use ordalia_record::RunFolder;
+use ordalia_record::{ConfinedPath, RunFolder};
 
 use crate::args::OpenArgs;
 use crate::exit::Outcome;
@@ -15,10 +15,10 @@ pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {
     let folder = store::resolve(&args.results, &args.run)?;
     let page = match ["report/index.html", "index.html"]
         .into_iter()
-        .map(|name| folder.join(name))
-        .find(|page| page.is_file())
+        .map(|name| ConfinedPath::new(&folder).join(name))
+        .find(ConfinedPath::is_file)
     {
-        Some(page) => page,
+        Some(page) => page.path().to_owned(),
         None => catalog.draw(&RunFolder::open(&folder)?.locked()?)?,
     };
     writeln!(stdout(), "{}", page.display())?;

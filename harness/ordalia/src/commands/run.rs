@@ -6,8 +6,8 @@ use ordalia_schedule::Schedule;
 
 use crate::Catalog;
 use crate::args::RunArgs;
-use crate::commands::interrupt;
 use crate::commands::report::show;
+use crate::commands::{consent, interrupt};
 use crate::exit::Outcome;
 use crate::streams::note;
 use crate::test::{RealTest, repeated};
@@ -18,7 +18,9 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let plan = match &args.repeat {
         Some(folder) => {
             args.target.check_alone(&TestPlan { executable: None, ..args.plan() })?;
-            TestPlan { executable: args.executable.clone(), ..repeated(folder)? }
+            let plan = TestPlan { executable: args.executable.clone(), ..repeated(folder)? };
+            consent::ask_unless_made_here(catalog, folder, &plan, args.yes)?;
+            plan
         }
         None => TestPlan { seeds: args.seed.unwrap_or_else(draw_seed).into(), ..args.plan() },
     };

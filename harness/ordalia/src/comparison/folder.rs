@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use ordalia_measure::comparison::Comparison;
 use ordalia_measure::curves::Curves;
-use ordalia_record::{FolderLock, RunFolder, create_folder, link_latest, write_json};
+use ordalia_record::{ConfinedPath, FolderLock, RunFolder, create_folder, link_latest, write_json};
 use ordalia_schedule::Schedule;
 
 use crate::exit::Failure;
@@ -21,29 +21,29 @@ pub struct Folder {
 impl Folder {
     /// Creates the folder.
     pub(super) fn create(results: &Path) -> Result<Self, Failure> {
-        let parent = results.join("comparisons");
+        let parent = ConfinedPath::new(results).join("comparisons");
         let name = create_folder(&parent, &ordalia_runner::time_stamp())?;
-        let root = parent.join(name);
+        let root = parent.path().join(name);
         Ok(Self { _lock: FolderLock::new(&root)?, root })
     }
 
     /// `index.html`
-    pub fn page(&self) -> PathBuf {
-        self.root.join("index.html")
+    pub fn page(&self) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join("index.html")
     }
 
     /// `compare.json`
-    pub fn json(&self) -> PathBuf {
-        self.root.join("compare.json")
+    pub fn json(&self) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join("compare.json")
     }
 
     /// Writes the fault schedule of a seed to `schedules/NAME.json`. The commands that repeat the runs use it.
     pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Failure> {
-        let folder = self.root.join("schedules");
-        fs::create_dir_all(&folder).with_context(|| folder.display().to_string())?;
+        let folder = ConfinedPath::new(&self.root).join("schedules");
+        folder.create_dir_all().with_context(|| folder.display().to_string())?;
         let path = folder.join(format!("{name}.json"));
         write_json(&path, schedule)?;
-        Ok(path)
+        Ok(path.path().to_owned())
     }
 
     /// The path of a run, relative to this folder. Runs outside of the results folder have an absolute path.

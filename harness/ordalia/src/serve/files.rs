@@ -18,7 +18,8 @@ pub(super) async fn file(
     State(site): State<Arc<Site>>,
     Path(name): Path<String>,
 ) -> Result<impl IntoResponse, Problem> {
-    let path = site.inside(name).filter(|path| path.is_file()).ok_or_else(|| Problem::missing("file"))?;
+    let file = site.file(name).ok_or_else(|| Problem::missing("file"))?;
+    let path = file.path();
     let is_of_node = path.strip_prefix(&site.results)?.iter().any(|part| part == "nodes");
     let kind = match path.extension().and_then(|ending| ending.to_str()).filter(|_| !is_of_node) {
         Some("html") => "text/html; charset=utf-8",
@@ -27,6 +28,6 @@ pub(super) async fn file(
         Some("gz" | "zst") => "application/octet-stream",
         _ => "text/plain; charset=utf-8",
     };
-    let pieces = ReaderStream::with_capacity(tokio::fs::File::open(path).await?, 1 << 16);
+    let pieces = ReaderStream::with_capacity(tokio::fs::File::from_std(file.open()?), 1 << 16);
     Ok(([(CONTENT_TYPE, kind), (CONTENT_SECURITY_POLICY, POLICY)], Body::from_stream(pieces)))
 }

@@ -17,7 +17,7 @@ const LINE_BYTES: u64 = 1 << 16;
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let (run, from, words) = (site.run(asked.text("name"))?, asked.from()?, asked.text("q"));
-    let file = ordalia_history::open(&plain_or_compressed(run.root.join("history.jsonl")))?;
+    let file = ordalia_history::decompress(plain_or_compressed(run.file("history.jsonl")).open()?)?;
     let (lines, next) = find(file, from, words)?;
     let content = html! {
         p { a href={ "/run?name=" (encoded(&run.name)) } { (run.name) } }

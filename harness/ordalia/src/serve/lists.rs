@@ -1,8 +1,7 @@
 //! The lists of runs, campaigns and comparisons. Only the files of the rows on one page are read.
 
 use maud::{Markup, html};
-use ordalia_record::TargetSettings;
-use ordalia_record::{FolderLock, folders, read_json};
+use ordalia_record::{ConfinedPath, FolderLock, TargetSettings, folders, read_json};
 use ordalia_verdict::Verdict;
 use ordalia_verdict::text::{many, shorten};
 use serde::Deserialize;
@@ -90,7 +89,9 @@ fn bugs_first(target: &TargetSettings) -> String {
 }
 
 pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {
-    let names = folders(&site.results.join("campaigns"))?.into_iter().map(|name| format!("campaigns/{name}"));
+    let names = folders(&ConfinedPath::new(&site.results).join("campaigns"))?
+        .into_iter()
+        .map(|name| format!("campaigns/{name}"));
     groups(site, asked, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
 }
 
@@ -108,14 +109,15 @@ struct Summary {
 
 fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: &str) -> Page {
     let mut all = Vec::new();
-    for (parent, path) in parents.iter().filter_map(|parent| Some((parent, site.inside(parent)?))) {
-        all.extend(folders(&path)?.into_iter().map(|stamp| (stamp, parent)));
+    let results = ConfinedPath::new(&site.results);
+    for parent in parents {
+        all.extend(folders(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
     }
     all.sort_unstable();
     let (shown, links) = paged(asked, asked.from()?, all.into_iter().rev());
     let rows = shown.into_iter().map(|(stamp, parent)| {
         let (folder, page) = (format!("{parent}/{stamp}"), format!("{parent}/{stamp}/index.html"));
-        let (state, name) = match site.inside(format!("{folder}/{summary}")).map(|file| read_json(&file, "a summary")) {
+        let (state, name) = match Some(results.join(&folder).join(summary)).filter(ConfinedPath::exists).map(|file| read_json(&file, "a summary")) {
             _ if FolderLock::is_held(&site.results.join(&folder)) => ("running".to_owned(), folder),
             Some(Ok(Summary { verdict, name })) => (verdict.to_string(), shorten(&name, 160)),
             Some(Err(_)) => ("damaged".to_owned(), folder),
@@ -123,7 +125,7 @@ fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: 
         };
         html! {
             td { (pill(&state)) }
-            td { @if site.inside(&page).is_some() { a href={ "/files/" (encoded(&page)) } { (name) } } @else { (name) } }
+            td { @if site.file(&page).is_some() { a href={ "/files/" (encoded(&page)) } { (name) } } @else { (name) } }
             td { (stamp) }
         }
     });

@@ -19,6 +19,7 @@ use axum::response::{Html, IntoResponse};
 use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use maud::Markup;
+use ordalia_record::ConfinedPath;
 
 use crate::args::ServeArgs;
 use crate::exit::Outcome;
@@ -86,6 +87,13 @@ impl Site {
             .canonicalize()
             .ok()
             .filter(|path| path.starts_with(&self.results) && (path.is_file() || path.is_dir()))
+    }
+
+    /// A regular file of the results. Links that stay inside the results, such as `latest`, are followed.
+    fn file(&self, path: impl AsRef<Path>) -> Option<ConfinedPath> {
+        let file =
+            ConfinedPath::new(&self.results).join(self.inside(path)?.strip_prefix(&self.results).ok()?);
+        file.is_file().then_some(file)
     }
 
     /// Whether a folder has only ordinary files and folders. A link could lead outside, and a pipe would block its reader.

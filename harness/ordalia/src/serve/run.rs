@@ -27,26 +27,24 @@ pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
         Some(Verdict::Unknown) => "unknown",
         Some(Verdict::Valid) => "valid",
         None if FolderLock::is_held(&run.root) => "running",
-        None if run.root.join("verdict.json").exists() => "damaged",
+        None if run.file("verdict.json").exists() => "damaged",
         None => "unfinished",
     }
 }
 
 /// The finding of an invalid run that has a report.
 pub(super) fn story(site: &Site, run: &StoredRun) -> Option<Story> {
-    read_json(&site.inside(run.root.join(Story::FILE))?, "a finding")
-        .ok()
-        .filter(|_| state(site, run) == "invalid")
+    read_json(&run.file(Story::FILE), "a finding").ok().filter(|_| state(site, run) == "invalid")
 }
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let run = site.run(asked.text("name"))?;
-    let events = last_lines(&run.root.join("history.jsonl"), u64::MAX, 10).unwrap_or_default();
+    let events = last_lines(&run.file("history.jsonl"), u64::MAX, 10).unwrap_or_default();
     let content = html! {
         div id=(if FolderLock::is_held(&run.root) { "live" } else { "ended" }) {
             (head(site, &run))
             h2 { "Nodes" }
-            (nodes(site, &run))
+            (nodes(&run))
             h2 { "Last faults" }
             (faults(&run))
             @if !events.is_empty() { h2 { "Last events" } (history::rows(&events)) }
@@ -59,12 +57,12 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
 pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
     let info = RunFolder::open(&run.root).map_err(Problem::from).and_then(|folder| Ok(info_of(&folder)?));
     let (state, verdict) =
-        (state(site, run), read_json::<TestVerdict>(&run.root.join("verdict.json"), "a verdict"));
+        (state(site, run), read_json::<TestVerdict>(&run.file("verdict.json"), "a verdict"));
     let pages = [("index", "Report"), ("linearization", "Timeline"), ("space-time", "Space–time diagram")];
     html! {
         p.links {
             (pill(state))
-            @for (file, title) in pages { (link(site, run, &format!("report/{file}.html"), title)) }
+            @for (file, title) in pages { (link(run, &format!("report/{file}.html"), title)) }
             a href={ "/history?name=" (encoded(&run.name)) } { "History" }
         }
         @match (story(site, run), verdict, state) {
@@ -87,20 +85,20 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
 }
 
 /// Nothing if there is no such file.
-fn link(site: &Site, run: &StoredRun, file: &str, title: &str) -> Markup {
-    html! { @if site.inside(run.root.join(file)).is_some() { a href={ "/files/" (encoded(&run.name)) "/" (file) } { (title) } } }
+fn link(run: &StoredRun, file: &str, title: &str) -> Markup {
+    html! { @if run.file(file).is_file() { a href={ "/files/" (encoded(&run.name)) "/" (file) } { (title) } } }
 }
 
 /// The last line may be half written.
 fn last<T: DeserializeOwned>(run: &StoredRun, file: &str, lines: usize) -> Vec<T> {
-    last_lines(&run.root.join(file), u64::MAX, lines)
+    last_lines(&run.file(file), u64::MAX, lines)
         .unwrap_or_default()
         .iter()
         .filter_map(|line| serde_json::from_str(line).ok())
         .collect()
 }
 
-fn nodes(site: &Site, run: &StoredRun) -> Markup {
+fn nodes(run: &StoredRun) -> Markup {
     let newest: BTreeMap<_, _> = last::<StatusSample>(run, "status.jsonl", 200)
         .into_iter()
         .map(|sample| (sample.node, sample))
@@ -111,7 +109,7 @@ fn nodes(site: &Site, run: &StoredRun) -> Markup {
             td { (status.as_ref().map_or("no answer", |status| &status.role)) }
             td { @if let Some(term) = status.and_then(|status| status.term) { (term) } }
             td { (time(at)) }
-            td { (link(site, run, &format!("nodes/{node}/log"), &format!("log of {node}"))) }
+            td { (link(run, &format!("nodes/{node}/log"), &format!("log of {node}"))) }
         }
     });
     table("nodes", &["node", "role", "term", "at", "log"], rows)

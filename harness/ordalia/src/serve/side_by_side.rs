@@ -11,17 +11,15 @@ const MOST_BYTES: u64 = 16 << 20;
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let runs = [site.run(asked.text("a"))?, site.run(asked.text("b"))?];
-    let are_small = runs
-        .iter()
-        .filter_map(|run| run.root.join("history.jsonl").metadata().ok())
-        .all(|file| file.len() <= MOST_BYTES);
+    let are_small =
+        runs.iter().filter_map(|run| run.file("history.jsonl").bytes()).all(|bytes| bytes <= MOST_BYTES);
     let content = html! {
         div.pair {
             @for (side, run) in ["A", "B"].into_iter().zip(&runs) { div { h2 { (side) } p { (run.name) } (run::head(site, run)) } }
             @for plot in ["latency-raw", "throughput", "leaders"] {
                 @for run in &runs {
                     @let file = format!("{}/report/{plot}.svg", run.name);
-                    div { @if site.inside(&file).is_some() { img src={ "/files/" (encoded(&file)) } alt={ (plot) " of " (run.name) }; } }
+                    div { @if site.file(&file).is_some() { img src={ "/files/" (encoded(&file)) } alt={ (plot) " of " (run.name) }; } }
                 }
             }
         }

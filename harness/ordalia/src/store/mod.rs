@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_record::{RecordError, RunInfo, TargetSettings, each_line, folders, read_json};
+use ordalia_record::{ConfinedPath, RecordError, RunInfo, TargetSettings, each_line, folders, read_json};
 use serde::{Deserialize, Serialize};
 
 use crate::exit::Failure;
@@ -75,13 +75,12 @@ pub fn results_folder(results: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// A folder cannot be read.
 pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
-    let mut runs = Vec::new();
-    for test in folders(results)? {
+    let (mut runs, all) = (Vec::new(), ConfinedPath::new(results));
+    for test in folders(&all)? {
         if OTHERS.contains(&test.as_str()) || !test.contains('.') || test.starts_with('.') {
             continue;
         }
-        let parent = results.join(&test);
-        for folder in folders(&parent)? {
+        for folder in folders(&all.join(&test))? {
             if folder.contains('-') {
                 runs.push(StoredRun::at(results, &test, &folder));
             }
@@ -105,15 +104,20 @@ impl StoredRun {
         Self { stamp, test: test.to_owned(), name: format!("{test}/{folder}"), root }
     }
 
+    /// A file of the run, by its relative path.
+    pub fn file(&self, name: &str) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join(name)
+    }
+
     /// The verdict, if there is one.
     pub fn verdict(&self) -> Option<Verdict> {
-        let short = read_json::<ShortVerdict>(&self.root.join("verdict.json"), "a verdict");
+        let short = read_json::<ShortVerdict>(&self.file("verdict.json"), "a verdict");
         short.ok().map(|short| short.valid)
     }
 
     /// Its settings; `None` if the folder has none.
     pub fn info(&self) -> Option<RunInfo> {
-        read_json(&self.root.join("run.json"), "the settings of a run").ok()
+        read_json(&self.file("run.json"), "the settings of a run").ok()
     }
 
     /// Its row in a list; `None` if the folder has no run.
@@ -143,7 +147,7 @@ pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
     let parts = root.parent().and_then(Path::file_name).zip(root.file_name());
     let texts = parts.and_then(|(test, folder)| Some((test.to_str()?, folder.to_str()?)));
     match texts {
-        Some((test, folder)) if root.join("run.json").is_file() => {
+        Some((test, folder)) if ConfinedPath::new(&root).join("run.json").exists() => {
             Ok(StoredRun { root: root.clone(), ..StoredRun::at(results, test, folder) })
         }
         _ => Err(Failure::usage(format!(
@@ -175,7 +179,7 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 /// # Errors
 /// A folder or a file cannot be read. Then it is unknown which runs are still needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
-    let mut all = BTreeMap::new();
+    let (mut all, results) = (BTreeMap::new(), ConfinedPath::new(results));
     for name in folders(&results.join("campaigns"))? {
         let campaigns = results.join("campaigns").join(&name);
         for stamp in folders(&campaigns)? {
@@ -187,16 +191,17 @@ pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
         let by = format!("comparisons/{stamp}");
         mentions(&results.join(&by).join("compare.json"), &by, &mut all)?;
     }
-    let baselines = fs::read_dir(results.join("baselines")).into_iter().flatten().flatten();
-    for entry in baselines.filter(|entry| entry.path().is_file()) {
-        let by = format!("baselines/{}", entry.file_name().to_string_lossy());
-        mentions(&entry.path(), &by, &mut all)?;
+    let baselines = results.join("baselines");
+    for (name, is_folder) in baselines.entries().map_err(RecordError::at(&baselines))? {
+        if !is_folder {
+            mentions(&baselines.join(&name), &format!("baselines/{name}"), &mut all)?;
+        }
     }
     Ok(all)
 }
 
 /// Adds the runs that a JSON file mentions: all strings that end like the path of a run, whatever the structure.
-fn mentions(file: &Path, by: &str, all: &mut BTreeMap<String, String>) -> Result<(), RecordError> {
+fn mentions(file: &ConfinedPath, by: &str, all: &mut BTreeMap<String, String>) -> Result<(), RecordError> {
     each_line(file, |_, line| {
         let text = String::from_utf8_lossy(line);
         for token in text.split('"').filter(|token| token.contains('/') && token.len() < 4096) {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_record::{FolderLock, append_line, folders, link_latest};
+use ordalia_record::{ConfinedPath, FolderLock, append_line, folders, link_latest};
 use serde::Serialize;
 
 use super::{bytes_of, runs};
@@ -45,7 +45,7 @@ pub fn remove(
     let _lock = FolderLock::new(&root)?;
     let bytes = bytes_of(&root);
     let line = Removed { at: ordalia_runner::time_text(), folder, bytes, verdict, command, why };
-    append_line(&results.join("removed.jsonl"), &line)?;
+    append_line(&ConfinedPath::new(results).join("removed.jsonl"), &line)?;
     fs::remove_dir_all(&root).with_context(|| root.display().to_string())?;
     Ok(bytes)
 }
@@ -57,13 +57,13 @@ pub fn remove(
 pub fn repair_links(results: &Path) -> Result<(), Failure> {
     let newest = runs(results)?.into_iter().next().map(|run| run.name);
     repair(results, newest)?;
-    let campaigns = results.join("campaigns");
+    let campaigns = ConfinedPath::new(results).join("campaigns");
     for name in folders(&campaigns)? {
         let parent = campaigns.join(name);
-        repair(&parent, folders(&parent)?.into_iter().max())?;
+        repair(parent.path(), folders(&parent)?.into_iter().max())?;
     }
-    let comparisons = results.join("comparisons");
-    repair(&comparisons, folders(&comparisons)?.into_iter().max())
+    let comparisons = ConfinedPath::new(results).join("comparisons");
+    repair(comparisons.path(), folders(&comparisons)?.into_iter().max())
 }
 
 fn repair(parent: &Path, newest: Option<String>) -> Result<(), Failure> {

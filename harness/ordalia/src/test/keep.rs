@@ -43,7 +43,7 @@ pub fn keep(
     run.info.faults = vec!["schedule".to_owned()];
     run.info.set_budget(budget);
     run.store(&test.settings.schedule, &folder)?;
-    test.write(&folder.simulation())?;
+    test.write(folder.simulation().path())?;
     let verdict =
         judge_folder(&folder, &test.workload().checkers_for(&test.settings.target.options), budget)?;
     Ok(Kept { folder, verdict, operations: run.effort.operations })

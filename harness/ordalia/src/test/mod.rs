@@ -27,8 +27,8 @@ pub(crate) use scope::{check_schedule, real as real_scope, simulated as simulate
 pub use searching::Searched;
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
-pub(crate) use stored::target_of;
 pub use stored::{info_of, plan_of, repeated};
+pub(crate) use stored::{read_info, target_of};
 
 /// The error for a wrong list of faults.
 pub(crate) fn wrong_faults(error: &ProfileError) -> Failure {

@@ -10,7 +10,7 @@ use ordalia_history::fault_windows;
 use ordalia_measure::{Figures, RunRecord, figures};
 use ordalia_node::Trigger;
 use ordalia_plan::{Mode, TestPlan, unknown};
-use ordalia_record::{RunInfo, read_json, write_json};
+use ordalia_record::{ConfinedPath, RunInfo, read_json, write_json};
 use ordalia_schedule::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_sim::{Branch, Corpus, Effort, SimRun, SimSettings, Swarm, Variation, Watch, first_difference};
 use ordalia_workload::{Workload, WorkloadInfo};
@@ -54,7 +54,7 @@ fn first_version() -> Value {
 }
 
 impl SimFile {
-    fn read(file: &Path) -> Result<Self, Failure> {
+    fn read(file: &ConfinedPath) -> Result<Self, Failure> {
         const EXPECTED: &str = "the settings of a simulated run";
         let shown = file.display();
         let Versioned { version } = read_json(file, EXPECTED)
@@ -87,7 +87,8 @@ impl SimTest {
     /// # Errors
     /// The file cannot be read, or this program cannot run the test.
     pub fn read(catalog: &Catalog, path: &Path) -> Result<Self, Failure> {
-        let file = if path.is_dir() { path.join("sim.json") } else { path.to_owned() };
+        let named = ConfinedPath::new(path);
+        let file = if path.is_dir() { named.join("sim.json") } else { named };
         let SimFile { workload, settings, command, .. } = SimFile::read(&file)?;
         let (workload, nodes) = (Some(workload), Some(settings.nodes));
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
@@ -102,7 +103,7 @@ impl SimTest {
     pub fn write(&self, file: &Path) -> Result<(), Failure> {
         let (settings, command) = (self.settings.clone(), self.command.clone());
         let workload = self.workload.name.to_owned();
-        Ok(write_json(file, &SimFile { version: VERSION, workload, settings, command })?)
+        Ok(write_json(&ConfinedPath::new(file), &SimFile { version: VERSION, workload, settings, command })?)
     }
 
     /// The name of the workload.

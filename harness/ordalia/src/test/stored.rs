@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_record::{RunFolder, RunInfo, TargetSettings, read_json};
+use ordalia_record::{ConfinedPath, RecordError, RunFolder, RunInfo, TargetSettings, read_json};
 use serde::Deserialize;
 
 use crate::exit::Failure;
@@ -20,9 +20,14 @@ struct Versioned {
 /// # Errors
 /// The file cannot be read. A run in the format of another version, or with impossible values, is wrong usage.
 pub fn info_of(folder: &RunFolder) -> Result<RunInfo, Failure> {
-    let (file, own) = (folder.run_json(), env!("CARGO_PKG_VERSION"));
-    let info = read_json(&file, "the settings of a run");
-    if let Ok(Versioned { version }) = read_json(&file, "a version")
+    read_info(&folder.run_json())
+}
+
+/// Reads and checks a `run.json`, as [`info_of`] does.
+pub(crate) fn read_info(file: &ConfinedPath) -> Result<RunInfo, Failure> {
+    let own = env!("CARGO_PKG_VERSION");
+    let info = read_json(file, "the settings of a run");
+    if let Ok(Versioned { version }) = read_json(file, "a version")
         && info.is_err()
         && version != own
     {
@@ -73,7 +78,10 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
 pub fn repeated(folder: &Path) -> Result<TestPlan, Failure> {
     let folder = RunFolder::open(folder)?;
     let info = info_of(&folder)?;
-    let plan = TestPlan { mode: Mode::Real, schedule: Some(folder.schedule()), ..plan_of(&info) };
+    // A plan has an ordinary path, which is later opened like one that the user has named.
+    let schedule = folder.schedule();
+    schedule.open().map_err(RecordError::at(&schedule))?;
+    let plan = TestPlan { mode: Mode::Real, schedule: Some(schedule.path().to_owned()), ..plan_of(&info) };
     Ok(match info.simulated {
         // Limits for virtual time are not useful for real processes.
         true => TestPlan { liveness: None, check_time: None, check_memory: None, ..plan },

@@ -4,7 +4,6 @@
 //! judging a run again gives the same verdict.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use ordalia_history::{PairError, ReadError};
 use ordalia_schedule::Schedule;
@@ -54,7 +53,7 @@ pub fn judge_folder(
     let merged = merge_node_events(folder, &info.deaths)?.unwrap_or_default();
     let recorded = read_history(&folder.history())?;
     let unpaired = |source: PairError| {
-        let place = recorded.lines.place(&folder.history(), source.index());
+        let place = recorded.lines.place(folder.history().path(), source.index());
         JudgeError::Pairing { place, source }
     };
     let history = History::new(recorded.events).map_err(unpaired)?;
@@ -81,15 +80,7 @@ fn keep(folder: &RunFolder, files: Vec<EvidenceFile>) -> Result<(), RecordError>
         *kept = file.content.or(kept.take());
     }
     by_name.into_iter().try_for_each(|(name, content)| match content {
-        Some(content) => write_bytes(&folder.root().join(name), &content),
-        None => remove(folder.root().join(name)),
+        Some(content) => write_bytes(&folder.file(name), &content),
+        None => folder.file(name).remove().map_err(RecordError::at(&folder.file(name))),
     })
-}
-
-/// Removes a file, if it exists.
-fn remove(path: PathBuf) -> Result<(), RecordError> {
-    match std::fs::remove_file(&path) {
-        Err(source) if source.kind() != std::io::ErrorKind::NotFound => Err(RecordError::Io { path, source }),
-        _ => Ok(()),
-    }
 }

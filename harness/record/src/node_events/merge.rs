@@ -3,9 +3,6 @@
 //! Each node writes its events to a file of its own, with times of the system's monotonic clock. They are merged when
 //! the cluster has stopped, or, if the controller of the run was killed, when the run is judged. Merging is idempotent.
 
-use std::fs;
-use std::path::Path;
-
 use ordalia_history::{Event, FaultPhase, Name, OpError, Process};
 use ordalia_node::wire::NodeEventLine;
 use ordalia_node::{NodeEventKind, NodeId, Value};
@@ -16,8 +13,8 @@ use super::slots::event_type;
 use super::{Actor, Slots, StoredEvent};
 use crate::numbers::MOST;
 use crate::{
-    FaultRecord, NodeDeath, RecordError, RunFolder, each_line, read_history, read_json, read_json_lines,
-    write_history, write_json,
+    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunFolder, each_line, read_history, read_json,
+    read_json_lines, write_history, write_json,
 };
 
 /// `node-events.json`: what is needed to merge the events of the nodes into the history.
@@ -64,7 +61,7 @@ pub fn merge_node_events(
 ) -> Result<Option<MergedNodeEvents>, RecordError> {
     let folder = &folder.locked()?;
     let info_file = folder.node_events_json();
-    if !info_file.is_file() {
+    if !info_file.exists() {
         return Ok(None);
     }
     let info: NodeEventsInfo = read_json(&info_file, "the time at which the load began")?;
@@ -79,7 +76,7 @@ pub fn merge_node_events(
     }
     if stored_events.is_empty() && merged.torn == 0 {
         // There is nothing to merge, now or later.
-        fs::remove_file(&info_file).map_err(|source| RecordError::Io { path: info_file, source })?;
+        info_file.remove().map_err(RecordError::at(&info_file))?;
         return Ok(None);
     }
     // The sort is stable, so the events of each node keep their order.
@@ -110,20 +107,16 @@ pub fn merge_node_events(
 
 /// The nodes that have a folder, in order.
 fn nodes(folder: &RunFolder) -> Result<Vec<NodeId>, RecordError> {
-    let path = folder.root().join("nodes");
-    let Ok(entries) = fs::read_dir(&path) else { return Ok(Vec::new()) };
-    let mut nodes = Vec::new();
-    for entry in entries {
-        let entry = entry.map_err(|source| RecordError::Io { path: path.clone(), source })?;
-        nodes.extend(entry.file_name().to_str().and_then(|name| name.parse::<NodeId>().ok()));
-    }
+    let path = folder.file("nodes");
+    let entries = path.entries().map_err(RecordError::at(&path))?;
+    let mut nodes: Vec<NodeId> = entries.iter().filter_map(|(name, _)| name.parse().ok()).collect();
     nodes.sort_unstable();
     Ok(nodes)
 }
 
 /// Reads the incarnations of a node from its file. Lines that do not parse were cut off.
 fn read_incarnations(
-    path: &Path,
+    path: &ConfinedPath,
     load_start_ns: u64,
     torn: &mut u64,
 ) -> Result<Vec<Incarnation>, RecordError> {
@@ -210,7 +203,7 @@ fn kills(folder: &RunFolder, node: NodeId) -> Result<Vec<u64>, RecordError> {
 mod tests {
     use super::*;
     use ordalia_verdict::History;
-    use std::fs::File;
+    use std::fs::{self, File};
     use std::io::Write;
 
     /// A run whose load began at 1000 ns. A client's operation took from 50 to 60 ns, and n1 was killed at 300 ns.
@@ -230,7 +223,7 @@ mod tests {
         fs::write(folder.faults(), format!("{kill}\n")).unwrap();
         for (node, text) in events {
             let path = folder.node_events(NodeId::new(*node));
-            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::create_dir_all(path.path().parent().unwrap()).unwrap();
             File::create(path).unwrap().write_all(text.as_bytes()).unwrap();
         }
         (results, folder)

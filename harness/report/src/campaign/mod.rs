@@ -4,10 +4,9 @@ mod figures;
 mod findings;
 mod grid;
 
-use std::path::Path;
-
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_campaign::{Summary, Totals};
+use ordalia_record::ConfinedPath;
 use ordalia_verdict::Verdict;
 
 use crate::page::{SCRIPT, STYLE};
@@ -23,7 +22,7 @@ const TO_RESULTS: &str = "../../..";
 ///
 /// # Errors
 /// The page cannot be written.
-pub fn draw_campaign(summary: &Summary, path: &Path) -> Result<(), ReportError> {
+pub fn draw_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
     crate::write(path, &render(summary).into_string())
 }
 

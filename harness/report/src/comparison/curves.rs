@@ -1,10 +1,9 @@
 //! The page of a comparison over the values of a setting: a plot and a table for each figure.
 
-use std::path::Path;
-
 use maud::{Markup, PreEscaped, html};
 use ordalia_measure::comparison::Middle;
 use ordalia_measure::curves::{Curve, CurveRun, Curves, Line};
+use ordalia_record::ConfinedPath;
 use ordalia_verdict::{Better, Verdict};
 
 use super::page::{command, document};
@@ -18,7 +17,7 @@ use crate::{ReportError, format};
 ///
 /// # Errors
 /// The page cannot be written, or a plot cannot be drawn.
-pub fn draw_curves(all: &Curves, path: &Path) -> Result<(), ReportError> {
+pub fn draw_curves(all: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
     let title = format!("{}, by {}", format::shorten(&all.sides.join(" vs "), 160), all.setting);
     let body = html! {
         header {

@@ -6,10 +6,9 @@ mod recoveries;
 mod table;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
 use ordalia_measure::comparison::Comparison;
-use ordalia_record::RunFolder;
+use ordalia_record::{ConfinedPath, RunFolder};
 
 use crate::ReportError;
 use crate::load::Loaded;
@@ -24,7 +23,7 @@ pub use curves::draw_curves;
 pub fn draw(
     comparison: &Comparison,
     runs: &[((usize, u64), RunFolder)],
-    path: &Path,
+    path: &ConfinedPath,
 ) -> Result<(), ReportError> {
     let mut seeds: BTreeMap<u64, Vec<Picture>> = BTreeMap::new();
     for seed in &comparison.conditions.seeds {

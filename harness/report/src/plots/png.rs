@@ -1,8 +1,8 @@
 //! Plots as PNG, for places that take no SVG.
 
 use std::io;
-use std::path::Path;
 
+use ordalia_record::ConfinedPath;
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
 
@@ -13,7 +13,10 @@ use crate::ReportError;
 const FONTS: [&str; 4] = ["DejaVu Sans", "Liberation Sans", "Noto Sans", "Arial"];
 
 /// Writes each plot beside its SVG file.
-pub(crate) fn write<'a>(plots: impl Iterator<Item = &'a Plot>, folder: &Path) -> Result<(), ReportError> {
+pub(crate) fn write<'a>(
+    plots: impl Iterator<Item = &'a Plot>,
+    folder: &ConfinedPath,
+) -> Result<(), ReportError> {
     let mut options = Options::default();
     let fonts = options.fontdb_mut();
     fonts.load_system_fonts();
@@ -22,10 +25,10 @@ pub(crate) fn write<'a>(plots: impl Iterator<Item = &'a Plot>, folder: &Path) ->
     let message = "no font is installed; on Debian: apt-get install fonts-dejavu-core".to_owned();
     fonts.set_sans_serif_family(best.ok_or(ReportError::Plot { plot: "as PNG", message })?);
     for plot in plots {
-        let path = folder.join(plot.file).with_extension("png");
+        let path = folder.join(std::path::Path::new(plot.file).with_extension("png"));
         render(&plot.svg, &options)
-            .and_then(|png| std::fs::write(&path, png))
-            .map_err(|source| ReportError::Write { path, source })?;
+            .and_then(|png| path.write(png))
+            .map_err(|source| ReportError::Write { path: path.path().to_owned(), source })?;
     }
     Ok(())
 }

@@ -83,12 +83,12 @@ impl Rng {
 /// Writes the run's files into a folder.
 pub fn write(root: &Path) -> RunFolder {
     fs::create_dir_all(root).unwrap();
-    write_json(&root.join("run.json"), &info()).unwrap();
+    write_json(&ordalia_record::ConfinedPath::new(root.join("run.json")), &info()).unwrap();
     let (events, stale) = history();
     lines(&root.join("history.jsonl"), &events);
     let run = RunFolder::open(root).unwrap();
-    lines(&run.faults(), &fault_records());
-    lines(&run.status(), &status());
+    lines(run.faults().path(), &fault_records());
+    lines(run.status().path(), &status());
     write_json(&run.links(), &links()).unwrap();
     write_json(&run.verdict(), &verdict(&pair(&events).unwrap(), stale)).unwrap();
     for node in NodeId::all(5) {

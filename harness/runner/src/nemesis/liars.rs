@@ -4,20 +4,21 @@ use std::fs;
 
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::Order;
-use ordalia_record::{read_json, write_json};
+use ordalia_record::{ConfinedPath, read_json, write_json};
 use serde_json::json;
 
 use super::Effect;
 use crate::world::World;
 
 pub(super) fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
-    let written = nodes.iter().try_for_each(|node| write_json(&world.order_files[node], &order));
+    let written =
+        nodes.iter().try_for_each(|node| write_json(&ConfinedPath::new(&world.order_files[node]), &order));
     written.map_or_else(|error| Effect::failed(&error), |()| Effect::default())
 }
 
 pub(super) fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
     for file in nodes.iter().map(|node| &world.order_files[node]) {
-        if read_json(file, "an order").ok() == Some(order)
+        if read_json(&ConfinedPath::new(file), "an order").ok() == Some(order)
             && let Err(error) = fs::remove_file(file)
         {
             return Effect::failed(&error);

@@ -22,6 +22,7 @@ use crate::external::{Server, ServiceEvents};
 use crate::heal::heal;
 use crate::journal::Journal;
 use crate::load::Load;
+use crate::logs::compact_logs;
 use crate::monitor::{SharedView, mark_logs, watch};
 use crate::observer::Observer;
 use crate::stalls::StallMeter;
@@ -66,7 +67,7 @@ pub async fn run_test(
     let folder = RunFolder::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.folder(folder.root());
     let info = describe(target, workload, settings);
-    write_json(&folder.run_json(), &info)?;
+    folder.write_info(&info)?;
     write_json(&folder.schedule(), &settings.schedule)?;
     let mut test = Test { target, workload, settings, observer, folder, info, interrupt };
     let outcome = test.run().await;
@@ -74,9 +75,10 @@ pub async fn run_test(
         test.info.ended_early = Some(error.to_string());
     }
     // Report the first error: it may have caused the second.
-    let written = write_json(&test.folder.run_json(), &test.info);
+    let written = test.folder.write_info(&test.info);
+    let compacted = compact_logs(&test.folder, test.info.nodes);
     outcome?;
-    written?;
+    written.and(compacted)?;
     Ok(test.folder)
 }
 
@@ -92,7 +94,7 @@ impl Test<'_> {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
             started => started?,
         }
-        let path = self.folder.history();
+        let path = self.folder.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         let stalls = StallMeter::start(&recorder);
         let load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
@@ -122,7 +124,8 @@ impl Test<'_> {
     fn end_without_load(&mut self, unresponsive: Vec<NodeLog>) -> Result<(), RunError> {
         self.info.unresponsive = unresponsive;
         self.info.ended_early = Some(NodeLog::UNRESPONSIVE.to_owned());
-        let (history, faults) = (self.folder.history(), self.folder.faults());
+        let (history, faults) =
+            (self.folder.history().path().to_owned(), self.folder.faults().path().to_owned());
         let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
         Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
@@ -155,7 +158,7 @@ impl Test<'_> {
             invoked: 0,
         };
         let view = SharedView::default();
-        let path = self.folder.status();
+        let path = self.folder.status().path().to_owned();
         let watching = watch(world, &view, recorder, &path);
         let folder = self.folder.clone();
         tokio::select! {
@@ -224,7 +227,7 @@ impl Test<'_> {
         // An interrupt does not end the final phase: without it the rest has little meaning.
         let (_sender, mut never) = watch::channel(false);
         let outcome = load.run(Box::new(operations), self.settings.final_limit(), &mut never).await;
-        outcome.map_err(recording(&self.folder.history()))
+        outcome.map_err(recording(self.folder.history().path()))
     }
 
     /// Heals all faults, and reports what did not recover.

@@ -33,7 +33,8 @@ impl Test<'_> {
         view: &SharedView,
     ) -> Result<(), RunError> {
         let (recorder, counts, plan) = (Arc::clone(load.recorder), load.counts, &self.settings.plan);
-        let (history, faults) = (self.folder.history(), self.folder.faults());
+        let (history, faults) =
+            (self.folder.history().path().to_owned(), self.folder.faults().path().to_owned());
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
         let ((stop, stopped), (end, mut ended), ended_ms) =
             (watch::channel(false), watch::channel(false), Cell::new(None));

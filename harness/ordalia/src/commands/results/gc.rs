@@ -3,7 +3,6 @@
 //! Runs that are not valid, that have no verdict, or that a campaign, comparison or baseline refers to are kept.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io::Write;
 use std::path::Path;
 
@@ -107,7 +106,7 @@ fn why_kept(run: &StoredRun, references: &BTreeMap<String, String>) -> Option<&'
 /// The bytes of the files that could be compressed.
 fn bytes_plain(run: &StoredRun) -> u64 {
     let files = ["history.jsonl", "trace.jsonl"];
-    files.iter().filter_map(|file| fs::metadata(run.root.join(file)).ok()).map(|meta| meta.len()).sum()
+    files.iter().filter_map(|file| run.file(file).bytes()).sum()
 }
 
 /// Compresses the runs, and returns the saved bytes.

@@ -11,6 +11,19 @@ use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::store::{Row, StoredRun, results_folder, runs};
 use crate::streams::{note, stdout};
+use crate::test::read_info;
+
+/// The row of a run. If its settings cannot be read, a note says why.
+fn row_or_note(run: &StoredRun) -> Option<Row> {
+    let row = run.row();
+    if row.is_none()
+        && let Err(why) = read_info(&run.file("run.json"))
+        && run.file("run.json").exists()
+    {
+        note!("ordalia: {} is left out: {why}", run.name);
+    }
+    row
+}
 
 /// Lists the stored runs, the newest first.
 pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
@@ -19,7 +32,7 @@ pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let all = runs(&results_folder(results)?)?;
     let named = all.iter().filter(|run| name_matches(run, args, since.as_deref()));
     let rows =
-        named.filter_map(StoredRun::row).filter(|row| args.verdict.is_none_or(|verdict| has(row, verdict)));
+        named.filter_map(row_or_note).filter(|row| args.verdict.is_none_or(|verdict| has(row, verdict)));
     let rows: Vec<Row> = rows.take(limit).collect();
     let mut out = stdout();
     if args.json {

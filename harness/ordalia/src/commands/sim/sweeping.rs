@@ -70,7 +70,7 @@ pub(super) fn shrink_and_store(
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
     reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));
-    if let Ok(story) = read_json::<Story>(&kept.folder.root().join(Story::FILE), "a finding") {
+    if let Ok(story) = read_json::<Story>(&kept.folder.file(Story::FILE), "a finding") {
         note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
     }
     note!("report: {}", kept.folder.report().join("index.html").display());

@@ -1,0 +1,59 @@
+//! Asks before the programs of a stranger's run are started.
+
+use std::io::{self, IsTerminal};
+use std::path::Path;
+
+use ordalia_plan::TestPlan;
+use ordalia_record::{RunFolder, read_text};
+
+use crate::Catalog;
+use crate::exit::Failure;
+use crate::streams::note;
+
+/// Shows what repeating a run would execute and asks the user, unless the run was made here. With `yes` it only shows it.
+///
+/// # Errors
+/// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
+pub fn ask_unless_made_here(
+    catalog: &Catalog,
+    run: &Path,
+    plan: &TestPlan,
+    yes: bool,
+) -> Result<(), Failure> {
+    if RunFolder::open(run)?.was_made_here() {
+        return Ok(());
+    }
+    note!("{} was not made by you in this directory, or has changed since. It runs:", run.display());
+    // The command in `run.json` is only a text, and need not be what its settings execute.
+    note!("    {}", plan.command(catalog.program()));
+    if TestPlan::is_file(&plan.target) {
+        show_target_file(catalog, &plan.target)?;
+    }
+    match yes || is_confirmed()? {
+        true => Ok(()),
+        false => Err(Failure::usage("nothing was run; if you trust these commands, add --yes")),
+    }
+}
+
+/// Shows the whole file, because its environment variables and generated files can execute code as well as its commands.
+fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
+    let file = Path::new(name);
+    // The run may name a pipe, or a private file that the message of a parser would quote.
+    if !file.is_file() || catalog.startable(name).is_err() {
+        return Err(Failure::usage(format!(
+            "{name}: expected the run's target file; `target check` says what is wrong with one"
+        )));
+    }
+    note!("with the commands in {}:", file.display());
+    read_text(file)?.lines().filter(|line| !line.trim().is_empty()).for_each(|line| note!("    {line}"));
+    Ok(())
+}
+
+fn is_confirmed() -> io::Result<bool> {
+    let mut answer = String::new();
+    if io::stdin().is_terminal() {
+        note!("Run this with your permissions? [y/N]");
+        io::stdin().read_line(&mut answer)?;
+    }
+    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+}

@@ -1,0 +1,301 @@
+//! The one way to open what is stored below a directory.
+//!
+//! A run may come from a stranger, and `tar` restores symbolic links, hard links, pipes and devices. So below the
+//! directory no link is followed, only regular files with a single name are opened, and a file is replaced by a rename
+//! instead of being overwritten.
+
+use std::fs::File;
+use std::io::{self, ErrorKind, Write};
+use std::path::{Component, Display, Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use cap_fs_ext::{DirExt, FollowSymlinks, OpenOptionsFollowExt, OpenOptionsSyncExt};
+use cap_std::ambient_authority;
+use cap_std::fs::{Dir, FileTypeExt, Metadata, MetadataExt, OpenOptions};
+
+/// The ending of a file that is being written, and is renamed when it is complete.
+const PART: &str = ".part";
+
+/// A path that cannot leave its root.
+///
+/// The root is trusted, because the user has named it or the program has created it. Everything that is
+/// [joined](Self::join) to it is not.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ConfinedPath {
+    root: PathBuf,
+    below: PathBuf,
+    whole: PathBuf,
+}
+
+impl ConfinedPath {
+    /// A trusted directory or file. Links in this path itself are followed.
+    pub fn new(root: impl Into<PathBuf>) -> Self {
+        let root = root.into();
+        Self { whole: root.clone(), root, below: PathBuf::new() }
+    }
+
+    /// A path below this one. If it is absolute or contains `..`, every use of it fails.
+    #[must_use]
+    pub fn join(&self, below: impl AsRef<Path>) -> Self {
+        Self { root: self.root.clone(), below: self.below.join(&below), whole: self.whole.join(&below) }
+    }
+
+    /// The path with another last component.
+    #[must_use]
+    pub fn with_file_name(&self, name: impl AsRef<Path>) -> Self {
+        let (root, below) = self.split();
+        Self::new(root).join(below.with_file_name(name.as_ref()))
+    }
+
+    /// The whole path, for messages and for the nodes. To open it would bypass the confinement.
+    pub fn path(&self) -> &Path {
+        &self.whole
+    }
+
+    /// The whole path, for printing.
+    pub fn display(&self) -> Display<'_> {
+        self.whole.display()
+    }
+
+    /// Whether there is anything of this name, including something that [`open`](Self::open) refuses.
+    pub fn exists(&self) -> bool {
+        let found = self.parent().and_then(|(parent, name)| parent.symlink_metadata(name));
+        !found.is_err_and(|error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
+    }
+
+    /// Whether this is a file that [`open`](Self::open) accepts.
+    pub fn is_file(&self) -> bool {
+        self.open().is_ok()
+    }
+
+    /// The length of the file in bytes; `None` if it cannot be opened.
+    pub fn bytes(&self) -> Option<u64> {
+        Some(self.open().ok()?.metadata().ok()?.len())
+    }
+
+    /// Opens the file for reading.
+    ///
+    /// # Errors
+    /// Fails if it cannot be opened, or if it is below the root and is a link, a pipe, a device or a directory.
+    pub fn open(&self) -> io::Result<File> {
+        match self.below.as_os_str().is_empty() {
+            true => File::open(&self.root),
+            false => self.open_with(OpenOptions::new().read(true)),
+        }
+    }
+
+    /// Opens the file for reading and appending, and creates it if it is absent.
+    ///
+    /// # Errors
+    /// Fails if it cannot be opened, or is a link, a pipe, a device or a directory.
+    pub fn open_to_append(&self) -> io::Result<File> {
+        self.open_with(OpenOptions::new().read(true).append(true).create(true))
+    }
+
+    /// Creates or replaces the file with this content, as [`replace`](Self::replace) does.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be written.
+    pub fn write(&self, content: impl AsRef<[u8]>) -> io::Result<()> {
+        self.replace(|mut file| file.write_all(content.as_ref()))
+    }
+
+    /// Lets `write` fill a new file, and renames that to this path. Readers see only whole files, and a link of this
+    /// name is replaced, not followed.
+    ///
+    /// # Errors
+    /// Fails if `write` fails or the file cannot be created. Then the old file is unchanged.
+    pub fn replace<T>(&self, write: impl FnOnce(&File) -> io::Result<T>) -> io::Result<T> {
+        let (parent, name) = self.parent()?;
+        let (part, file) = create_part(&parent)?;
+        let written = write(&file).and_then(|value| parent.rename(&part, &parent, name).map(|()| value));
+        written.inspect_err(|_| drop(parent.remove_file(&part)))
+    }
+
+    /// Removes the file or link, if it exists.
+    ///
+    /// # Errors
+    /// Fails if it cannot be removed.
+    pub fn remove(&self) -> io::Result<()> {
+        match self.parent().and_then(|(parent, name)| parent.remove_file(name)) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+            removed => removed,
+        }
+    }
+
+    /// Creates the directory and those above it, unless they exist.
+    ///
+    /// # Errors
+    /// Fails if one cannot be created, or if one below the root is not a directory.
+    pub fn create_dir_all(&self) -> io::Result<()> {
+        std::fs::create_dir_all(&self.root)?;
+        let create = |parent: Dir, name| match parent.create_dir(plain(name)?) {
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
+            _ => enter(parent, name),
+        };
+        self.below.components().try_fold(open_root(&self.root)?, create).map(drop)
+    }
+
+    /// The names in the directory, in order, each with whether it is a directory itself. An absent directory is empty.
+    ///
+    /// # Errors
+    /// Fails if it cannot be read, or is not a directory.
+    pub fn entries(&self) -> io::Result<Vec<(String, bool)>> {
+        let directory = match descend(&self.root, &self.below) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
+            directory => directory?,
+        };
+        let mut entries = Vec::new();
+        for entry in directory.entries()? {
+            let entry = entry?;
+            let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
+            entries.extend(entry.file_name().into_string().ok().map(|name| (name, is_directory)));
+        }
+        entries.sort();
+        Ok(entries)
+    }
+
+    /// Removes the incomplete files that killed writers have left in the directory. It must be locked.
+    pub(crate) fn remove_parts(&self) -> io::Result<()> {
+        let is_part = |(name, is_directory): &(String, bool)| !is_directory && name.ends_with(PART);
+        self.entries()?.into_iter().filter(is_part).try_for_each(|(name, _)| self.join(name).remove())
+    }
+
+    fn open_with(&self, options: &mut OpenOptions) -> io::Result<File> {
+        let (parent, name) = self.parent()?;
+        // Merely opening a device can have effects, so the entry is examined first. It may change in between.
+        parent.symlink_metadata(name).map_or(Ok(()), |found| expect_file(&found))?;
+        let file = parent.open_with(name, options.follow(FollowSymlinks::No).nonblock(true))?;
+        expect_file(&file.metadata()?)?;
+        Ok(file.into_std())
+    }
+
+    /// The root and the rest. If there is no rest, the last component of the root becomes it.
+    fn split(&self) -> (&Path, &Path) {
+        match (self.below.as_os_str().is_empty(), self.root.parent(), self.root.file_name()) {
+            (true, Some(parent), Some(name)) => (parent, Path::new(name)),
+            _ => (&self.root, &self.below),
+        }
+    }
+
+    /// The open directory that contains this path, and its name there.
+    fn parent(&self) -> io::Result<(Dir, &Path)> {
+        let (root, below) = self.split();
+        let mut components = below.components();
+        let name = plain(components.next_back().unwrap_or(Component::CurDir))?;
+        Ok((descend(root, components.as_path())?, name))
+    }
+}
+
+impl AsRef<Path> for ConfinedPath {
+    fn as_ref(&self) -> &Path {
+        self.path()
+    }
+}
+
+fn open_root(root: &Path) -> io::Result<Dir> {
+    Dir::open_ambient_dir(Path::new(".").join(root), ambient_authority())
+}
+
+fn descend(root: &Path, below: &Path) -> io::Result<Dir> {
+    below.components().try_fold(open_root(root)?, enter)
+}
+
+#[expect(clippy::needless_pass_by_value, reason = "a step of a fold, which closes the parent")]
+fn enter(parent: Dir, component: Component<'_>) -> io::Result<Dir> {
+    let name = plain(component)?;
+    match parent.symlink_metadata(name)? {
+        found if found.is_dir() => parent.open_dir_nofollow(name),
+        found => Err(refusal(&format!("{} to be a directory", name.display()), kind_of(&found))),
+    }
+}
+
+/// The name of an entry, which is neither `/` nor `..`.
+fn plain(component: Component<'_>) -> io::Result<&Path> {
+    match component {
+        Component::Normal(name) => Ok(Path::new(name)),
+        other => Err(refusal("a name within the directory", &other.as_os_str().to_string_lossy())),
+    }
+}
+
+fn expect_file(found: &Metadata) -> io::Result<()> {
+    match (found.is_file(), found.nlink()) {
+        (true, ..=1) => Ok(()),
+        (true, _) => Err(refusal("a file with one name", "a hard link, whose other name may be elsewhere")),
+        (false, _) => Err(refusal("a regular file", kind_of(found))),
+    }
+}
+
+fn kind_of(found: &Metadata) -> &'static str {
+    match found.file_type() {
+        kind if kind.is_symlink() => "a symbolic link",
+        kind if kind.is_dir() => "a directory",
+        kind if kind.is_file() => "a file",
+        kind if kind.is_fifo() => "a pipe",
+        kind if kind.is_socket() => "a socket",
+        _ => "a device",
+    }
+}
+
+fn refusal(expected: &str, found: &str) -> io::Error {
+    io::Error::new(ErrorKind::InvalidInput, format!("expected {expected}, found {found}"))
+}
+
+/// Creates an empty file with an unused name.
+fn create_part(parent: &Dir) -> io::Result<(String, File)> {
+    static PARTS: AtomicU64 = AtomicU64::new(0);
+    loop {
+        let name = format!(".{}-{}{PART}", std::process::id(), PARTS.fetch_add(1, Ordering::Relaxed));
+        match parent.open_with(&name, OpenOptions::new().write(true).create_new(true)) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            file => return Ok((name, file?.into_std())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn nothing_outside_of_the_root_is_read_or_written() {
+        let outside = tempfile::tempdir().unwrap();
+        let (secret, root) = (outside.path().join("secret"), outside.path().join("run"));
+        fs::write(&secret, "private").unwrap();
+        fs::create_dir(&root).unwrap();
+        symlink(&secret, root.join("soft")).unwrap();
+        symlink(outside.path(), root.join("up")).unwrap();
+        fs::hard_link(&secret, root.join("hard")).unwrap();
+        let root = ConfinedPath::new(root);
+        for (name, found) in [
+            ("soft", "expected a regular file, found a symbolic link"),
+            ("hard", "found a hard link"),
+            ("up/secret", "expected up to be a directory, found a symbolic link"),
+            ("../secret", "found .."),
+            (secret.to_str().unwrap(), "found /"),
+        ] {
+            let path = root.join(name);
+            for error in [path.open().unwrap_err(), path.open_to_append().unwrap_err()] {
+                assert!(error.to_string().contains(found), "{name}: {error}");
+            }
+            assert_eq!(path.write("new").is_ok(), !name.contains('/'), "{name}");
+            assert_eq!(fs::read_to_string(&secret).unwrap(), "private");
+        }
+        assert!(root.join("up/new").create_dir_all().is_err() && root.join("up").entries().is_err());
+        assert_eq!(io::read_to_string(root.join("soft").open().unwrap()).unwrap(), "new");
+    }
+
+    #[test]
+    fn a_failed_write_keeps_the_old_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path().join("file"));
+        assert!(!path.exists());
+        path.write("old").unwrap();
+        assert!(path.replace(|_| Err::<(), _>(ErrorKind::StorageFull.into())).is_err());
+        assert_eq!(fs::read_to_string(&path).unwrap(), "old");
+        assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
+    }
+}

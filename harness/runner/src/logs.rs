@@ -1,0 +1,36 @@
+//! Closes the holes that the cap has left in the logs of a run, so that they are small in an archive too.
+
+use ordalia_cluster::{LogGaps, copy_log, is_capped};
+use ordalia_node::NodeId;
+use ordalia_record::{ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines};
+
+/// Compacts all logs, and moves the [`LogMark`]s with their lines. All processes must have ended.
+pub(crate) fn compact_logs(folder: &RunFolder, nodes: u16) -> Result<(), RecordError> {
+    compact_others(&folder.file(""))?;
+    for node in NodeId::all(nodes) {
+        compact_others(&folder.node(node))?;
+        let gaps = compact(&folder.node(node).join("log"))?;
+        if !gaps.is_empty() {
+            let file = folder.file(LogMark::FILE);
+            let mut marks: Vec<LogMark> = read_json_lines(&file, "the length of a log")?;
+            for mark in marks.iter_mut().filter(|mark| mark.node == node) {
+                mark.bytes = gaps.offset_in_copy(mark.bytes);
+            }
+            write_json_lines(&file, marks)?;
+        }
+    }
+    Ok(())
+}
+
+/// Compacts the logs of commands and clients in a folder. They have no marks.
+fn compact_others(folder: &ConfinedPath) -> Result<(), RecordError> {
+    let entries = folder.entries().map_err(RecordError::at(folder))?;
+    let mut logs = entries.iter().filter(|(name, _)| name.ends_with(".log"));
+    logs.try_for_each(|(name, _)| compact(&folder.join(name)).map(drop))
+}
+
+fn compact(path: &ConfinedPath) -> Result<LogGaps, RecordError> {
+    // A node that never started has no log.
+    let Some(log) = path.open().ok().filter(is_capped) else { return Ok(LogGaps::default()) };
+    path.replace(|mut copy| copy_log(&log, &mut copy)).map_err(RecordError::at(path))
+}
