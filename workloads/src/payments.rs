@@ -17,14 +17,14 @@ use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSetti
 use serde_json::json;
 
 use crate::properties::averages::mean;
-use crate::settings::{lenient_stats, paced_up_to};
+use crate::settings::{lenient_stats, paced};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "payments";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
-/// The maximum rate, whatever the settings say: each read returns all payments so far.
-const MOST_A_SECOND: f64 = 30.0;
+/// Operations per second, unless a rate is given. It is low because each read returns all payments so far.
+const USUAL_RATE: f64 = 30.0;
 /// The time that the last payments have to be confirmed.
 const CONFIRM_NS: u64 = 9_000_000_000;
 
@@ -72,13 +72,17 @@ impl Workload for Payments {
         REQUIRES
     }
 
+    fn usual_rate(&self) -> Option<f64> {
+        Some(USUAL_RATE)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let pay = |coin: u64, to: u64| Op { f: "pay", key: None, value: json!([coin, to]) };
         // Every fourth coin is spent once. This also keeps the threads from always having the same kind of operation.
         let ops = (0..).flat_map(move |coin| {
             [ledger(), pay(coin, 1), pay(coin, 2)].into_iter().take(if coin % 4 == 0 { 2 } else { 3 })
         });
-        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(ops))
+        paced(&self.settings, generators::ops(ops))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {

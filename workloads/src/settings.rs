@@ -12,16 +12,6 @@ pub(crate) fn paced(settings: &WorkloadSettings, load: impl Generator + 'static)
     settings.paced(load)
 }
 
-/// The same, but with at most this number of operations a second.
-pub(crate) fn paced_up_to(
-    most: f64,
-    settings: &WorkloadSettings,
-    load: impl Generator + 'static,
-) -> Box<dyn Generator> {
-    let rate = settings.rate.map_or(most, |rate| rate.min(most));
-    WorkloadSettings { rate: Some(rate), ..*settings }.paced(load)
-}
-
 /// The operation's key as text.
 pub(crate) fn key_text(op: &Op) -> String {
     match &op.key {

@@ -17,7 +17,7 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::keys::rng;
-use crate::settings::{MIN_TIMEOUT, lenient_stats, paced_up_to};
+use crate::settings::{MIN_TIMEOUT, lenient_stats, paced};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "word-count";
@@ -25,8 +25,8 @@ pub(crate) const NAME: &str = "word-count";
 pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
 /// The only operation.
 const JOB: &str = "job";
-/// The maximum rate, whatever the settings say.
-const MOST_A_SECOND: f64 = 20.0;
+/// Jobs per second, unless a rate is given.
+const USUAL_RATE: f64 = 20.0;
 
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -75,8 +75,12 @@ impl Workload for WordCount {
         MIN_TIMEOUT
     }
 
+    fn usual_rate(&self) -> Option<f64> {
+        Some(USUAL_RATE)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
-        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(self.jobs()))
+        paced(&self.settings, generators::ops(self.jobs()))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {

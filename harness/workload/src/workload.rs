@@ -176,6 +176,12 @@ pub trait Workload: Send + Sync {
         Duration::ZERO
     }
 
+    /// The highest rate, in operations per second, of a test whose rate is not given as a number. A workload has one if
+    /// its answers grow with the history, so that a long test would otherwise need too much memory.
+    fn usual_rate(&self) -> Option<f64> {
+        None
+    }
+
     /// Whether its final reads expect that replicas have had time to catch up.
     fn converges(&self) -> bool {
         false

@@ -15,7 +15,7 @@ use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
-use crate::settings::paced_up_to;
+use crate::settings::paced;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "detection";
@@ -23,8 +23,8 @@ pub(crate) const NAME: &str = "detection";
 pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
 /// The only operation.
 const QUERY: &str = "trusted";
-/// The maximum rate, whatever the settings say: each answer lists all nodes.
-const MOST_A_SECOND: f64 = 200.0;
+/// Operations per second, unless a rate is given. It is low because each answer lists all nodes.
+const USUAL_RATE: f64 = 200.0;
 /// The number of final queries of each thread, one a second. Larger clusters get more time to correct their mistakes.
 const FINAL_QUERIES: (u64, u64) = (7, 20);
 
@@ -68,8 +68,12 @@ impl Workload for Detection {
         REQUIRES
     }
 
+    fn usual_rate(&self) -> Option<f64> {
+        Some(USUAL_RATE)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
-        paced_up_to(MOST_A_SECOND, &self.settings, queries())
+        paced(&self.settings, queries())
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {

@@ -15,14 +15,14 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::keys::{key, rng};
-use crate::settings::{paced_up_to, request_key};
+use crate::settings::{paced, request_key};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "lookup";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
-/// The maximum rate, whatever the settings say: keys are never removed.
-const MOST_A_SECOND: f64 = 100.0;
+/// Operations per second, unless a rate is given. It is low because keys are never removed.
+const USUAL_RATE: f64 = 100.0;
 /// One in so many operations is an insert.
 const INSERT_EVERY: u64 = 5;
 const REPAIR_NS: u64 = REPAIR_MS * 1_000_000;
@@ -67,13 +67,17 @@ impl Workload for Lookup {
         REQUIRES
     }
 
+    fn usual_rate(&self) -> Option<f64> {
+        Some(USUAL_RATE)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let mut rng = rng(self.settings.seed, 0);
         let op = move |number: u64| match (number / INSERT_EVERY, number % INSERT_EVERY) {
             (new, 0) => Op { f: "insert", key: Some(key(new)), value: new.into() },
             (newest, _) => lookup(rng.random_range(0..=newest)),
         };
-        paced_up_to(MOST_A_SECOND, &self.settings, generators::ops((0..).map(op)))
+        paced(&self.settings, generators::ops((0..).map(op)))
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {

@@ -22,13 +22,13 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::keys::rng;
-use crate::settings::paced_up_to;
+use crate::settings::paced;
 use at_each_node::AtEachNode;
 use causal_order::CausalOrder;
 use final_sum::FinalSum;
 
-/// The maximum rate, whatever the settings say: each read returns all messages so far.
-const MOST_A_SECOND: f64 = 50.0;
+/// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
+const USUAL_RATE: f64 = 50.0;
 
 /// The percentage of reads.
 const READS: u32 = 20;
@@ -148,6 +148,10 @@ impl Workload for Replicated {
         true
     }
 
+    fn usual_rate(&self) -> Option<f64> {
+        Some(USUAL_RATE)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
         let (data, mut rng) = (self.data, rng(self.settings.seed, 0));
         let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };
@@ -157,7 +161,7 @@ impl Workload for Replicated {
             Data::PnCounter => update(rng.random_range(-5..=5)),
             _ => update(number),
         });
-        let mixed = paced_up_to(MOST_A_SECOND, &self.settings, generators::ops(mixed));
+        let mixed = paced(&self.settings, generators::ops(mixed));
         if !data.is_broadcast() {
             return mixed;
         }

@@ -61,12 +61,17 @@ impl CompareArgs {
     /// The settings that all sides share. None of them is random, not even in the simulator.
     pub fn plan(&self, catalog: &crate::Catalog) -> TestPlan {
         // A side that does not exist is reported later.
-        let sides = self
+        let sides: Vec<_> = self
             .sides
             .iter()
-            .filter_map(|side| catalog.startable(&TestPlan::default().with_target(side).ok()?.target).ok());
-        let plan =
-            sides.fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan)).with_real_defaults();
+            .filter_map(|side| catalog.startable(&TestPlan::default().with_target(side).ok()?.target).ok())
+            .collect();
+        let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan));
+        let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));
+        if let Some(workload) = workload.and_then(|name| catalog.find_workload(name).ok()) {
+            plan = crate::test::with_usual_rate(plan, &workload);
+        }
+        let plan = plan.with_real_defaults();
         let mode = if self.sim { Mode::Sim } else { Mode::Real };
         TestPlan { mode, liveness: self.test.checks.liveness, seeds: self.seeds.clone().into(), ..plan }
     }

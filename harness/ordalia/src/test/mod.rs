@@ -5,6 +5,7 @@
 
 mod drawn;
 mod keep;
+mod rate;
 mod real;
 mod resolve;
 mod scope;
@@ -20,6 +21,7 @@ use ordalia_verdict::text::{bytes, many};
 use crate::exit::Failure;
 
 pub use keep::{Kept, keep, repeat_command};
+pub(crate) use rate::with_usual_rate;
 pub use real::RealTest;
 pub(crate) use real::{as_usage, block_on, runtime};
 pub(crate) use resolve::{Resolved, resolve};

@@ -15,7 +15,7 @@ use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
 use super::drawn::{draw, possible};
-use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, wrong_faults};
+use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, with_usual_rate, wrong_faults};
 use crate::Catalog;
 use crate::exit::Failure;
 
@@ -64,7 +64,7 @@ impl RealTest {
         let nodes = plan.nodes.or(nodes).unwrap_or(entry.nodes());
         entry.check_size(nodes, &plan.options)?;
         let target = entry.make(&plan)?;
-        let mut plan = plan.with_seed(seed).with_real_defaults();
+        let mut plan = with_usual_rate(plan, &workload).with_seed(seed).with_real_defaults();
         plan.nodes = Some(nodes);
         plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.of(nodes)));
         plan.workload = Some(workload.name.to_owned());

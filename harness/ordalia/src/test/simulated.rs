@@ -309,6 +309,9 @@ impl SimTests {
         if plan.client_timeout.is_none() {
             test.settings.client_timeout = test.settings.client_timeout.max(test.workload().least_timeout());
         }
+        if let Some(most) = super::rate::limit(plan, &test.workload) {
+            test.settings.rate = Some(test.settings.rate.map_or(most, |drawn| drawn.min(most)));
+        }
         test
     }
 }

@@ -1,0 +1,17 @@
+//! The rate of a test whose plan does not give a number. A given number is always kept.
+
+use ordalia_plan::{Rate, TestPlan};
+use ordalia_workload::{WorkloadInfo, WorkloadSettings};
+
+/// The usual rate of the workload, if it has one and the plan's rate is absent or `max`.
+pub(super) fn limit(plan: &TestPlan, workload: &WorkloadInfo) -> Option<f64> {
+    // The usual rate does not depend on the settings.
+    let settings = WorkloadSettings { threads: 3, nodes: 3, ..WorkloadSettings::default() };
+    let is_given = matches!(plan.rate, Some(Rate(Some(_))));
+    (workload.make)(&settings).usual_rate().filter(|_| !is_given)
+}
+
+/// The plan with the usual rate of the workload, unless it gives a number.
+pub(crate) fn with_usual_rate(plan: TestPlan, workload: &WorkloadInfo) -> TestPlan {
+    TestPlan { rate: limit(&plan, workload).map(|rate| Rate(Some(rate))).or(plan.rate), ..plan }
+}
