@@ -390,7 +390,7 @@ pub fn find(name: &str) -> Option<&'static WorkloadInfo> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ordalia_workload::WorkloadSettings;
+    use ordalia_workload::{Context, Next, WorkloadSettings};
 
     #[test]
     fn find_returns_the_workload_with_the_name() {
@@ -400,5 +400,16 @@ mod tests {
             assert_eq!((made.name(), made.requires()), (info.name, info.requires));
         }
         assert!(find("nothing").is_none());
+    }
+
+    #[test]
+    fn a_rate_of_zero_gives_no_load() {
+        let settings = WorkloadSettings { threads: 2, nodes: 3, rate: Some(0.0), ..WorkloadSettings::default() };
+        for info in ALL {
+            let context = Context { time: 60_000_000_000, free: &[0, 1], threads: 2 };
+            if let Next::Op { op, .. } = (info.make)(&settings).load().next(&context) {
+                assert_eq!(op.f, "topology", "{}", info.name);
+            }
+        }
     }
 }

@@ -143,6 +143,9 @@ impl Workload for Mutex {
     }
 
     fn load(&self) -> Box<dyn Generator> {
+        if self.settings.is_idle() {
+            return Box::new(generators::idle());
+        }
         let Self { settings, takes_two, .. } = *self;
         // An entry is two operations.
         let rest_ns = settings.rate.map_or(0, |rate| (2e9 * settings.threads as f64 / rate) as u64);

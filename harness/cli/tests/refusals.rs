@@ -92,7 +92,7 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
     refused(&["run", "-t", "20"], 254, &["expected a duration such as"]);
     refused(&["run", "-t", "0s"], 254, &["expected a duration"]);
     refused(&["run", "-t", "-5s"], 254, &[]);
-    refused(&["run", "-r", "0"], 254, &["expected operations per second above 0"]);
+    refused(&["run", "--rate=-1"], 254, &["expected operations per second from 0"]);
     refused(&["run", "--seed", "x"], 254, &["x"]);
     refused(&["run", "--snapshot-every", "many"], 254, &["expected a number"]);
     refused(&["run", "--check-memory", "1 parrot"], 254, &["expected bytes such as"]);

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use crate::text::as_text;
 
-/// Operations per second over all clients. `None` means as many as possible. In files it is a text: a number, or
-/// `max`.
+/// Operations per second over all clients. `None` means as many as possible, and 0 no load at all. In files it is a
+/// text: a number, or `max`.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Rate(pub Option<f64>);
 
@@ -16,8 +16,8 @@ impl FromStr for Rate {
     fn from_str(text: &str) -> Result<Self, String> {
         match text.parse::<f64>() {
             _ if text == "max" => Ok(Rate(None)),
-            Ok(rate) if rate > 0.0 && rate <= 1e7 => Ok(Rate(Some(rate))),
-            _ => Err(format!("expected operations per second above 0, or max, found {text:?}")),
+            Ok(rate) if (0.0..=1e7).contains(&rate) => Ok(Rate(Some(rate.abs()))),
+            _ => Err(format!("expected operations per second from 0 to 10000000, or max, found {text:?}")),
         }
     }
 }
@@ -38,9 +38,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_rate_is_positive_or_max() {
+    fn a_rate_is_a_number_from_zero_or_max() {
         assert_eq!("max".parse(), Ok(Rate(None)));
         assert_eq!("100".parse::<Rate>().map(|rate| rate.to_string()), Ok("100".to_owned()));
-        assert!("0".parse::<Rate>().is_err() && "NaN".parse::<Rate>().is_err());
+        assert_eq!("0".parse(), Ok(Rate(Some(0.0))));
+        assert!("-1".parse::<Rate>().is_err() && "NaN".parse::<Rate>().is_err());
     }
 }

@@ -28,9 +28,17 @@ pub struct WorkloadSettings {
 const PACE_SEED: u64 = 0x7061_6365;
 
 impl WorkloadSettings {
+    /// Whether the rate is 0, so that clients are silent until the final phase.
+    pub fn is_idle(&self) -> bool {
+        self.rate == Some(0.0)
+    }
+
     /// The load with the requested rate, steady or in bursts.
     pub fn paced(&self, load: impl Generator + 'static) -> Box<dyn Generator> {
-        let Some(rate) = self.rate.filter(|rate| *rate > 0.0) else { return Box::new(load) };
+        if self.is_idle() {
+            return Box::new(generators::idle());
+        }
+        let Some(rate) = self.rate else { return Box::new(load) };
         let steady = generators::stagger((1e9 / rate) as u64, self.seed ^ PACE_SEED, load);
         match self.shape.bursts {
             Some(bursts) => Box::new(generators::in_bursts(bursts, steady)),

@@ -79,6 +79,9 @@ impl Workload for Sensors {
 
     /// Only one thread configures, so it knows the address for all later operations.
     fn load(&self) -> Box<dyn Generator> {
+        if self.settings.is_idle() {
+            return Box::new(generators::idle());
+        }
         let seed = self.settings.seed;
         let client = generators::per_client(move |_| Plan::new(seed));
         let client = generators::on_threads(|thread| thread == 0, client);

@@ -75,7 +75,8 @@ pub struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 3n; simulated: random for each seed]
     #[arg(short, long, alias = "clients", value_name = "CLIENTS")]
     pub concurrency: Option<Concurrency>,
-    /// Operations per second, all clients together, or max [default: 1000; simulated: random for each seed]
+    /// Operations per second, all clients together, or max; 0 sends none before the final phase
+    /// [default: 1000, or less for workloads with growing answers; simulated: random for each seed]
     #[arg(short, long)]
     pub rate: Option<Rate>,
     /// Number of objects in use at a time [default: depends on the workload; simulated: random for each seed]

@@ -32,7 +32,7 @@ pub use change::{filter, map, until_ok};
 pub use choose::{any, flip_flop, mix};
 pub use final_phase::final_phase;
 pub use keys::{concurrent_keys, sequential_keys};
-pub use pace::{delay, sleep, stagger, time_limit};
+pub use pace::{delay, idle, sleep, stagger, time_limit};
 pub use per_client::{ClientGenerator, per_client};
 pub use sequence::{chain, cycle, limit, phases, synchronize, then};
 pub use source::{once, ops, repeat};

@@ -82,6 +82,19 @@ impl<G: Generator> Generator for Delay<G> {
     }
 }
 
+/// No operations, and no end: only the time limit of the test ends the phase.
+pub fn idle() -> impl Generator {
+    Idle
+}
+
+struct Idle;
+
+impl Generator for Idle {
+    fn next(&mut self, _: &Context<'_>) -> Next {
+        Next::Pending { until: None }
+    }
+}
+
 /// No operations for this time, counted from the first call; then done.
 pub fn sleep(for_ns: u64) -> impl Generator {
     Sleep { for_ns, end: None }
