@@ -56,6 +56,12 @@ pub struct TestPlan {
     /// The length of written values, in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,
+    /// The most reads and writes in one transaction.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_txn_length: Option<u64>,
+    /// The most writes of one key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_writes_per_key: Option<u64>,
     /// The mean time between the starts of two faults.
     #[serde(
         rename = "fault_interval_ms",
@@ -216,6 +222,8 @@ impl TestPlan {
         command.flag_if("-r", self.rate);
         command.flag_if("--keys", self.keys);
         command.flag_if("--value-size", self.value_bytes);
+        command.flag_if("--max-txn-length", self.max_txn_length);
+        command.flag_if("--max-writes-per-key", self.max_writes_per_key);
         command.flag_if("-t", self.time_limit.map(span::text));
         command.flag_if("--client-timeout", self.client_timeout.map(span::text));
         command.flag_if("--faults", self.faults.as_ref());

@@ -121,6 +121,12 @@ pub struct RunInfo {
     /// The length of written values, in bytes; absent for that of the workload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,
+    /// The most reads and writes in one transaction; absent for the default of the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_txn_length: Option<u64>,
+    /// The most writes of one key; absent for the default of the workload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_writes_per_key: Option<u64>,
     /// The duration of the load, in milliseconds.
     pub time_limit_ms: u64,
     /// How long a client waits for an answer, in milliseconds.

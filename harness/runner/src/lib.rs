@@ -55,7 +55,7 @@ pub use live::Live;
 pub use node_state::{Health, NodeState};
 pub use observer::{Observer, Progress, Silent};
 pub use recorder::Recorder;
-pub use settings::TestSettings;
+pub use settings::{TestSettings, load_shape};
 pub use stamp::{binary_checksum, time_stamp, time_stamp_before, time_text};
 pub use test::{check_test, run_test};
 pub use world::PANICKED;

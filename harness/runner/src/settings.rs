@@ -20,6 +20,12 @@ pub struct TestSettings {
     pub command: String,
 }
 
+/// The shape of the load that a plan gives. A plan has no bursts.
+pub fn load_shape(plan: &TestPlan) -> LoadShape {
+    let TestPlan { keys, value_bytes, max_txn_length, max_writes_per_key, .. } = *plan;
+    LoadShape { keys, value_bytes, max_txn_length, max_writes_per_key, bursts: None }
+}
+
 impl TestSettings {
     /// The seed of all random numbers.
     pub fn seed(&self) -> u64 {
@@ -28,13 +34,12 @@ impl TestSettings {
 
     /// The settings for its workload.
     pub fn workload(&self) -> WorkloadSettings {
-        let TestPlan { keys, value_bytes, .. } = self.plan;
         WorkloadSettings {
             seed: self.seed(),
             threads: self.threads(),
             nodes: self.schedule.nodes,
             rate: self.plan.real_rate().0,
-            shape: LoadShape { keys, value_bytes, bursts: None },
+            shape: load_shape(&self.plan),
         }
     }
 

@@ -9,6 +9,12 @@ pub const MOST_KEYS: u64 = 10_000;
 /// The largest padded value, in bytes.
 const MOST_BYTES: u64 = 1 << 20;
 
+/// The most reads and writes in one transaction.
+const MOST_STEPS: u64 = 1_000;
+
+/// The highest limit for the writes of one key.
+const MOST_WRITES: u64 = 1_000_000_000;
+
 /// The longest time from one burst to the next: an hour.
 const LONGEST_LULL_MS: u64 = 3_600_000;
 
@@ -23,6 +29,12 @@ pub struct LoadShape {
     /// The length of written values, in characters.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<u64>,
+    /// The most reads and writes in one transaction.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_txn_length: Option<u64>,
+    /// The most writes of one key, after which a new key takes its place.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub max_writes_per_key: Option<u64>,
     /// Bursts of operations, instead of a steady rate.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bursts: Option<Bursts>,
@@ -51,6 +63,8 @@ impl LoadShape {
         };
         within("keys", self.keys, MOST_KEYS)?;
         within("value-size", self.value_bytes, MOST_BYTES)?;
+        within("max-txn-length", self.max_txn_length, MOST_STEPS)?;
+        within("max-writes-per-key", self.max_writes_per_key, MOST_WRITES)?;
         let Some(Bursts { every_ms, for_ms }) = self.bursts else { return Ok(()) };
         within("every_ms of bursts", Some(every_ms), LONGEST_LULL_MS)?;
         within("for_ms of bursts", Some(for_ms), every_ms)

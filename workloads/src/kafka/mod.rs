@@ -8,10 +8,10 @@
 //! | `list_committed_offsets` | keys | offsets; the client goes on from there, like a new consumer |
 
 mod anomalies;
+mod logs;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
 use ordalia_history::{Event, EventType, Value};
@@ -26,6 +26,7 @@ use serde_json::json;
 use crate::keys::rng;
 use crate::settings::{lenient_stats, paced};
 use anomalies::Anomalies;
+use logs::Logs;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "kafka";
@@ -33,9 +34,6 @@ pub(crate) const NAME: &str = "kafka";
 pub(crate) const REQUIRES: &[&str] = &["send", "poll", COMMIT, LIST];
 const COMMIT: &str = "commit_offsets";
 const LIST: &str = "list_committed_offsets";
-/// The usual number of logs in use, and the operations after which the oldest one is replaced.
-const KEYS: u64 = 4;
-const OPERATIONS_PER_KEY: u64 = 100;
 
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -77,15 +75,14 @@ fn unkeyed(f: &'static str, value: Value) -> Op {
 /// The operations of one thread.
 struct Client {
     rng: ChaCha8Rng,
-    keys: u64,
-    /// The operations of all threads so far. It gives each message a number of its own.
-    operations: Arc<AtomicU64>,
+    logs: Arc<Mutex<Logs>>,
     positions: Offsets,
 }
 
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        let number = self.operations.fetch_add(1, Relaxed);
+        let mut logs = self.logs.lock().unwrap_or_else(PoisonError::into_inner);
+        let (number, in_use) = logs.next_operation();
         let result =
             |f: &str| last.filter(|last| last.kind == EventType::Ok && last.f == f).map(|last| &last.value);
         if let Some(polled) = result("poll").map(highest).filter(|polled| !polled.is_empty()) {
@@ -95,18 +92,17 @@ impl ClientGenerator for Client {
         if let Some(committed) = result(LIST) {
             self.positions = Offsets::deserialize(committed).unwrap_or_default();
         }
-        let oldest = number / OPERATIONS_PER_KEY;
-        let keys = (oldest..oldest + self.keys).map(|key| key.to_string());
+        let keys = in_use.clone().map(|key| key.to_string());
+        let position = |key: String| (key.clone(), self.positions.get(&key).map_or(0, |at| 0.max(*at)));
+        let poll = || unkeyed("poll", keys.clone().map(position).collect());
         Some(match self.rng.random_range(0..10) {
-            0 => unkeyed(LIST, keys.collect()),
-            1..5 => unkeyed(
-                "poll",
-                keys.map(|key| (key.clone(), self.positions.get(&key).map_or(0, |at| 0.max(*at)))).collect(),
-            ),
-            _ => Op {
-                f: "send",
-                key: Some((oldest + self.rng.random_range(0..self.keys)).to_string().into()),
-                value: number.into(),
+            0 => unkeyed(LIST, keys.clone().collect()),
+            1..5 => poll(),
+            _ => match self.rng.random_range(in_use) {
+                key if logs.admit_send(key) => {
+                    Op { f: "send", key: Some(key.to_string().into()), value: number.into() }
+                }
+                _ => poll(),
             },
         })
     }
@@ -126,20 +122,15 @@ impl Workload for Kafka {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let (seed, keys, operations) = (self.0.seed, self.0.shape.keys_or(KEYS), Arc::default());
-        let client = move |thread| Client {
-            rng: rng(seed, thread),
-            keys,
-            operations: Arc::clone(&operations),
-            positions: Offsets::new(),
-        };
+        let (seed, logs) = (self.0.seed, Arc::new(Mutex::new(Logs::new(&self.0.shape))));
+        let client =
+            move |thread| Client { rng: rng(seed, thread), logs: Arc::clone(&logs), positions: Offsets::new() };
         paced(&self.0, generators::per_client(client))
     }
 
     /// Each thread polls its share of the logs from their beginning, until nothing new comes.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let (keys, threads) =
-            (invoked / OPERATIONS_PER_KEY + self.0.shape.keys_or(KEYS), self.0.threads as u64);
+        let (keys, threads) = (Logs::new(&self.0.shape).in_use_at(invoked).end, self.0.threads as u64);
         Box::new(generators::per_client(move |thread| {
             let (mut key, mut position) = (thread as u64, 0);
             move |last: Option<&Event>| {
@@ -183,5 +174,24 @@ impl Workload for Kafka {
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_workload::LoadShape;
+
+    use super::*;
+
+    #[test]
+    fn no_log_gets_more_messages_than_the_limit() {
+        let logs = Logs::new(&LoadShape { max_writes_per_key: Some(3), ..LoadShape::default() });
+        let mut client = Client { rng: rng(1, 0), logs: Arc::new(logs.into()), positions: Offsets::new() };
+        let mut sends = BTreeMap::<String, u64>::new();
+        for key in (0..1_000).filter_map(|_| client.next(None)?.key) {
+            *sends.entry(key.to_string()).or_default() += 1;
+        }
+        assert_eq!(sends.values().max(), Some(&3));
+        assert!(sends.values().sum::<u64>() > 300, "{sends:?}");
     }
 }

@@ -2,7 +2,7 @@
 
 use ordalia_history::Value;
 use ordalia_vocabulary::txn::{MicroOp, Verb};
-use ordalia_workload::WorkloadSettings;
+use ordalia_workload::{LoadShape, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
@@ -11,7 +11,7 @@ use crate::keys::rng;
 
 /// The usual number of keys in use, the most steps of a transaction, and the most writes of a key.
 const KEYS: u64 = 8;
-const LENGTH: usize = 4;
+const LENGTH: u64 = 4;
 const WRITES: f64 = 64.0;
 /// The keys that each read of `long-fork` has.
 const GROUP: u64 = 4;
@@ -27,6 +27,7 @@ struct Active {
 pub(super) struct Plan {
     pattern: Pattern,
     rng: ChaCha8Rng,
+    shape: LoadShape,
     active: Vec<Active>,
     /// All keys so far are below this.
     pub keys: u64,
@@ -42,21 +43,21 @@ impl Plan {
         Self {
             pattern,
             rng: rng(settings.seed, 0),
+            shape: settings.shape,
             active: vec![Active::default(); settings.shape.keys_or(KEYS) as usize],
             keys: 0,
             turn: 0,
         }
     }
 
-    /// Most keys are replaced soon, and a few live long: a lifetime of n has a chance of 1/n, as in Zipf's law.
+    /// Unless the writes per key are given, most keys are replaced soon, and a few live long: a lifetime
+    /// of n has a chance of 1/n, as in Zipf's law.
     fn choose(&mut self) -> &mut Active {
         let at = self.rng.random_range(0..self.active.len() as u32) as usize;
         if self.active[at].written == self.active[at].lifetime {
-            self.active[at] = Active {
-                key: self.keys,
-                written: 0,
-                lifetime: libm::pow(WRITES, self.rng.random()) as u64 + 1,
-            };
+            let drawn = libm::pow(WRITES, self.rng.random()) as u64 + 1;
+            let lifetime = self.shape.max_writes_per_key.unwrap_or(drawn);
+            self.active[at] = Active { key: self.keys, written: 0, lifetime };
             self.keys += 1;
         }
         &mut self.active[at]
@@ -72,7 +73,8 @@ impl Plan {
     /// One in five only reads, so a replica can serve it.
     fn mixed(&mut self, verb: Verb) -> Vec<MicroOp> {
         let chance = if self.rng.random_bool(0.2) { 0.0 } else { 0.55 };
-        (0..self.rng.random_range(1..=LENGTH as u32)).map(|_| self.step(verb, chance)).collect()
+        let longest = self.shape.max_txn_length.unwrap_or(LENGTH) as u32;
+        (0..self.rng.random_range(1..=longest)).map(|_| self.step(verb, chance)).collect()
     }
 
     /// Two reads, and writes of these keys only. So the reads give the order of all versions (Wei et al., ICDE 2025).
@@ -107,5 +109,20 @@ impl Plan {
             Pattern::LongFork => self.long_fork(),
             Pattern::WriteSkew => self.write_skew(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_given_limits_are_reached_and_not_exceeded() {
+        let shape = LoadShape { max_txn_length: Some(9), max_writes_per_key: Some(100), ..LoadShape::default() };
+        let mut plan = Plan::new(Pattern::ListAppend, &WorkloadSettings { shape, ..WorkloadSettings::default() });
+        let transactions: Vec<_> = (0..1_000).map(|_| plan.transaction()).collect();
+        assert_eq!(transactions.iter().map(Vec::len).max(), Some(9));
+        // The n-th write of a key writes n.
+        assert_eq!(transactions.iter().flatten().filter_map(|step| step.2.as_u64()).max(), Some(100));
     }
 }

@@ -85,6 +85,12 @@ pub struct LoadArgs {
     /// Length of written values [default: a few bytes; simulated: random for each seed]
     #[arg(long, alias = "value-bytes", value_name = "BYTES", value_parser = bytes::parse)]
     pub value_size: Option<u64>,
+    /// Most reads and writes in a transaction of list-append and rw-register [default: 4]
+    #[arg(long, value_name = "NUMBER")]
+    pub max_txn_length: Option<u64>,
+    /// Most writes of a key in list-append, rw-register, mini-transactions and kafka [default: varies by key]
+    #[arg(long, value_name = "NUMBER")]
+    pub max_writes_per_key: Option<u64>,
     /// Time that a client waits for a reply [default: 1s; simulated: random for each seed]
     #[arg(long, value_name = "TIME", value_parser = span::parse)]
     pub client_timeout: Option<Duration>,
@@ -210,6 +216,8 @@ impl TestArgs {
             rate: load.rate,
             keys: load.keys,
             value_bytes: load.value_size,
+max_txn_length: load.max_txn_length,
+max_writes_per_key: load.max_writes_per_key,
             client_timeout: load.client_timeout,
             faults: faults.faults,
             fault_interval: faults.fault_interval,

@@ -4,9 +4,8 @@ use std::path::Path;
 
 use ordalia_plan::TestPlan;
 use ordalia_record::RunFolder;
-use ordalia_runner::Observer;
+use ordalia_runner::{Observer, load_shape};
 use ordalia_schedule::Schedule;
-use ordalia_workload::LoadShape;
 use tokio::sync::watch;
 
 use super::Sides;
@@ -77,7 +76,7 @@ impl Sides<'_> {
         settings.schedule = schedule.clone();
         settings.target.options = plan.options.clone();
         settings.drawn.clear();
-        settings.shape = LoadShape { keys: plan.keys, value_bytes: plan.value_bytes, bursts: None };
+        settings.shape = load_shape(&plan);
         Ok(test.with(&settings))
     }
 

@@ -5,8 +5,9 @@ use std::path::Path;
 
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_record::{RecordError, TargetSettings, read_text};
+use ordalia_runner::load_shape;
 use ordalia_schedule::Schedule;
-use ordalia_workload::{LoadShape, WorkloadInfo, unsupported};
+use ordalia_workload::{WorkloadInfo, unsupported};
 
 use crate::Catalog;
 use crate::catalog::Startable;
@@ -55,7 +56,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Fa
     let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..target.with_usual(plan.clone()) }.check().map_err(Failure::Usage)?;
-    LoadShape { keys: plan.keys, value_bytes: plan.value_bytes, bursts: None }
+    load_shape(plan)
         .check()
         .map_err(Failure::usage)?;
     if let Some(nodes) = nodes {

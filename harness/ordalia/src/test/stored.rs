@@ -58,6 +58,8 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         rate: Some(Rate(info.rate)),
         keys: info.keys,
         value_bytes: info.value_bytes,
+max_txn_length: info.max_txn_length,
+max_writes_per_key: info.max_writes_per_key,
         time_limit: Some(Duration::from_millis(info.time_limit_ms)),
         client_timeout: Some(Duration::from_millis(info.client_timeout_ms)),
         liveness: info.liveness_ms.map(Duration::from_millis),

@@ -327,6 +327,8 @@ fn describe(target: &dyn Target, workload: &dyn Workload, settings: &TestSetting
         rate,
         keys: shape.keys,
         value_bytes: shape.value_bytes,
+max_txn_length: shape.max_txn_length,
+max_writes_per_key: shape.max_writes_per_key,
         time_limit_ms: span::in_ms(plan.time_limit()),
         client_timeout_ms: span::in_ms(plan.real_client_timeout()),
         liveness_ms: Some(span::in_ms(plan.liveness())),

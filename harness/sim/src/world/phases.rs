@@ -198,6 +198,8 @@ impl<'a, N: Node> World<'a, N> {
             rate: settings.rate,
             keys: settings.shape.keys,
             value_bytes: settings.shape.value_bytes,
+max_txn_length: settings.shape.max_txn_length,
+max_writes_per_key: settings.shape.max_writes_per_key,
             time_limit_ms: milliseconds(settings.time_limit),
             client_timeout_ms: milliseconds(settings.client_timeout),
             liveness_ms: Some(milliseconds(settings.liveness)),

@@ -1,0 +1,53 @@
+//! Which logs the clients use. Logs are numbered, and a window of them moves on with the number of operations.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use ordalia_workload::LoadShape;
+
+/// The usual number of logs in use.
+const KEYS: u64 = 4;
+/// The usual number of operations after which the oldest log is replaced.
+const OPERATIONS_PER_KEY: u64 = 100;
+
+/// The state that all threads of the load share.
+pub(super) struct Logs {
+    keys: u64,
+    operations_per_key: u64,
+    most_sends: u64,
+    operations: u64,
+    sends: BTreeMap<u64, u64>,
+}
+
+impl Logs {
+    pub fn new(shape: &LoadShape) -> Self {
+        Self {
+            keys: shape.keys_or(KEYS),
+            // About two in five operations are sends, so most logs are replaced shortly before they are full.
+            operations_per_key: shape.max_writes_per_key.map_or(OPERATIONS_PER_KEY, |most| 2 * most.max(1)),
+            most_sends: shape.max_writes_per_key.unwrap_or(u64::MAX),
+            operations: 0,
+            sends: BTreeMap::new(),
+        }
+    }
+
+    /// The logs that the operation with this number may use.
+    pub fn in_use_at(&self, operation: u64) -> Range<u64> {
+        let oldest = operation / self.operations_per_key;
+        oldest..oldest + self.keys
+    }
+
+    /// A number that no other operation has, and the logs that the operation may use.
+    pub fn next_operation(&mut self) -> (u64, Range<u64>) {
+        let number = self.operations;
+        self.operations += 1;
+        (number, self.in_use_at(number))
+    }
+
+    /// Counts a send to a log. Returns false if the log is full.
+    pub fn admit_send(&mut self, key: u64) -> bool {
+        let sends = self.sends.entry(key).or_default();
+        *sends += 1;
+        *sends <= self.most_sends
+    }
+}
