@@ -29,7 +29,7 @@ impl Checker for AtEachNode {
     }
 
     fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
-        super::spread::figures(run)
+        [super::stable_latency::figures(run), super::spread::figures(run)].concat()
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
@@ -48,6 +48,8 @@ impl Checker for AtEachNode {
         });
         let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
         let mut judgement = self.0.judge(&view, budget);
+        // This detail is about single nodes. The metrics have the stable latency of the cluster.
+        judgement.details.remove("stable_latency_ns");
         for finding in &mut judgement.findings {
             // The keys are nodes here.
             if let Some(Value::String(name)) = finding.facts.key.take() {

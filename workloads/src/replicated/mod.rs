@@ -9,6 +9,7 @@ mod at_each_node;
 mod causal_order;
 mod final_sum;
 mod spread;
+mod stable_latency;
 
 use std::collections::BTreeMap;
 
@@ -29,9 +30,6 @@ use final_sum::FinalSum;
 
 /// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
 const USUAL_RATE: f64 = 50.0;
-
-/// The percentage of reads.
-const READS: u32 = 20;
 
 /// How long the nodes have at the end to exchange their messages.
 const CONVERGE_NS: u64 = 5_000_000_000;
@@ -86,6 +84,16 @@ impl Data {
 
     const fn is_broadcast(self) -> bool {
         matches!(self, Data::Broadcast | Data::Causal)
+    }
+
+    /// The percentage of reads. Costs per operation can be compared with Maelstrom's only if its mix is used: as many
+    /// reads as updates, except that its `g-counter` drops the negative half of the additions.
+    const fn reads(self) -> u32 {
+        match self {
+            Data::Causal => 20,
+            Data::GCounter => 67,
+            Data::Broadcast | Data::GSet | Data::PnCounter => 50,
+        }
     }
 
     /// The name of the operation that updates it.
@@ -156,9 +164,9 @@ impl Workload for Replicated {
         let (data, mut rng) = (self.data, rng(self.settings.seed, 0));
         let update = move |value: i64| Op { f: data.update(), key: None, value: value.into() };
         let mixed = (0..).map(move |number| match data {
-            _ if rng.random_range(0..100) < READS => read(),
-            Data::GCounter => update(rng.random_range(0..=5)),
-            Data::PnCounter => update(rng.random_range(-5..=5)),
+            _ if rng.random_range(0..100) < data.reads() => read(),
+            Data::GCounter => update(rng.random_range(0..5)),
+            Data::PnCounter => update(rng.random_range(-5..5)),
             _ => update(number),
         });
         let mixed = paced(&self.settings, generators::ops(mixed));
