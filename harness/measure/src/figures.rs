@@ -62,7 +62,8 @@ pub struct Figures {
     /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
     /// before.
     pub heal_ms: Option<u64>,
-    /// Messages between the nodes per ok operation, over the whole run.
+    /// Messages between the nodes per ok operation, over the whole run. If the run has counted its traffic, that of
+    /// nodes and services per invoked operation.
     pub messages_per_op: Option<f64>,
     /// Bytes between the nodes per ok operation, over the whole run.
     pub bytes_per_op: Option<f64>,
@@ -99,7 +100,10 @@ pub fn figures(run: &RunRecord<'_>) -> Figures {
         availability: answered as f64 / operations.len().max(1) as f64,
         after: after(run.faults, &Answers::new(&answerable(run)), &outages, load.length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
-        messages_per_op: per_op.of_all(run.links.iter().map(|link| link.messages).sum()),
+        messages_per_op: match run.info.traffic {
+            Some(traffic) => traffic.of_servers_per_op(),
+            None => per_op.of_all(run.links.iter().map(|link| link.messages).sum()),
+        },
         bytes_per_op: per_op.of_all(run.links.iter().map(|link| link.bytes).sum()),
         fsyncs_per_op: per_op.of_all(run.disks.iter().map(|disk| disk.fsyncs).sum()),
         fsyncs_at_least: run.disks.iter().any(|disk| disk.at_least),

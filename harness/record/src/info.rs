@@ -200,6 +200,9 @@ pub struct RunInfo {
     /// The messages of the load by their purpose. Only the simulator counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub messages: Option<ordalia_verdict::MessageCounts>,
+    /// The messages of the whole run; absent unless all of them passed through the harness.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub traffic: Option<crate::Traffic>,
 }
 
 impl RunInfo {

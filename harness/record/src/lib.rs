@@ -41,6 +41,7 @@ mod origin;
 mod reading;
 mod samples;
 mod trace;
+mod traffic;
 
 pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
@@ -63,3 +64,4 @@ pub use ordalia_verdict::Finding;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
 pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
 pub use trace::{Happened, TraceEvent};
+pub use traffic::Traffic;

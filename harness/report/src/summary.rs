@@ -36,15 +36,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     if let Some(line) = loaded.verdict.as_ref().and_then(recovery) {
         lines.push(line);
     }
-    let messages = loaded.links.iter().map(|link| link.messages).fold(0, u64::saturating_add);
-    // Only where the messages themselves were seen. Proxies count lines, also pings and those of any protocol.
-    if report.with_file_name(crate::spacetime::PAGE).exists()
-        && messages > 0
-        && loaded.info.as_ref().is_some_and(|info| !info.simulated)
-    {
-        let each = messages as f64 / counts.total().max(1) as f64;
-        lines.push(format!("messages    {} between nodes, {each:.1} per operation", format::count(messages)));
-    }
+    lines.extend(messages(loaded));
     for (at, figure) in loaded.verdict.iter().flat_map(|verdict| &verdict.figures).enumerate() {
         let head = if at == 0 { "figures" } else { "" };
         lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
@@ -90,6 +82,14 @@ fn verdict(loaded: &Loaded, explanation: Option<&Explanation<'_>>, lines: &mut V
             lines.push(format!("    … and {} more of this kind in the report", reasons.len() - shown));
         }
     }
+}
+
+/// The numbers of messages, if the harness has seen each of them.
+fn messages(loaded: &Loaded) -> Option<String> {
+    let traffic = loaded.info.as_ref()?.traffic?;
+    let [nodes, services, clients] =
+        [traffic.between_nodes, traffic.with_services, traffic.with_clients].map(format::count);
+    Some(format!("messages    {nodes} between nodes, {services} with services, {clients} with clients"))
 }
 
 /// If few operations succeed, this usually says why.

@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
-use ordalia_record::{Finding, TargetSettings};
+use ordalia_record::{Finding, TargetSettings, Traffic};
 use ordalia_schedule::FaultKind;
 use ordalia_workload::Reply;
 
@@ -215,6 +215,11 @@ pub trait Target: Send + Sync {
     /// Violations that it has seen itself, at the end of the run.
     fn findings(&self) -> Vec<Finding> {
         Vec::new()
+    }
+
+    /// The messages of the run so far, if all of them pass through this process.
+    fn traffic(&self) -> Option<Traffic> {
+        None
     }
 
     /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is called

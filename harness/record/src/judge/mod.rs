@@ -107,11 +107,12 @@ fn conclude(
 
 /// What the checkers measure.
 fn figures(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Figure> {
-    let RunInfo { nodes, messages, phases, .. } = run.info;
+    let RunInfo { nodes, messages, traffic, phases, .. } = run.info;
     let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
     let measured =
         Measured { history: run.history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
-    let all = checkers.iter().flat_map(|checker| checker.figures(&measured));
+    let of_checkers = checkers.iter().flat_map(|checker| checker.figures(&measured));
+    let all = traffic.iter().flat_map(crate::Traffic::figures).chain(of_checkers);
     all.filter(|figure| figure.value.is_finite()).collect()
 }
 

@@ -116,6 +116,7 @@ impl Test<'_> {
         merge_node_events(&self.folder, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.folder, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
+        self.info.traffic = self.target.traffic();
         self.info.findings.extend(violated);
         outcome
     }

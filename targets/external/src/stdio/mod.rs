@@ -22,7 +22,7 @@ use std::time::Duration;
 use ordalia_cluster::Pipes;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
-use ordalia_record::Finding;
+use ordalia_record::{Finding, Traffic};
 use ordalia_target::{Async, Client, NodePlace};
 use ordalia_workload::Reply;
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
@@ -96,6 +96,10 @@ impl Hub {
             format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
         let finding = Finding::violation(ordalia_record::REQUIRED_AVAILABILITY, "unavailable", reason);
         ((served as f64) < required * all as f64).then_some(finding)
+    }
+
+    pub fn traffic(&self) -> Traffic {
+        lock(&self.switch).traffic
     }
 
     pub fn close(&self) {

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId, Value};
-use ordalia_record::Happened;
+use ordalia_record::{Happened, Traffic};
 use ordalia_target::NodePlace;
 use ordalia_workload::Reply;
 use rand::SeedableRng;
@@ -26,6 +26,8 @@ const FLOOD_TIME: Duration = Duration::from_secs(15);
 /// The sender of the hub's own requests.
 pub(super) const OWN_CLIENT: &str = "c9999";
 const TOPOLOGY: &str = "topology";
+/// Requests that Maelstrom does not count as operations: there, one is part of the set-up, and the other of a poll.
+const NOT_OPERATIONS: [&str; 2] = [TOPOLOGY, "commit_offsets"];
 
 /// What is left to do with a line.
 pub(super) enum Onward {
@@ -61,6 +63,7 @@ pub(super) struct Switch {
     settings: Settings,
     pub calls: Calls,
     pub trace: Trace,
+    pub traffic: Traffic,
     services: Services,
     /// The sender of each message between nodes, and whether it has arrived.
     sent: Vec<(NodeId, bool)>,
@@ -108,6 +111,7 @@ impl Switch {
             settings,
             calls: Calls::default(),
             trace: Trace::create(&place.trace)?,
+            traffic: Traffic::default(),
             services: Services::default(),
             sent: Vec::new(),
             topology: None,
@@ -159,6 +163,7 @@ impl Switch {
         } else if request.kind() == TOPOLOGY && std::mem::replace(&mut slot.has_topology, true) {
             self.calls.complete(id, Reply::Answer(Body::of(&json!({"type": "topology_ok"}))));
         } else {
+            self.traffic.with_clients += 1;
             self.give(node, message.to_string());
         }
         (id, answer)
@@ -184,6 +189,7 @@ impl Switch {
             if request.kind() == TOPOLOGY { self.topology.get_or_insert_with(topology) } else { request }
                 .clone();
         let (call, answer) = self.request(&format!("c{thread}"), node, &request);
+        self.traffic.operations += u64::from(!NOT_OPERATIONS.contains(&request.kind()));
         self.spread_topology();
         self.trace.add(|| Happened::Asked { node, thread, call, text: summary(&json!(request)) });
         if self.is_ready(node) {
@@ -220,7 +226,9 @@ impl Switch {
         }
         let message = parse(text)?;
         let (dest, body) = (message["dest"].as_str().unwrap_or_default(), &message["body"]);
-        match self.slots.iter().position(|slot| slot.name == dest).map(|at| NodeId::new(at as u16 + 1)) {
+        let to = self.slots.iter().position(|slot| slot.name == dest).map(|at| NodeId::new(at as u16 + 1));
+        self.traffic.between_nodes += u64::from(to.is_some());
+        match to {
             Some(to) if to == node => Ok(Onward::Back(text.to_owned(), 1)),
             Some(to) => {
                 let number = self.sent.len();
@@ -237,9 +245,11 @@ impl Switch {
                 ))
             }
             None if dest.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok()) => {
+                self.traffic.with_clients += 1;
                 self.answer(node, dest, body).map(|()| Onward::Nothing)
             }
             None => {
+                self.traffic.with_services += 2;
                 let mut answer = self.services.answer(dest, node, body, &mut self.rng);
                 self.trace.add(|| Happened::Traced {
                     node,

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
-use ordalia_record::{Finding, TargetSettings};
+use ordalia_record::{Finding, TargetSettings, Traffic};
 use ordalia_schedule::FaultKind;
 use ordalia_target::{
     Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
@@ -327,6 +327,10 @@ impl Target for External {
 
     fn findings(&self) -> Vec<Finding> {
         self.hub.get().and_then(|hub| hub.unavailability()).into_iter().collect()
+    }
+
+    fn traffic(&self) -> Option<Traffic> {
+        self.hub.get().map(|hub| hub.traffic())
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {

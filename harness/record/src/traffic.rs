@@ -1,0 +1,41 @@
+//! The messages of a run whose network is in the harness, counted as in the `:net` results of Maelstrom.
+
+use ordalia_verdict::{Figure, Unit};
+use serde::{Deserialize, Serialize};
+
+/// The messages that were sent from the start of the nodes to their end, including those that were lost. A request and
+/// its reply are two messages.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Traffic {
+    /// Messages from a node to a node, which may be the sender itself.
+    pub between_nodes: u64,
+    /// Messages from nodes to services, and back.
+    pub with_services: u64,
+    /// Messages from clients to nodes, and back.
+    pub with_clients: u64,
+    /// The operations that clients invoked, whatever their outcome. Requests that only set up a node are not included.
+    pub operations: u64,
+}
+
+impl Traffic {
+    /// The messages of nodes and services per operation; `None` without operations.
+    pub fn of_servers_per_op(&self) -> Option<f64> {
+        self.per_op(self.between_nodes.saturating_add(self.with_services))
+    }
+
+    fn per_op(&self, messages: u64) -> Option<f64> {
+        (self.operations > 0).then(|| messages as f64 / self.operations as f64)
+    }
+
+    /// The messages per operation, without and with those of clients. Empty without operations.
+    pub(crate) fn figures(&self) -> Vec<Figure> {
+        let Some((servers, clients)) = self.of_servers_per_op().zip(self.per_op(self.with_clients)) else {
+            return Vec::new();
+        };
+        let figure = |name, title, value| Figure::cost(name, title, Unit::PerOperation, value);
+        vec![
+            figure("server_messages_per_op", "messages per operation, between servers", servers),
+            figure("all_messages_per_op", "messages per operation, with those of clients", servers + clients),
+        ]
+    }
+}
