@@ -58,6 +58,7 @@ impl TestPlan {
     #[must_use]
     pub fn or_usual(self, usual: &Self) -> Self {
         Self {
+            concurrency: self.concurrency.or(usual.concurrency),
             rate: self.rate.or(usual.rate),
             keys: self.keys.or(usual.keys),
             client_timeout: self.client_timeout.or(usual.client_timeout),

@@ -128,6 +128,7 @@ fn defaults(file: &Description, info: &NodeInfo) -> TestPlan {
         nodes: Some(
             given.nodes.map_or(if has_rest { counted.saturating_add(1).max(3) } else { counted }, u16::from),
         ),
+        concurrency: given.concurrency,
         rate: given.rate.map(|rate| Rate(Some(rate))),
         keys: given.keys.map(|keys| keys.get().into()),
         faults: given.faults.clone(),

@@ -1,7 +1,7 @@
 //! The requests that nodes have got, and the answers that are allowed.
 
 use ordalia_history::OpError;
-use ordalia_node::{NodeId, Value};
+use ordalia_node::{ErrorCode, NodeId, Value};
 use ordalia_record::MALFORMED_ANSWER;
 use ordalia_workload::Reply;
 use tokio::sync::oneshot;
@@ -96,8 +96,10 @@ impl Calls {
     }
 
     pub fn note_end(&mut self, reply: &Reply) {
+        // A failed cas or a missing key describes the data. A system that aborts transactions is not available for them.
+        let is_aborted = reply.refusal() == Some(ErrorCode::TxnConflict);
         self.ended += 1;
-        self.served += u64::from(reply.is_answered());
+        self.served += u64::from(reply.is_answered() && !is_aborted);
     }
 
     /// How many requests of clients were served, of how many.
