@@ -11,6 +11,7 @@
 //!
 //! The reference of the format is `harness/docs/target-file.md`. The files in `systems/` are built in.
 
+mod big_integers;
 mod clients;
 mod deployment;
 mod error;

@@ -15,6 +15,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 
 use super::{Call, Connection, Outcome, is_quiet, refused};
+use crate::big_integers::wrap;
 use crate::error::{ProtocolError, impossible, malformed};
 use crate::excerpt;
 use crate::lines::line;
@@ -82,7 +83,7 @@ impl Connection for Wire {
             message["body"]["msg_id"] = self.sent.into();
             self.stream.write_all(format!("{message}\n").as_bytes()).await?;
             let text = line(&mut self.stream).await?;
-            let body = &serde_json::from_str::<Value>(&text).unwrap_or_default()["body"];
+            let body = &serde_json::from_str::<Value>(&wrap(&text)).unwrap_or_default()["body"];
             let reply = match body["in_reply_to"] == self.sent {
                 true => reply_of(call.request.kind(), body),
                 false => Err(format!("expected a message whose body has \"in_reply_to\": {}", self.sent)),
@@ -148,7 +149,7 @@ impl Connection for Exec {
                 _ => error,
             })?;
             let reply =
-                reply_of_client(call.request.kind(), &serde_json::from_str(&text).unwrap_or_default());
+                reply_of_client(call.request.kind(), &serde_json::from_str(&wrap(&text)).unwrap_or_default());
             reply.map(Outcome::Done).map_err(|why| {
                 malformed(format!(
                     "line {} of the client's output: {why}, found {}",

@@ -18,6 +18,7 @@ use super::calls::Calls;
 use super::services::Services;
 use super::trace::{Trace, summary};
 use super::{Queue, Settings};
+use crate::big_integers;
 
 /// A node floods if it prints so many lines or bytes within this time, and more than a hundred lines for each request.
 const FLOOD_LINES: u64 = 100_000;
@@ -236,6 +237,7 @@ impl Switch {
                 self.trace.add(|| Happened::Sent { node, to, message: number as u64, text: summary(body) });
                 // The proxies tell messages apart by the beginning of their body, so the type must come first.
                 let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
+                let body = big_integers::unwrap(body);
                 Ok(Onward::Peer(
                     to,
                     format!(
@@ -257,10 +259,8 @@ impl Switch {
                     detail: format!("{} → {}", summary(body), summary(&answer)),
                 });
                 answer["in_reply_to"] = body["msg_id"].clone();
-                Ok(Onward::Back(
-                    json!({"id": 0, "src": dest, "dest": message["src"], "body": answer}).to_string(),
-                    2,
-                ))
+                let reply = json!({"id": 0, "src": dest, "dest": message["src"], "body": answer});
+                Ok(Onward::Back(big_integers::unwrap(reply.to_string()), 2))
             }
         }
     }
@@ -296,25 +296,14 @@ impl Switch {
     }
 }
 
-fn is_rounded(value: &Value) -> bool {
-    match value {
-        Value::Array(items) => items.iter().any(is_rounded),
-        Value::Object(members) => members.values().any(is_rounded),
-        other => other.is_f64() && other.as_f64().is_some_and(|number| number.abs() >= u64::MAX as f64),
-    }
-}
-
 fn parse(text: &str) -> Result<Value, String> {
     if !text.trim_start().starts_with('{') {
         return Err("this is not a message; if it is a log line, print it to standard error".to_owned());
     }
-    let message: Value = serde_json::from_str(text).map_err(|error| {
+    let message: Value = serde_json::from_str(&big_integers::wrap(text)).map_err(|error| {
         format!("expected one message a line, but its JSON is broken at column {}", error.column())
     })?;
     match message["src"].is_string() && message["dest"].is_string() && message["body"].is_object() {
-        true if is_rounded(&message) => {
-            Err("a number of more than 64 bits would lose digits here; send it as a string".to_owned())
-        }
         true => Ok(message),
         false => {
             Err("expected \"src\", \"dest\" and a \"body\"; print log lines to standard error".to_owned())
