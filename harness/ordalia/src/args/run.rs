@@ -17,6 +17,9 @@ pub struct RunArgs {
     /// Seed of all random choices [default: random]
     #[arg(long, help_heading = "Test")]
     pub seed: Option<u64>,
+    /// Run up to this number of tests with consecutive seeds, and stop at the first that is not valid
+    #[arg(long, value_name = "NUMBER", default_value_t = 1, help_heading = "Test", value_parser = clap::value_parser!(u64).range(1..))]
+    pub test_count: u64,
     /// Draw everything that is not given from the seed, as `sim` does
     #[arg(long, help_heading = "Test")]
     pub draw: bool,

@@ -3,17 +3,19 @@
 use ordalia_plan::{Command, TestPlan};
 use ordalia_record::read_json;
 use ordalia_schedule::Schedule;
+use ordalia_verdict::Verdict;
+use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::args::RunArgs;
 use crate::commands::report::show;
 use crate::commands::{consent, interrupt};
-use crate::exit::Outcome;
+use crate::exit::{Failure, Outcome};
 use crate::streams::note;
 use crate::test::{RealTest, repeated};
 use crate::view::{View, waiting};
 
-/// Runs one test, checks it and writes its report.
+/// Runs one test, or with `--test-count` several. The verdict is that of the last one.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let plan = match &args.repeat {
         Some(folder) => {
@@ -24,15 +26,35 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         }
         None => TestPlan { seeds: args.seed.unwrap_or_else(draw_seed).into(), ..args.plan() },
     };
-    let test = RealTest::new(catalog, &plan, &args.output.results)?;
+    let first = RealTest::new(catalog, &plan, &args.output.results)?;
+    // Only now may there be a second thread: the target may have had to enter a user namespace.
+    let interrupted = interrupt::flag("stopping the test")?;
+    let mut verdict = run_one(catalog, args, &first, &interrupted)?;
+    for number in 1..args.test_count {
+        if verdict != Verdict::Valid || *interrupted.borrow() {
+            break;
+        }
+        note!("\ntest {} of {}", number + 1, args.test_count);
+        let step = if args.repeat.is_some() { 0 } else { number };
+        let plan = plan.with_seed(first.settings().seed().wrapping_add(step));
+        verdict = run_one(catalog, args, &RealTest::new(catalog, &plan, &args.output.results)?, &interrupted)?;
+    }
+    Ok(Some(verdict))
+}
+
+/// Runs one test, checks it and writes its report.
+fn run_one(
+    catalog: &Catalog,
+    args: &RunArgs,
+    test: &RealTest,
+    interrupted: &watch::Receiver<bool>,
+) -> Result<Verdict, Failure> {
     note!("seed {}; to repeat: {}", test.settings().seed(), test.settings().command);
     if let Some(note) = test.note() {
         note!("{note}");
     }
-
-    let interrupted = interrupt::flag("stopping the test")?;
-    let view = View::new(&plan.target_words(), args.output.display.plain).with_keys();
-    let (folder, verdict) = test.run(&view, interrupted)?;
+    let view = View::new(&test.settings().plan.target_words(), args.output.display.plain).with_keys();
+    let (folder, verdict) = test.run(&view, interrupted.clone())?;
     drop(view);
     if read_json::<Schedule>(&folder.schedule(), "a schedule")
         .is_ok_and(|stored| stored.faults.len() > test.settings().schedule.faults.len())
@@ -42,7 +64,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         note!("to repeat it with the faults that you made: {command}");
     }
     waiting("writing the report", || show(catalog, &folder, &verdict, args.output.display.json))?;
-    Ok(Some(verdict.valid))
+    Ok(verdict.valid)
 }
 
 /// A random seed that is short enough to type.
