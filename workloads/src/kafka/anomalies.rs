@@ -75,7 +75,7 @@ fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
     let mut logs: BTreeMap<String, Log<'_>> = BTreeMap::new();
     for one in operations {
         if let Some(key) = one.key.as_ref().filter(|_| one.f == "send") {
-            logs.entry(key.as_str().map_or_else(|| key.to_string(), str::to_owned))
+            logs.entry(super::log_name(key))
                 .or_default()
                 .sends
                 .push(one);

@@ -8,6 +8,7 @@
 //! | `list_committed_offsets` | keys | offsets; the client goes on from there, like a new consumer |
 
 mod anomalies;
+mod committed;
 mod logs;
 
 use std::collections::BTreeMap;
@@ -26,6 +27,7 @@ use serde_json::json;
 use crate::keys::rng;
 use crate::settings::{lenient_stats, paced};
 use anomalies::Anomalies;
+use committed::CommittedOffsets;
 use logs::Logs;
 
 /// The name on the command line.
@@ -35,11 +37,15 @@ pub(crate) const REQUIRES: &[&str] = &["send", "poll", COMMIT, LIST];
 const COMMIT: &str = "commit_offsets";
 const LIST: &str = "list_committed_offsets";
 
-/// The checker of this workload.
+/// The checkers of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: NAME,
     about: "each offset of a log has one message, and polls neither skip a message nor go back",
     make: |_| Box::new(Anomalies),
+}, CheckerInfo {
+    name: committed::NAME,
+    about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
+    make: |_| Box::new(CommittedOffsets),
 }];
 
 type Offsets = BTreeMap<String, i64>;
@@ -66,6 +72,11 @@ fn highest(result: &Value) -> Offsets {
         .into_iter()
         .filter_map(|(key, pairs)| Some((key, pairs.iter().map(|pair| pair.0).max()?)))
         .collect()
+}
+
+/// The key of a send as it is written in polls and commits, whose keys are texts.
+fn log_name(key: &Value) -> String {
+    key.as_str().map_or_else(|| key.to_string(), str::to_owned)
 }
 
 fn unkeyed(f: &'static str, value: Value) -> Op {
@@ -128,13 +139,18 @@ impl Workload for Kafka {
         paced(&self.0, generators::per_client(client))
     }
 
-    /// Each thread polls its share of the logs from their beginning, until nothing new comes.
+    /// Each thread lists the committed offsets of its share of the logs, and polls them from their beginning until
+    /// nothing new comes.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
         let (keys, threads) = (Logs::new(&self.0.shape).in_use_at(invoked).end, self.0.threads as u64);
         Box::new(generators::per_client(move |thread| {
             let (mut key, mut position) = (thread as u64, 0);
             move |last: Option<&Event>| {
-                if let Some(last) = last.filter(|last| last.kind == EventType::Ok) {
+                if last.is_none() && key < keys {
+                    let share = (key..keys).step_by(threads as usize);
+                    return Some(unkeyed(LIST, share.map(|key| key.to_string()).collect()));
+                }
+                if let Some(last) = last.filter(|last| last.kind == EventType::Ok && last.f == "poll") {
                     let reached =
                         highest(&last.value).remove(&key.to_string()).filter(|reached| *reached >= position);
                     (key, position) =
@@ -170,6 +186,7 @@ impl Workload for Kafka {
         let stats = lenient_stats().expecting(["send", "poll"]).sparing([COMMIT, LIST]);
         vec![
             Box::new(Anomalies),
+            Box::new(CommittedOffsets),
             Box::new(stats),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),

@@ -1,0 +1,152 @@
+//! `committed-offsets`: a consumer that resumes from the listed offsets skips no message.
+//!
+//! Source: the description of `commit_offsets` in Maelstrom's `kafka` workload. Maelstrom itself does not check it.
+//!
+//! A commit of offset n says that the messages up to n are processed. So a listing may return n, or the position after it.
+//! It may also return less, because nothing demands that it is recent: a consumer then only processes messages again. It
+//! must not return more, because the consumer would never see the messages in between.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::wording::{describe, expected, found, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_history::{Operation, Outcome, Value};
+use ordalia_verdict::{Message, message};
+use serde::Deserialize;
+
+use super::{COMMIT, LIST, Messages, Offsets};
+
+pub(super) const NAME: &str = "committed-offsets";
+const TOO_HIGH: &str = "uncommitted-offset";
+
+/// If listings were asked this often for a committed offset and never showed one, commits may be ignored. Fewer listings
+/// can all be stale by chance.
+const ENOUGH_LISTINGS: usize = 5;
+
+/// What is known about one log.
+#[derive(Default)]
+struct Log<'a> {
+    /// The offsets that have a message, each with an operation that shows it.
+    messages: BTreeMap<i64, &'a Operation>,
+    /// The commits that may have taken effect, each offset with its first one.
+    commits: BTreeMap<i64, &'a Operation>,
+    /// The event at which the first commit of an offset above 0 was acknowledged. Many programs list 0 for an unknown log.
+    acknowledged: Option<u64>,
+}
+
+pub(super) struct CommittedOffsets;
+
+impl Checker for CommittedOffsets {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let (logs, mut findings) = (logs(&seen.operations), Findings::of(&[TOO_HIGH]));
+        let (mut asked, mut shown) = (0, 0);
+        for listing in seen.operations.iter().filter(|one| one.f == LIST && one.outcome == Outcome::Ok) {
+            let keys = listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
+            asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
+            for (key, offset) in offsets(&listing.output) {
+                let Some(log) = logs.get(&key) else { continue };
+                shown += usize::from(log.shows_commit(listing, offset));
+                if let Some(why) = log.too_high(listing, offset) {
+                    let (key, offset) = (of_key(Some(&key.into())), found(&offset.into()));
+                    findings.broken(TOO_HIGH, || message!("{}{} returned {}, but {}", key, wrong(listing), offset, why));
+                }
+            }
+        }
+        if shown == 0 && asked >= ENOUGH_LISTINGS {
+            findings.unknown("never-listed", || {
+                format!("committed offsets were requested {asked} times and never returned, so commits may be lost")
+            });
+        }
+        findings.detail("requested", asked);
+        findings.detail("returned", shown);
+        findings.conclude()
+    }
+}
+
+fn offsets(value: &Value) -> Offsets {
+    Offsets::deserialize(value).unwrap_or_default()
+}
+
+fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
+    let mut logs: BTreeMap<String, Log<'_>> = BTreeMap::new();
+    for one in operations {
+        match (one.f.as_str(), one.outcome) {
+            ("send", Outcome::Ok) => {
+                let Some((key, offset)) = one.key.as_ref().zip(one.output.as_i64()) else { continue };
+                logs.entry(super::log_name(key)).or_default().messages.insert(offset, one);
+            }
+            ("poll", Outcome::Ok) => {
+                for (key, pairs) in Messages::deserialize(&one.output).unwrap_or_default() {
+                    logs.entry(key).or_default().note_poll(one, &pairs);
+                }
+            }
+            (COMMIT, Outcome::Ok | Outcome::Info) => {
+                for (key, offset) in offsets(&one.input) {
+                    logs.entry(key).or_default().note_commit(one, offset);
+                }
+            }
+            _ => {}
+        }
+    }
+    logs
+}
+
+impl<'a> Log<'a> {
+    fn note_poll(&mut self, poll: &'a Operation, pairs: &[(i64, Value)]) {
+        for (offset, _) in pairs {
+            self.messages.entry(*offset).or_insert(poll);
+        }
+    }
+
+    fn note_commit(&mut self, commit: &'a Operation, offset: i64) {
+        self.commits.entry(offset).or_insert(commit);
+        if commit.outcome == Outcome::Ok && offset > 0 {
+            self.acknowledged = self.acknowledged.into_iter().chain(commit.complete_index).min();
+        }
+    }
+
+    /// The highest commit up to an offset that began before the listing ended.
+    fn highest_commit(&self, listing: &Operation, up_to: i64) -> Option<(i64, &'a Operation)> {
+        let mut commits = self.commits.range(..=up_to).rev().map(|(offset, commit)| (*offset, *commit));
+        commits.find(|(_, commit)| Some(commit.invoke_index) < listing.complete_index)
+    }
+
+    /// Whether a listed offset is the position right after a commit. Offsets may have gaps.
+    fn follows(&self, committed: i64, listed: i64) -> bool {
+        let next = committed.saturating_add(1);
+        listed == next || self.messages.range(next..).next().is_some_and(|(offset, _)| *offset == listed)
+    }
+
+    fn shows_commit(&self, listing: &Operation, listed: i64) -> bool {
+        let commit = self.highest_commit(listing, listed).filter(|_| listed > 0);
+        commit.is_some_and(|(committed, _)| committed == listed || self.follows(committed, listed))
+    }
+
+    /// Why a listed offset is too high, if it is.
+    fn too_high(&self, listing: &Operation, listed: i64) -> Option<Message> {
+        let highest = self.highest_commit(listing, i64::MAX);
+        let unprocessed = highest.map_or(i64::MIN, |(committed, _)| committed.saturating_add(1));
+        let skipped = self.messages.range(unprocessed..).next().filter(|(offset, _)| **offset < listed);
+        let harm = skipped.map(|(offset, witness)| {
+            message!("; a consumer that resumes there skips offset {offset}, which {} shows", describe(witness))
+        });
+        match highest {
+            None => harm.map(|harm| message!("no offset of this log was committed{}", harm)),
+            Some((committed, _)) if listed <= committed || self.follows(committed, listed) => None,
+            Some((committed, commit)) => Some(message!(
+                "the highest committed offset was {}, from {}{}",
+                expected(&committed.into()),
+                describe(commit),
+                harm.unwrap_or_default()
+            )),
+        }
+    }
+}
