@@ -5,6 +5,7 @@
 mod bad_input;
 mod blame;
 mod examples;
+mod gossip_glomers;
 mod maelstrom;
 #[path = "../support/mod.rs"]
 mod support;

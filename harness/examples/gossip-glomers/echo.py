@@ -1,0 +1,14 @@
+#!/usr/bin/env python3
+"""Challenge 1: each reply repeats its request."""
+
+from node import Node
+
+node = Node()
+
+
+@node.handler
+async def echo(request):
+    return {"echo": request["echo"]}
+
+
+node.run()
