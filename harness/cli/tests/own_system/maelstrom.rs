@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::expect;
-use crate::support::{expect_in, has, results};
+use crate::support::{expect_in, has, json, results};
 
 const NODE: &str = "ROOT/harness/examples/maelstrom/node.py";
 const PROGRAM: &str = env!("CARGO_BIN_EXE_ordalia");
@@ -21,18 +21,55 @@ fn the_example_passes_its_workloads() {
 fn weak_services_and_lost_messages_are_found() {
     if has(&["python3"]) {
         expect(
-            &format!("run --maelstrom '\"{NODE}\" seq-kv' -w lin-kv -n 3 -t 2 --keys 1"),
+            &format!("run --bin {NODE} seq-kv -w lin-kv -c 3n -n 3 -t 2 --keys 1"),
             1,
             "linearizable (invalid)",
         );
         expect(
-            &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -n 2 -t 2 --keys 1"),
+            &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -c 3n -n 2 -t 2 --keys 1"),
             1,
             "inconsistent-offsets",
         );
         let flags =
             "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
         expect(&format!("run --maelstrom {NODE} {flags}"), 1, "set-full (invalid)");
+    }
+}
+
+#[test]
+fn committed_offsets_that_are_too_high_are_found() {
+    if has(&["python3"]) {
+        let folder = results();
+        let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
+        let wrong = correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
+        fs::write(folder.path().join("high.py"), wrong).unwrap();
+        let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
+        expect_in(folder.path(), command, 1, "committed-offsets (invalid)");
+    }
+}
+
+#[test]
+fn tests_are_repeated_until_one_is_not_valid() {
+    if has(&["python3"]) {
+        let command = format!("run --bin {NODE} -n 1 -t 1 --test-count 2 --seed 7");
+        let said = expect(&format!("{command} -w echo --client-timeout 20s"), 0, "seed 8;");
+        assert_eq!(said.matches("VALID").count(), 2, "{said}");
+        // Without load, nothing is shown.
+        let said = expect(&format!("{command} -w lin-kv --rate 0"), 2, "UNKNOWN");
+        assert!(!said.contains("seed 8;"), "{said}");
+    }
+}
+
+#[test]
+fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
+    for (flag, rate) in [("-r 400", 400.0), ("-r max", 50.0)] {
+        let folder = results();
+        let command = format!("sim broadcast --faults none -n 3 -c 30 -t 2s --seed 1 {flag}");
+        expect_in(folder.path(), &command, 0, "");
+        let run = folder.path().join("results/latest");
+        assert_eq!(json(&run.join("run.json"))["rate"], rate);
+        let operations = json(&run.join("verdict.json"))["checkers"]["stats"]["by_f"]["broadcast"]["ok"].as_f64();
+        assert!((0.7..1.3).contains(&(operations.unwrap() / rate)), "{flag}: {operations:?}");
     }
 }
 
