@@ -404,7 +404,8 @@ mod tests {
 
     #[test]
     fn a_rate_of_zero_gives_no_load() {
-        let settings = WorkloadSettings { threads: 2, nodes: 3, rate: Some(0.0), ..WorkloadSettings::default() };
+        let settings =
+            WorkloadSettings { threads: 2, nodes: 3, rate: Some(0.0), ..WorkloadSettings::default() };
         for info in ALL {
             let context = Context { time: 60_000_000_000, free: &[0, 1], threads: 2 };
             if let Next::Op { op, .. } = (info.make)(&settings).load().next(&context) {

@@ -75,10 +75,7 @@ fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
     let mut logs: BTreeMap<String, Log<'_>> = BTreeMap::new();
     for one in operations {
         if let Some(key) = one.key.as_ref().filter(|_| one.f == "send") {
-            logs.entry(super::log_name(key))
-                .or_default()
-                .sends
-                .push(one);
+            logs.entry(super::log_name(key)).or_default().sends.push(one);
         } else if one.f == "poll" && one.outcome == Outcome::Ok {
             for (key, pairs) in Messages::deserialize(&one.output).unwrap_or_default() {
                 logs.entry(key).or_default().polls.push((one, pairs));

@@ -49,14 +49,17 @@ impl Checker for CommittedOffsets {
         let (logs, mut findings) = (logs(&seen.operations), Findings::of(&[TOO_HIGH]));
         let (mut asked, mut shown) = (0, 0);
         for listing in seen.operations.iter().filter(|one| one.f == LIST && one.outcome == Outcome::Ok) {
-            let keys = listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
+            let keys =
+                listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
             asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
             for (key, offset) in offsets(&listing.output) {
                 let Some(log) = logs.get(&key) else { continue };
                 shown += usize::from(log.shows_commit(listing, offset));
                 if let Some(why) = log.too_high(listing, offset) {
                     let (key, offset) = (of_key(Some(&key.into())), found(&offset.into()));
-                    findings.broken(TOO_HIGH, || message!("{}{} returned {}, but {}", key, wrong(listing), offset, why));
+                    findings.broken(TOO_HIGH, || {
+                        message!("{}{} returned {}, but {}", key, wrong(listing), offset, why)
+                    });
                 }
             }
         }
@@ -136,7 +139,10 @@ impl<'a> Log<'a> {
         let unprocessed = highest.map_or(i64::MIN, |(committed, _)| committed.saturating_add(1));
         let skipped = self.messages.range(unprocessed..).next().filter(|(offset, _)| **offset < listed);
         let harm = skipped.map(|(offset, witness)| {
-            message!("; a consumer that resumes there skips offset {offset}, which {} shows", describe(witness))
+            message!(
+                "; a consumer that resumes there skips offset {offset}, which {} shows",
+                describe(witness)
+            )
         });
         match highest {
             None => harm.map(|harm| message!("no offset of this log was committed{}", harm)),

@@ -38,15 +38,18 @@ const COMMIT: &str = "commit_offsets";
 const LIST: &str = "list_committed_offsets";
 
 /// The checkers of this workload.
-pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
-    name: NAME,
-    about: "each offset of a log has one message, and polls neither skip a message nor go back",
-    make: |_| Box::new(Anomalies),
-}, CheckerInfo {
-    name: committed::NAME,
-    about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
-    make: |_| Box::new(CommittedOffsets),
-}];
+pub(crate) static CHECKERS: &[CheckerInfo] = &[
+    CheckerInfo {
+        name: NAME,
+        about: "each offset of a log has one message, and polls neither skip a message nor go back",
+        make: |_| Box::new(Anomalies),
+    },
+    CheckerInfo {
+        name: committed::NAME,
+        about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
+        make: |_| Box::new(CommittedOffsets),
+    },
+];
 
 type Offsets = BTreeMap<String, i64>;
 type Messages = BTreeMap<String, Vec<(i64, Value)>>;
@@ -134,8 +137,11 @@ impl Workload for Kafka {
 
     fn load(&self) -> Box<dyn Generator> {
         let (seed, logs) = (self.0.seed, Arc::new(Mutex::new(Logs::new(&self.0.shape))));
-        let client =
-            move |thread| Client { rng: rng(seed, thread), logs: Arc::clone(&logs), positions: Offsets::new() };
+        let client = move |thread| Client {
+            rng: rng(seed, thread),
+            logs: Arc::clone(&logs),
+            positions: Offsets::new(),
+        };
         paced(&self.0, generators::per_client(client))
     }
 

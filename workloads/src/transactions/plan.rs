@@ -118,8 +118,10 @@ mod tests {
 
     #[test]
     fn the_given_limits_are_reached_and_not_exceeded() {
-        let shape = LoadShape { max_txn_length: Some(9), max_writes_per_key: Some(100), ..LoadShape::default() };
-        let mut plan = Plan::new(Pattern::ListAppend, &WorkloadSettings { shape, ..WorkloadSettings::default() });
+        let shape =
+            LoadShape { max_txn_length: Some(9), max_writes_per_key: Some(100), ..LoadShape::default() };
+        let mut plan =
+            Plan::new(Pattern::ListAppend, &WorkloadSettings { shape, ..WorkloadSettings::default() });
         let transactions: Vec<_> = (0..1_000).map(|_| plan.transaction()).collect();
         assert_eq!(transactions.iter().map(Vec::len).max(), Some(9));
         // The n-th write of a key writes n.

@@ -64,7 +64,11 @@ fn broadcasts_have_the_costs_and_latencies_of_a_star() {
         assert!((0.35..0.65).contains(&share), "{share}");
         // A busy machine can only make nodes slower, and make them send again.
         assert!(eager.messages() > 4.0 && eager.metric("stable_p50_ms") > 50.0, "{}", eager.0);
-        assert!(batched.messages() < eager.messages() && batched.metric("stable_p50_ms") > 250.0, "{}", batched.0);
+        assert!(
+            batched.messages() < eager.messages() && batched.metric("stable_p50_ms") > 250.0,
+            "{}",
+            batched.0
+        );
     }
 }
 

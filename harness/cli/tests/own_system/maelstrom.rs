@@ -41,7 +41,8 @@ fn committed_offsets_that_are_too_high_are_found() {
     if has(&["python3"]) {
         let folder = results();
         let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
-        let wrong = correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
+        let wrong =
+            correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
         fs::write(folder.path().join("high.py"), wrong).unwrap();
         let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
         expect_in(folder.path(), command, 1, "committed-offsets (invalid)");
@@ -68,7 +69,8 @@ fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
         expect_in(folder.path(), &command, 0, "");
         let run = folder.path().join("results/latest");
         assert_eq!(json(&run.join("run.json"))["rate"], rate);
-        let operations = json(&run.join("verdict.json"))["checkers"]["stats"]["by_f"]["broadcast"]["ok"].as_f64();
+        let operations =
+            json(&run.join("verdict.json"))["checkers"]["stats"]["by_f"]["broadcast"]["ok"].as_f64();
         assert!((0.7..1.3).contains(&(operations.unwrap() / rate)), "{flag}: {operations:?}");
     }
 }

@@ -21,7 +21,9 @@ const SECONDS: [&str; 3] = ["--time-limit", "-t", "--nemesis-interval"];
 pub(super) fn translate(words: Vec<OsString>) -> Vec<OsString> {
     let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
     let mut single: Vec<OsString> = words[..end].iter().flat_map(split).collect();
-    let Some(at) = single.iter().position(|word| PROGRAM.iter().any(|flag| word == flag)) else { return words };
+    let Some(at) = single.iter().position(|word| PROGRAM.iter().any(|flag| word == flag)) else {
+        return words;
+    };
     let program = single.drain(at..single.len().min(at + 2)).nth(1);
     let cli = Cli::command();
     let (command, depth) = subcommand(&cli, &single);
@@ -80,7 +82,9 @@ fn takes_next(command: &clap::Command, flag: &str) -> bool {
 fn our_value(flag: &str, value: OsString) -> OsString {
     match value.to_str() {
         Some(text) if SECONDS.contains(&flag) && text.parse::<f64>().is_ok() => format!("{text}s").into(),
-        Some(text) if flag == "--nodes" && text.starts_with('n') => text.split(',').count().to_string().into(),
+        Some(text) if flag == "--nodes" && text.starts_with('n') => {
+            text.split(',').count().to_string().into()
+        }
         _ => value,
     }
 }

@@ -37,7 +37,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         note!("\ntest {} of {}", number + 1, args.test_count);
         let step = if args.repeat.is_some() { 0 } else { number };
         let plan = plan.with_seed(first.settings().seed().wrapping_add(step));
-        verdict = run_one(catalog, args, &RealTest::new(catalog, &plan, &args.output.results)?, &interrupted)?;
+        verdict =
+            run_one(catalog, args, &RealTest::new(catalog, &plan, &args.output.results)?, &interrupted)?;
     }
     Ok(Some(verdict))
 }

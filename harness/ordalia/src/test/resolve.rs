@@ -56,9 +56,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Fa
     let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
     TestPlan { nodes, ..target.with_usual(plan.clone()) }.check().map_err(Failure::Usage)?;
-    load_shape(plan)
-        .check()
-        .map_err(Failure::usage)?;
+    load_shape(plan).check().map_err(Failure::usage)?;
     if let Some(nodes) = nodes {
         target.check_size(nodes, &plan.options)?;
         let fits = schedule.iter().try_for_each(|schedule| schedule.check_fits(nodes));
