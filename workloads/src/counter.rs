@@ -94,7 +94,11 @@ impl Workload for Counter {
         vec![
             models::Counter::new(0).checker(),
             Box::new(properties::Counter { initial: 0 }),
-            Box::new(Stats::default().expecting(["increment", "read"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["increment", "read"])
+                    .observing(&["increment"], |one| one.f == "read" && one.output != 0),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -20,7 +20,7 @@ use serde_json::json;
 
 use crate::Register;
 use crate::properties::averages::mean;
-use crate::settings::{paced, request_key};
+use crate::settings::{paced, reads_value, request_key};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "durability";
@@ -127,7 +127,7 @@ impl Workload for Durability {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             Box::new(Durable),
-            Box::new(Stats::default().expecting(["cas"]).sparing(["read"])),
+            Box::new(Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).sparing(["read"])),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -151,7 +151,11 @@ impl Workload for Election {
             models::Leader.checker(),
             Box::new(LeaseLock::new("campaign", "resign").named("epochs")),
             Box::new(properties::Leadership),
-            Box::new(lenient_stats().expecting(["campaign", "resign", "leader"])),
+            Box::new(
+                lenient_stats().expecting(["campaign", "resign", "leader"]).observing(&["campaign"], |one| {
+                    one.f == "resign" || one.f == "leader" && !one.output.is_null()
+                }),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

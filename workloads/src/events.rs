@@ -17,7 +17,7 @@ use serde_json::json;
 
 use crate::keys::{Keys, rng};
 use crate::properties;
-use crate::settings::{SESSION_TIMEOUT_MS, key_text, paced};
+use crate::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, paced};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "events";
@@ -217,7 +217,9 @@ impl Workload for Events {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = Stats::default().expecting(["poll", "create", "write", "remove"]);
+        let stats = Stats::default()
+            .expecting(["poll", "create", "write", "remove"])
+            .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
         vec![
             Box::new(properties::Events),
             Box::new(stats.sparing(["open", "close", "watch", "unwatch", "next"])),

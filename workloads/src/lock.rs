@@ -127,7 +127,11 @@ impl Workload for Lock {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             Box::new(LeaseLock::new("acquire", "release")),
-            Box::new(lenient_stats().expecting(["acquire", "release"])),
+            Box::new(
+                lenient_stats()
+                    .expecting(["acquire", "release"])
+                    .observing(&["acquire"], |one| one.f == "release"),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -187,7 +187,11 @@ impl Workload for Mutex {
         vec![
             Box::new(LeaseLock::new("acquire", "release")),
             Box::new(Fairness),
-            Box::new(lenient_stats().expecting(["acquire", "release"])),
+            Box::new(
+                lenient_stats()
+                    .expecting(["acquire", "release"])
+                    .observing(&["acquire"], |one| one.f == "release"),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

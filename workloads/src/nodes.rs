@@ -18,7 +18,7 @@ use serde_json::json;
 
 use crate::keys::{Keys, key, rng};
 use crate::properties::Translated;
-use crate::settings::{SESSION_TIMEOUT_MS, key_text, paced};
+use crate::settings::{SESSION_TIMEOUT_MS, key_text, paced, reads_value};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "nodes";
@@ -169,7 +169,9 @@ impl Workload for Nodes {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let (translate, checker) = (in_words_of_kv, models::Kv::default().checker());
-        let stats = Stats::default().expecting(["read", "create", "remove"]);
+        let stats = Stats::default()
+            .expecting(["read", "create", "remove"])
+            .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
         vec![
             Box::new(Translated { name: "linearizable", translate, checker }),
             Box::new(stats.sparing(["open", "close", "replace"])),

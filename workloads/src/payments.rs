@@ -112,7 +112,11 @@ impl Workload for Payments {
         vec![
             Box::new(NoDoubleSpend),
             Box::new(LedgerGrows),
-            Box::new(lenient_stats().expecting(REQUIRES.iter().copied())),
+            Box::new(
+                lenient_stats()
+                    .expecting(REQUIRES.iter().copied())
+                    .observing(&["pay"], |one| confirmed(one).next().is_some()),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

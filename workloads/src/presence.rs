@@ -16,7 +16,7 @@ use serde_json::json;
 
 use crate::keys::{key, owner, rng};
 use crate::properties;
-use crate::settings::{paced, request_key};
+use crate::settings::{has_elements, paced, request_key};
 
 /// The names on the command line.
 pub(crate) const EPHEMERAL: &str = "ephemeral";
@@ -181,7 +181,11 @@ impl Workload for Presence {
         vec![
             property,
             Box::new(properties::SessionsKept::default()),
-            Box::new(Stats::default().expecting(expected)),
+            Box::new(
+                Stats::default()
+                    .expecting(expected)
+                    .observing(&["hold", "join", "leave"], |one| has_elements(&one.output)),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

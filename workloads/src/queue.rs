@@ -127,7 +127,11 @@ impl Workload for Queue {
         vec![
             models::FifoQueue::default().checker(),
             Box::new(properties::TotalQueue { crashed_take: true, ..properties::TotalQueue::default() }),
-            Box::new(Stats::default().expecting(["enqueue", "dequeue"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["enqueue", "dequeue"])
+                    .observing(&["enqueue"], |one| one.f == "dequeue"),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -16,7 +16,7 @@ use rand_chacha::ChaCha8Rng;
 
 use crate::keys::{Keys, key, rng};
 use crate::properties::Translated;
-use crate::settings::{key_text, paced};
+use crate::settings::{has_elements, key_text, paced};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "sequence";
@@ -163,7 +163,12 @@ impl Workload for Sequence {
         vec![
             Box::new(Translated { name: "numbers", translate: in_words_of_a_counter, checker: numbers }),
             Box::new(Translated { name: "lists", translate: in_words_of_a_set, checker: nodes }),
-            Box::new(Stats::default().expecting(["create", "remove", "list"]).sparing(["parent"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["create", "remove", "list"])
+                    .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
+                    .sparing(["parent"]),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

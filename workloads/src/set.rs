@@ -14,7 +14,7 @@ use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSetti
 
 use crate::Register;
 use crate::properties::outages::overlaps;
-use crate::settings::paced;
+use crate::settings::{paced, reads_value};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "set";
@@ -82,7 +82,7 @@ impl Workload for Set {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = Stats::default().expecting(REQUIRES.iter().copied());
+        let stats = Stats::default().expecting(REQUIRES.iter().copied()).observing(&["write"], reads_value);
         vec![
             Box::new(LostWrites),
             Box::new(stats),

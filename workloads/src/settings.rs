@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_checker::Stats;
-use ordalia_history::{Event, Value};
+use ordalia_history::{Event, Operation, Value};
 use ordalia_node::{ErrorCode, Key};
 use ordalia_workload::{Generator, Op, WorkloadSettings};
 
@@ -40,6 +40,16 @@ pub(crate) const MIN_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// The time-out of sessions that clients open themselves: the longest one. They close them long before.
 pub(crate) const SESSION_TIMEOUT_MS: u64 = 600_000;
+
+/// Whether an operation is a read that returned a value, and not the null of a key that was never written.
+pub(crate) fn reads_value(operation: &Operation) -> bool {
+    operation.f == "read" && !operation.output.is_null()
+}
+
+/// Whether a value is a list with at least one element.
+pub(crate) fn has_elements(value: &Value) -> bool {
+    value.as_array().is_some_and(|elements| !elements.is_empty())
+}
 
 /// Statistics that require only a few ok operations: a client that waits for a lock often times out, and that is
 /// correct.

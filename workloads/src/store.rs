@@ -19,7 +19,7 @@ use serde_json::json;
 
 use crate::keys::{Keys, key, rng};
 use crate::properties::Translated;
-use crate::settings::{paced, request_key};
+use crate::settings::{paced, reads_value, request_key};
 
 /// The names on the command line. The second is also the name of its operation.
 pub(crate) const STORE: &str = "store";
@@ -183,7 +183,12 @@ impl Workload for Store {
         }
         vec![
             linearizable,
-            Box::new(Stats::default().expecting(STORE_REQUIRES.iter().copied()).sparing([TRANSFER])),
+            Box::new(
+                Stats::default()
+                    .expecting(STORE_REQUIRES.iter().copied())
+                    .observing(&["write", "cas", "delete"], |one| one.f == "delete" || reads_value(one))
+                    .sparing([TRANSFER]),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -19,7 +19,7 @@ use serde_json::json;
 
 use crate::keys::{key, rng};
 use crate::properties;
-use crate::settings::{key_text, paced};
+use crate::settings::{key_text, paced, reads_value};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "synced";
@@ -140,7 +140,12 @@ impl Workload for Synced {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             Box::new(properties::Synced),
-            Box::new(Stats::default().expecting(["write", "sync", "read"]).sparing(["transfer"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["write", "sync", "read"])
+                    .observing(&["write"], reads_value)
+                    .sparing(["transfer"]),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

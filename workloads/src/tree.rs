@@ -1,12 +1,12 @@
 //! Random requests of all kinds on a few paths of a tree, so that they meet in every order: nodes with and without
 //! children, watches of all kinds on one path, sessions that end, repeated writes, and requests that must be refused.
 //!
-//! The history shows only that a version of a node has one value. The workload is meant for targets whose invariants or
+//! The history shows only that a version of a node has one value, which was written to it. The workload is meant for targets whose invariants or
 //! assertions check each command.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::wording::{describe, expected, found, wrong};
+use ordalia_checker::wording::{describe, expected, found, show, wrong};
 use ordalia_checker::{
     Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message,
 };
@@ -200,14 +200,29 @@ impl Workload for Tree {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             Box::new(OneValue),
-            Box::new(Stats::default().expecting(["read", "write"]).sparing(["session"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["read", "write"])
+                    .observing(&["write"], |one| one.input["type"] == "get" && !one.output["value"].is_null())
+                    .sparing(["session"]),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]
     }
 }
 
-/// Checks that reads of the same version of a node return the same value.
+/// The path to which each value was written. The name of a sequential node begins with that path.
+fn written(operations: &[Operation]) -> HashMap<&Value, Vec<&str>> {
+    let requests = operations.iter().filter(|one| one.f == "write").map(|one| &one.input);
+    let writes = requests
+        .flat_map(|request| request["ops"].as_array().map_or(std::slice::from_ref(request), Vec::as_slice));
+    let mut paths: HashMap<_, Vec<_>> = HashMap::new();
+    writes.for_each(|write| paths.entry(&write["value"]).or_default().extend(write["path"].as_str()));
+    paths
+}
+
+/// Checks that reads of the same version of a node return the same value, and one that was written to this node.
 struct OneValue;
 
 impl Checker for OneValue {
@@ -222,10 +237,22 @@ impl Checker for OneValue {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut first: BTreeMap<_, &Operation> = BTreeMap::new();
+        let written = written(&seen.operations);
         for read in
             seen.operations.iter().filter(|one| one.outcome == Outcome::Ok && one.input["type"] == "get")
         {
             let (path, stat, value) = (&read.input["path"], &read.output["stat"], &read.output["value"]);
+            let is_here = |to: &&str| path.as_str().is_some_and(|path| path.starts_with(to));
+            if !value.is_null() && !written.get(value).is_some_and(|paths| paths.iter().any(is_here)) {
+                let why = message!(
+                    "{} returned {}, which nobody wrote to {}",
+                    wrong(read),
+                    found(value),
+                    show(path)
+                );
+                judgement.broken("made-up", why);
+                break;
+            }
             let version = &stat["version"];
             let other =
                 *first.entry((path.as_str(), stat["created"].as_u64(), version.as_u64())).or_insert(read);
@@ -243,5 +270,45 @@ impl Checker for OneValue {
         }
         judgement.detail("versions_read", first.len());
         judgement
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_checker::History;
+    use ordalia_history::Process;
+
+    use super::*;
+
+    #[test]
+    fn a_read_must_return_a_value_that_was_written_to_its_path() {
+        let judged = |path: &str| {
+            let write = json!({"type": "multi", "ops": [{"type": "create", "path": "/b/x", "value": 7}]});
+            let steps = [
+                ("write", EventType::Invoke, write),
+                ("write", EventType::Ok, Value::Null),
+                ("read", EventType::Invoke, json!({"type": "get", "path": path})),
+                ("read", EventType::Ok, json!({"value": 7})),
+            ];
+            let event = |(index, (f, kind, value)): (u64, (&str, _, _))| Event {
+                index,
+                time: index,
+                process: Process::Client(0),
+                kind,
+                f: f.into(),
+                key: None,
+                value,
+                error: None,
+                node: None,
+                intended: None,
+            };
+            OneValue
+                .check(&History::new((0..).zip(steps).map(event).collect()).unwrap(), &Budget::default())
+                .valid
+        };
+        assert_eq!(
+            ["/b/x", "/b/x0000000001", "/a"].map(judged),
+            [Verdict::Valid, Verdict::Valid, Verdict::Invalid]
+        );
     }
 }

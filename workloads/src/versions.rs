@@ -17,7 +17,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::keys::{Keys, key, rng};
-use crate::settings::{key_text, paced};
+use crate::settings::{key_text, paced, reads_value};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "versions";
@@ -169,7 +169,11 @@ impl Workload for Versions {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             models::VersionedRegister::default().checker(),
-            Box::new(Stats::default().expecting(["read", "write", "cas"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["read", "write", "cas"])
+                    .observing(&["write", "cas"], reads_value),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -17,7 +17,7 @@ use serde_json::json;
 
 use crate::keys::{Keys, key, owner, rng};
 use crate::properties;
-use crate::settings::{key_text, paced, request_key};
+use crate::settings::{has_elements, key_text, paced, request_key};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "watch";
@@ -142,7 +142,11 @@ impl Workload for Watch {
         vec![
             Box::new(properties::Watch::default()),
             Box::new(properties::SessionsKept::default()),
-            Box::new(Stats::default().expecting(["write", "watch_log"])),
+            Box::new(
+                Stats::default()
+                    .expecting(["write", "watch_log"])
+                    .observing(&["write"], |one| has_elements(&one.output["versions"])),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

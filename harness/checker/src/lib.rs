@@ -13,13 +13,16 @@ pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_verdict::{
     Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Figure, Findings, Gap,
     History, Inputs, Judgement, Measured, Message, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
-    Verdict, View, certificate, clients, gaps, message, recoveries, wording,
+    Verdict, View, WRITING_TXN, certificate, clients, gaps, message, recoveries, wording,
 };
 
 /// The checkers of this crate: the name in a verdict, and a short description.
 pub const CHECKERS: [(&str, &str); 4] = [
     ("linearizable", "each operation seems to take effect at one moment between invocation and completion"),
-    ("stats", "each kind of operation was answered, and succeeded, often enough to prove something"),
+    (
+        "stats",
+        "each kind of operation was answered, and succeeded, often enough to prove something, and reads saw writes",
+    ),
     ("availability", "how much was answered, and when nothing was; never invalid by itself"),
-    ("recovery", "how soon after each heal an operation succeeded again"),
+    ("recovery", "how soon after each heal each kind of operation succeeded again"),
 ];

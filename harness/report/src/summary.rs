@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::TestVerdict;
+use ordalia_verdict::{TestVerdict, WriteCounts};
+use serde::Deserialize;
 use serde_json::Value;
 
 use crate::finding::Explanation;
@@ -31,6 +32,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     if 4 * counts.ok < counts.total() {
         lines.extend(commonest_error(loaded));
     }
+    lines.extend(loaded.verdict.as_ref().and_then(commits));
     latency(loaded, Basis::Invocation, "latency     ", &mut lines);
     latency(loaded, Basis::Intended, "  intended  ", &mut lines);
     if let Some(line) = loaded.verdict.as_ref().and_then(recovery) {
@@ -125,6 +127,16 @@ fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) 
     }
 }
 
+/// How many writes committed, and how many operations saw one.
+fn commits(verdict: &TestVerdict) -> Option<String> {
+    let counts = WriteCounts::deserialize(verdict.checkers.get("stats")?.details.get("writes")?).ok()?;
+    let (committed, invoked) = (format::count(counts.committed), format::many(counts.invoked, "write"));
+    Some(format!(
+        "commits     {committed} of {invoked}, seen by {}",
+        format::many(counts.seen_by, "operation")
+    ))
+}
+
 /// After how many faults the system recovered, and the slowest recovery.
 fn recovery(verdict: &TestVerdict) -> Option<String> {
     let recoveries = recoveries(verdict);
@@ -148,7 +160,7 @@ pub(crate) struct Recovery {
     pub fault: u64,
     /// The fault in words.
     pub label: String,
-    /// From the heal to the first ok operation; `None` if there was none.
+    /// From the heal until each kind of operation worked again; `None` if that did not happen.
     pub recovery_ns: Option<u64>,
 }
 
@@ -157,9 +169,14 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
     let judgement = verdict.checkers.get("recovery");
     let listed =
         judgement.and_then(|judgement| judgement.details.get("recoveries")).and_then(Value::as_array);
+    let liveness = verdict.checkers.get(ordalia_record::LIVENESS);
+    let failing = liveness.and_then(|judgement| judgement.details.get("failing_kinds")?.as_array());
     let read = |value: &Value| {
+        let mut unconfirmed = value.get("unconfirmed").and_then(Value::as_array).into_iter().flatten();
+        let has_recovered = !unconfirmed.any(|kind| failing.is_some_and(|failing| failing.contains(kind)));
+        let recovery_ns = number(value, "recovery_ns").filter(|_| has_recovered);
         let label = value.get("label").and_then(Value::as_str).unwrap_or("a fault").to_owned();
-        Some(Recovery { fault: number(value, "fault")?, label, recovery_ns: number(value, "recovery_ns") })
+        Some(Recovery { fault: number(value, "fault")?, label, recovery_ns })
     };
     listed.into_iter().flatten().filter_map(read).collect()
 }

@@ -63,6 +63,12 @@ pub trait Checker: Send + Sync {
         false
     }
 
+    /// Whether operations of this name must succeed again at the end of a run, if the load invokes them.
+    fn requires(&self, f: &str) -> bool {
+        let _ = f;
+        false
+    }
+
     /// The figures that it measures in a run. They do not affect the verdict.
     fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
         let _ = run;

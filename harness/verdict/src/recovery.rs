@@ -1,15 +1,20 @@
 //! `recovery`: how soon after a fault was healed did the system answer again?
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_history::{FaultWindow, Operation, fault_windows};
+use ordalia_history::{FaultWindow, Operation, Outcome, fault_windows};
 use serde::Serialize;
 
 use crate::text::duration;
-use crate::{Budget, Checker, Judgement, Scope, Verdict, View};
+use crate::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
+
+/// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
+const FAILING_ROW: usize = 5;
 
 /// Measures the time from each heal to the next answer to an operation that was *invoked after the heal*. If
-/// faults overlap, the time starts when no fault is active any more.
+/// faults overlap, the time starts when no fault is active any more. If one kind of operation keeps failing while
+/// others are answered, the system has recovered only when that kind succeeds.
 ///
 /// The verdict is invalid if the system never answers after the last heal, although clients tried for long
 /// enough. If they did not, the verdict is unknown.
@@ -39,12 +44,16 @@ pub struct FaultRecovery {
     pub healed_ns: Option<u64>,
     /// When no fault was active any more.
     pub clear_ns: Option<u64>,
-    /// The first answer after that.
+    /// The first answer after that, or the first success of a kind of operation that kept failing.
     pub first_ok_ns: Option<u64>,
     /// The time between the two.
     pub recovery_ns: Option<u64>,
     /// The number of the next fault, if it began before there was an answer. Then nothing was measured.
     pub interrupted_by: Option<u64>,
+    /// The kinds of operation that never succeed in the history after the fault, but were hardly tried. Whether they work
+    /// again is known only from the probe at the end of the run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
 }
 
 impl Checker for Recovery {
@@ -59,7 +68,12 @@ impl Checker for Recovery {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let faults = fault_windows(seen.events);
         let answers = Answers::new(&seen.operations);
-        let recoveries = recoveries(&faults, &answers);
+        let mut recoveries = recoveries(&faults, &answers);
+        let mut by_kind: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
+        for one in seen.operations.iter() {
+            by_kind.entry(operation_kind(&one.f, &one.input)).or_default().push(one);
+        }
+        recoveries.iter_mut().for_each(|recovery| recovery.wait_for_each_kind(&by_kind, &faults));
         let mut judgement = Judgement::new(Verdict::Valid);
         self.judge_the_end(&faults, &seen.operations, &answers, &mut judgement);
         judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
@@ -103,6 +117,36 @@ impl Recovery {
     }
 }
 
+impl FaultRecovery {
+    /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing. The operations of
+    /// each kind must be in order of invocation.
+    fn wait_for_each_kind(&mut self, by_kind: &BTreeMap<&str, Vec<&Operation>>, faults: &[FaultWindow]) {
+        let Some((clear_ns, answered_ns)) = self.clear_ns.zip(self.first_ok_ns) else { return };
+        let next = next_fault(faults, clear_ns);
+        let next_ns = next.map_or(u64::MAX, |next| next.start_ns);
+        let mut recovered_ns = answered_ns;
+        for (kind, operations) in by_kind {
+            let later = &operations[operations.partition_point(|one| one.invoked_ns < clear_ns)..];
+            let success = later.iter().find(|one| one.outcome == Outcome::Ok);
+            let failures = later.iter().take_while(|one| one.outcome != Outcome::Ok);
+            let row = failures.filter(|one| (answered_ns..next_ns).contains(&one.invoked_ns));
+            if row.take(FAILING_ROW).count() == FAILING_ROW {
+                recovered_ns = recovered_ns.max(success.and_then(|one| one.completed_ns).unwrap_or(u64::MAX));
+            } else if success.is_none() {
+                self.unconfirmed.push((*kind).to_owned());
+            }
+        }
+        self.first_ok_ns = Some(recovered_ns).filter(|ns| *ns <= next_ns && *ns < u64::MAX);
+        self.recovery_ns = self.first_ok_ns.map(|ns| ns - clear_ns);
+        self.interrupted_by = next.filter(|_| self.first_ok_ns.is_none()).map(|next| next.fault);
+    }
+}
+
+/// The first fault that starts at this time or later.
+fn next_fault(faults: &[FaultWindow], from_ns: u64) -> Option<&FaultWindow> {
+    faults.iter().filter(|fault| fault.start_ns >= from_ns).min_by_key(|fault| fault.start_ns)
+}
+
 fn name(fault: &FaultWindow) -> &str {
     if fault.label.is_empty() { &fault.kind } else { &fault.label }
 }
@@ -115,7 +159,7 @@ fn tried_ns(operations: &[Operation], healed_ns: u64) -> u64 {
     first.zip(last).map_or(0, |(first, last)| last.saturating_sub(first))
 }
 
-/// The recovery from each fault, in the order in which the faults started.
+/// The recovery from each fault up to the first answer of any kind, in the order in which the faults started.
 pub fn recoveries(faults: &[FaultWindow], answers: &Answers) -> Vec<FaultRecovery> {
     faults.iter().map(|fault| measure(fault, faults, answers)).collect()
 }
@@ -123,11 +167,8 @@ pub fn recoveries(faults: &[FaultWindow], answers: &Answers) -> Vec<FaultRecover
 fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &Answers) -> FaultRecovery {
     let clear_ns = fault.end_ns.and_then(|end| clear_from(end, faults));
     let first_ok_ns = clear_ns.and_then(|clear| answers.first_from(clear));
-    let next = |clear: u64| {
-        faults.iter().filter(move |other| other.start_ns >= clear).min_by_key(|other| other.start_ns)
-    };
     let interrupted_by = clear_ns
-        .and_then(next)
+        .and_then(|clear| next_fault(faults, clear))
         .filter(|next| first_ok_ns.is_none_or(|first| first > next.start_ns))
         .map(|next| next.fault);
     let first_ok_ns = first_ok_ns.filter(|_| interrupted_by.is_none());
@@ -140,6 +181,7 @@ fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &Answers) -> Fa
         first_ok_ns,
         recovery_ns: first_ok_ns.zip(clear_ns).map(|(first, clear)| first - clear),
         interrupted_by,
+        unconfirmed: Vec::new(),
     }
 }
 
@@ -178,5 +220,57 @@ impl Answers {
     pub fn first_from(&self, time: u64) -> Option<u64> {
         let at = self.by_invocation.partition_point(|(invoked, _)| *invoked < time);
         self.by_invocation.get(at).map(|(_, answered)| *answered)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::{Process, Value};
+
+    use super::*;
+
+    /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
+    /// outcomes.
+    fn recovery(writes: &[Outcome]) -> (Option<u64>, Vec<String>) {
+        let operation = |f: &str, invoked_ns, outcome| Operation {
+            process: Process::Client(0),
+            f: f.into(),
+            key: None,
+            input: Value::Null,
+            output: Value::Null,
+            outcome,
+            error: None,
+            node: None,
+            invoked_ns,
+            intended_ns: None,
+            completed_ns: Some(invoked_ns + 1),
+            invoke_index: invoked_ns,
+            complete_index: Some(invoked_ns + 1),
+        };
+        let read = operation("read", 109, Outcome::Ok);
+        let writes: Vec<_> =
+            (119..).step_by(10).zip(writes).map(|(at, outcome)| operation("write", at, *outcome)).collect();
+        let mut recovery = FaultRecovery {
+            fault: 0,
+            kind: "kill".to_owned(),
+            label: String::new(),
+            healed_ns: Some(100),
+            clear_ns: Some(100),
+            first_ok_ns: Some(110),
+            recovery_ns: Some(10),
+            interrupted_by: None,
+            unconfirmed: Vec::new(),
+        };
+        recovery.wait_for_each_kind(&[("read", vec![&read]), ("write", writes.iter().collect())].into(), &[]);
+        (recovery.recovery_ns, recovery.unconfirmed)
+    }
+
+    #[test]
+    fn a_system_has_recovered_when_no_kind_keeps_failing() {
+        use Outcome::{Fail, Info, Ok};
+        assert_eq!(recovery(&[Fail, Ok]), (Some(10), vec![]));
+        assert_eq!(recovery(&[Fail, Info, Fail, Fail, Fail, Ok]), (Some(70), vec![]));
+        assert_eq!(recovery(&[Fail; 5]), (None, vec![]));
+        assert_eq!(recovery(&[]), (Some(10), vec!["write".to_owned()]));
     }
 }

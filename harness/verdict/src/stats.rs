@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::{Operation, Outcome};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::{Budget, Checker, Judgement, Scope, Verdict, View};
+use crate::text::{count, many};
+use crate::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
 
-/// Counts operations by kind and outcome. The verdict is unknown if a kind was answered too rarely. It is
-/// never invalid.
+/// Counts operations by kind and outcome. The verdict is unknown if a kind was answered too rarely, or if no
+/// [write was seen](Self::observing). It is never invalid.
 ///
 /// A refusal because of the object's state (a cas whose precondition failed) is an answer too. But a kind
 /// that is always refused shows little, so a few operations must be ok.
@@ -22,12 +23,28 @@ pub struct Stats {
     pub expected: BTreeSet<String>,
     /// Kinds that may be rare or missing: events that a node records, such as that it is the leader now.
     pub rare: BTreeSet<String>,
+    /// The kinds of operation that write, and whether an ok operation shows the effect of another one's write. `None` for a
+    /// system without state.
+    pub writes: Option<(&'static [&'static str], ShowsWrite)>,
+}
+
+type ShowsWrite = fn(&Operation) -> bool;
+
+/// How many writes committed and were seen: the detail `writes` of [`Stats`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WriteCounts {
+    /// The number of operations that tried to write.
+    pub invoked: u64,
+    /// The number of those that were ok.
+    pub committed: u64,
+    /// The number of operations whose result shows a write of another operation.
+    pub seen_by: u64,
 }
 
 impl Default for Stats {
     /// Ten answers, three of them ok.
     fn default() -> Self {
-        Self { min_answered: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new() }
+        Self { min_answered: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
     }
 }
 
@@ -39,7 +56,15 @@ impl Stats {
         self
     }
 
-    /// Allows these kinds of operations to be rare or missing.
+    /// Requires that an operation of these [kinds](operation_kind) commits, and that `shows_write` holds for an ok operation
+    /// of a client. Otherwise a system that stores nothing would pass every checker that allows stale reads.
+    #[must_use]
+    pub fn observing(self, writes: &'static [&'static str], shows_write: fn(&Operation) -> bool) -> Self {
+        Self { writes: Some((writes, shows_write)), ..self }
+    }
+
+    /// Allows these kinds of operations to be rare or missing. Those that are also [expected](Self::expecting) must still
+    /// succeed at the end of a run.
     #[must_use]
     pub fn sparing<'a>(mut self, kinds: impl IntoIterator<Item = &'a str>) -> Self {
         self.rare.extend(kinds.into_iter().map(str::to_owned));
@@ -80,6 +105,10 @@ impl Checker for Stats {
         Scope::Everyone
     }
 
+    fn requires(&self, f: &str) -> bool {
+        self.expected.contains(f) || !self.rare.contains(f)
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut total = Count::default();
         let mut by_kind: BTreeMap<&str, Count> =
@@ -103,6 +132,7 @@ impl Checker for Stats {
                 judgement.unknown("too-few", reason);
             }
         }
+        self.judge_writes(&seen.operations, &mut judgement);
         judgement.detail("count", seen.operations.len());
         judgement.detail("total", total);
         judgement.detail("by_f", by_kind);
@@ -111,6 +141,30 @@ impl Checker for Stats {
 }
 
 impl Stats {
+    fn judge_writes(&self, operations: &[Operation], judgement: &mut Judgement) {
+        let Some((kinds, shows_write)) = self.writes else { return };
+        let mut counts = WriteCounts::default();
+        for one in operations.iter().filter(|one| one.is_client()) {
+            let (writes, is_ok) =
+                (kinds.contains(&operation_kind(&one.f, &one.input)), one.outcome == Outcome::Ok);
+            counts.invoked += u64::from(writes);
+            counts.committed += u64::from(writes && is_ok);
+            counts.seen_by += u64::from(is_ok && shows_write(one));
+        }
+        if counts.committed == 0 {
+            let invoked = many(counts.invoked, "write");
+            judgement.unknown(
+                "nothing-committed",
+                format!("none of {invoked} committed, so there was nothing to check"),
+            );
+        } else if counts.seen_by == 0 {
+            let (committed, invoked) = (count(counts.committed), many(counts.invoked, "write"));
+            let why = format!("{committed} of {invoked} committed, but no read saw any of them");
+            judgement.unknown("nothing-observed", why);
+        }
+        judgement.detail("writes", counts);
+    }
+
     fn too_few(&self, kind: &str, count: &Count) -> Option<String> {
         let (answered, ok) = (count.ok + count.refused, count.ok);
         let tried = count.ok + count.fail + count.info;

@@ -189,7 +189,10 @@ impl Workload for Kafka {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let stats = lenient_stats().expecting(["send", "poll"]).sparing([COMMIT, LIST]);
+        let stats = lenient_stats()
+            .expecting(["send", "poll", COMMIT, LIST])
+            .observing(&["send"], |one| one.f == "poll" && !highest(&one.output).is_empty())
+            .sparing([COMMIT, LIST]);
         vec![
             Box::new(Anomalies),
             Box::new(CommittedOffsets),

@@ -107,7 +107,11 @@ impl Workload for Lookup {
         vec![
             Box::new(no_lost_key::NoLostKey),
             Box::new(minimal_movement::MinimalMovement),
-            Box::new(Stats { min_answered: 3, ..Stats::default() }.expecting(REQUIRES.iter().copied())),
+            Box::new(
+                Stats { min_answered: 3, ..Stats::default() }
+                    .expecting(REQUIRES.iter().copied())
+                    .observing(&["insert"], |one| one.f == "lookup" && !one.output["value"].is_null()),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

@@ -100,7 +100,9 @@ impl Workload for ReadWrite {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let mut checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
         checkers.push(Box::new(
-            Stats { min_answered: 3, ..Stats::default() }.expecting(REQUIRES.iter().copied()),
+            Stats { min_answered: 3, ..Stats::default() }
+                .expecting(REQUIRES.iter().copied())
+                .observing(&["write"], |one| one.f == "read" && !one.output[0].is_null()),
         ));
         checkers.push(Box::new(Availability::default()));
         checkers.push(Box::new(Recovery::default()));

@@ -13,7 +13,7 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
-use crate::settings::{paced, request_key};
+use crate::settings::{paced, reads_value, request_key};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
@@ -90,7 +90,11 @@ impl Workload for Register {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         vec![
             models::Register::with_cas(Value::Null).checker(),
-            Box::new(Stats::default().expecting(REQUIRES.iter().copied())),
+            Box::new(
+                Stats::default()
+                    .expecting(REQUIRES.iter().copied())
+                    .observing(&["write", "cas"], reads_value),
+            ),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),
         ]

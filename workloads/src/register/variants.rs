@@ -8,7 +8,7 @@ use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use serde_json::json;
 
 use super::{REQUIRES, Register};
-use crate::settings::{key_text, lenient_stats};
+use crate::settings::{key_text, lenient_stats, reads_value};
 
 /// The workload.
 #[derive(Clone, Copy, Debug)]
@@ -64,7 +64,9 @@ impl Workload for Variant {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         // Maelstrom's usual load is five requests a second.
-        let stats = lenient_stats().expecting(self.requires().iter().copied());
+        let stats = lenient_stats()
+            .expecting(self.requires().iter().copied())
+            .observing(&["write", "cas"], reads_value);
         let linearizable = models::Register::with_cas(Value::Null).checker();
         vec![linearizable, Box::new(stats), Box::new(Availability::default()), Box::new(Recovery::default())]
     }

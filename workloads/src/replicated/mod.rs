@@ -23,7 +23,7 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::keys::rng;
-use crate::settings::paced;
+use crate::settings::{has_elements, paced};
 use at_each_node::AtEachNode;
 use causal_order::CausalOrder;
 use final_sum::FinalSum;
@@ -135,6 +135,11 @@ fn read() -> Op {
     Op { f: "read", key: None, value: Value::Null }
 }
 
+/// Whether an operation is a read of a set that is not empty, or of a counter that is not zero.
+fn shows_update(one: &Operation) -> bool {
+    one.f == "read" && (has_elements(&one.output) || one.output.as_f64().is_some_and(|sum| sum != 0.0))
+}
+
 /// The reads that began when all updates had had time to arrive.
 fn final_reads(operations: &[Operation]) -> impl Iterator<Item = &Operation> {
     let last_ns = operations.iter().rfind(|one| one.f != "read").map_or(0, |one| one.invoked_ns);
@@ -228,8 +233,12 @@ impl Workload for Replicated {
             Data::GCounter | Data::PnCounter => vec![Box::new(FinalSum)],
         };
         // The final reads decide, so a few reads are enough.
-        checkers
-            .push(Box::new(Stats::default().expecting([self.data.update()]).sparing(["topology", "read"])));
+        checkers.push(Box::new(
+            Stats::default()
+                .expecting([self.data.update(), "read"])
+                .observing(&["broadcast", "add"], shows_update)
+                .sparing(["topology", "read"]),
+        ));
         checkers.push(Box::new(Availability::default()));
         checkers.push(Box::new(Recovery::default()));
         checkers

@@ -1,7 +1,7 @@
 //! `bank`: transfers between accounts, which begin at 0 and may go below it. Every read must sum to 0.
 
 use ordalia_checker::{Availability, Checker, Recovery, properties};
-use ordalia_history::Value;
+use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::txn::{MicroOp, Txn, Verb};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -22,6 +22,12 @@ impl Bank {
     fn accounts(&self) -> u64 {
         self.0.shape.keys_or(8).max(2)
     }
+}
+
+/// Whether an operation is a read that found money in an account.
+fn shows_transfer(one: &Operation) -> bool {
+    let mut balances = one.output.as_object().into_iter().flat_map(|accounts| accounts.values());
+    one.f == "read" && balances.any(|balance| balance.as_f64().is_some_and(|balance| balance != 0.0))
 }
 
 impl Workload for Bank {
@@ -67,7 +73,7 @@ impl Workload for Bank {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let (bank, stats) = (
             properties::Bank { total: Some(0), allow_negative: true },
-            lenient_stats().expecting(["read", "transfer"]),
+            lenient_stats().expecting(["read", "transfer"]).observing(&["transfer"], shows_transfer),
         );
         vec![
             Box::new(bank),

@@ -5,7 +5,8 @@ mod plan;
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats, WRITING_TXN};
+use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
 use ordalia_transactions::{Isolation, Level};
 use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
@@ -56,6 +57,18 @@ fn results(request: &Body, reply: &Reply) -> Option<Vec<MicroOp>> {
     (asked.len() == done.len()).then(|| asked.iter().zip(done).map(result).collect())?
 }
 
+/// Whether a transaction has read a value that it did not write itself.
+fn reads_from_another(txn: &Operation) -> bool {
+    let steps = txn.output.as_array().map_or(&[][..], Vec::as_slice);
+    steps.iter().filter(|step| step[0] == "r").any(|read| {
+        let is_own = |value: &Value| {
+            steps.iter().any(|step| step[0] != "r" && step[1] == read[1] && step[2] == *value)
+        };
+        let values = read[2].as_array().map_or(std::slice::from_ref(&read[2]), Vec::as_slice);
+        values.iter().any(|value| !value.is_null() && !is_own(value))
+    })
+}
+
 impl Workload for Transactions {
     fn name(&self) -> &'static str {
         self.0
@@ -96,7 +109,7 @@ impl Workload for Transactions {
             .iter()
             .find_map(|name| options.get(*name)?.parse().ok())
             .unwrap_or(Level::STRICT);
-        let stats = Stats::default().expecting(["txn"]);
+        let stats = Stats::default().expecting(["txn"]).observing(&[WRITING_TXN], reads_from_another);
         vec![
             Box::new(Isolation(level)),
             Box::new(stats),

@@ -80,6 +80,7 @@ impl Bank {
         }
         reads.sort_by_key(|(read, _)| read.complete_index);
         let Some((first, expected)) = reads.first() else { return 0 };
+        check_movement(of, &reads, findings);
         for (read, balances) in &reads {
             let mut broken = |kind, what: Message| {
                 findings.broken(kind, || message!("{}{} {}", of_key(of.key), wrong(read), what));
@@ -123,6 +124,23 @@ impl Bank {
             .map(|(account, balance)| format!("account {account} at {balance}"))
             .collect();
         (!below.is_empty()).then(|| message!("found {}, expected no balance below 0", listed(below)))
+    }
+}
+
+/// A system that ignores transfers keeps the total too. So the balances must differ between reads, unless the transfers
+/// between them are so few that they may cancel out. The reads must be in order of completion.
+fn check_movement(of: &OfKey<'_>, reads: &[(&Operation, Balances)], findings: &mut Findings) {
+    const MANY_TRANSFERS: usize = 10;
+    let Some(((first, balances), (last, _))) = reads.first().zip(reads.last()) else { return };
+    let is_between = |one: &Operation| {
+        Some(one.invoke_index) > first.complete_index && one.complete_index < Some(last.invoke_index)
+    };
+    let transfers = of.operations.iter().filter(|one| one.f == "transfer" && one.outcome == Outcome::Ok);
+    let between = transfers.filter(|one| is_between(one)).count();
+    if between >= MANY_TRANSFERS && reads.iter().all(|(_, other)| other == balances) {
+        findings.unknown("nothing", || {
+            format!("all reads found the same balances, although {between} transfers were ok in between")
+        });
     }
 }
 

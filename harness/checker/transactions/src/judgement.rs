@@ -55,6 +55,8 @@ impl Analysis<'_> {
         );
         if history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
             doubts.push("nothing was observed: no committed transaction has a read".to_owned());
+        } else {
+            doubts.extend(self.facts.unobserved());
         }
         doubts
     }

@@ -4,12 +4,16 @@ mod lists;
 mod replay;
 
 use ordalia_history::{Outcome, Value};
+use ordalia_verdict::text::{count, many};
 
 use crate::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
 use crate::graph::Kind;
 use crate::groups::Groups;
 use crate::history::Access;
 use crate::{Base, Id, Level, NONE, Order, Transactions};
+
+/// With fewer transactions that write, a history is an example such as write skew, in which no read has to see a write.
+const MANY_WRITERS: usize = 10;
 
 /// A key and a version of it.
 pub(crate) type Item = (Id, Id);
@@ -74,6 +78,23 @@ impl<'h> Facts<'h> {
     /// Whether a key is a list whose reads agree.
     pub fn is_ordered_list(&self, key: Id) -> bool {
         self.history.is_list(key) && !self.is_disordered[key as usize] && self.history.key(key).flaw.is_none()
+    }
+
+    /// Why the history shows nothing, if many transactions tried to write and no other one read any of their writes.
+    pub fn unobserved(&self) -> Option<String> {
+        let history = self.history;
+        let is_of_other = |txn: Id, version: &Id| ![txn, NONE].contains(&history.writer(*version));
+        if history.ops.pairs().any(|(txn, op)| history.seen(&op).iter().any(|seen| is_of_other(txn, seen))) {
+            return None;
+        }
+        let writes = history.ops.pairs().filter(|(_, op)| op.kind == Access::Write);
+        let mut writers: Vec<Id> = writes.map(|(txn, _)| txn).collect();
+        writers.dedup();
+        let committed = writers.iter().filter(|txn| self.is_committed[**txn as usize]).count();
+        (writers.len() >= MANY_WRITERS).then(|| {
+            let (committed, all) = (count(committed as u64), many(writers.len(), "writing transaction"));
+            format!("nothing was observed: {committed} of {all} committed, and no other transaction read their writes")
+        })
     }
 
     /// For each version, the transactions that have read it.

@@ -8,6 +8,7 @@ mod hints;
 pub mod input;
 mod keys;
 mod objects;
+mod observation;
 mod output;
 mod progress;
 mod properties;

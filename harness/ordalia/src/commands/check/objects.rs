@@ -10,7 +10,7 @@ use ordalia_verdict::message;
 
 use super::renumber::renumber;
 use super::ties::{Untied, untie};
-use super::{account, choice, draw, flags, hints, input, keys, make, output, progress, properties, writes};
+use super::{account, choice, draw, flags, hints, input, keys, make, observation, output, progress, properties, writes};
 use crate::Catalog;
 use crate::args::CheckArgs;
 use crate::commands::interrupt;
@@ -85,7 +85,7 @@ pub fn check(
             if uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model)) {
                 writes::interpret(&args.file, &mut history, initial, &mut source)?;
             }
-            checks.judge(&history, &source)?
+            observation::require(&history, checks.judge(&history, &source)?)
         }
     };
     let outcomes = account::Outcomes::of(&history.operations);

@@ -1,0 +1,19 @@
+//! The kinds of operations that must each succeed.
+
+use ordalia_history::Value;
+
+/// The kind of a transaction that has at least one micro-operation other than a read.
+pub const WRITING_TXN: &str = "writing txn";
+
+/// The kind of a transaction that only reads.
+pub const READ_ONLY_TXN: &str = "read-only txn";
+
+/// The kind of an operation with this name and these arguments. It is the name, except that transactions have two kinds,
+/// because a system can serve those that read and abort all others.
+pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
+    match input.as_array().filter(|_| f == "txn") {
+        Some(steps) if steps.iter().all(|step| step[0] == "r") => READ_ONLY_TXN,
+        Some(_) => WRITING_TXN,
+        None => f,
+    }
+}
