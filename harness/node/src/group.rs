@@ -13,6 +13,9 @@ pub struct Group {
     pub nodes: Vec<NodeId>,
     /// Whether clients may send requests to it. The first group with `true` gets all clients.
     pub takes_clients: bool,
+    /// Whether a node may refuse requests that another one serves, as followers do that do not forward to their leader.
+    /// Otherwise a run is valid only if each node that takes clients serves each kind of operation at the end.
+    pub followers_refuse: bool,
     /// Whether its members elect a leader. Only such groups count for the question who leads, and whether the
     /// cluster has settled.
     pub elects: bool,
@@ -21,18 +24,31 @@ pub struct Group {
 impl Group {
     /// One group with all nodes.
     pub fn of_all(nodes: u16) -> Vec<Self> {
-        vec![Self { name: "nodes", nodes: NodeId::all(nodes), takes_clients: true, elects: true }]
+        vec![Self {
+            name: "nodes",
+            nodes: NodeId::all(nodes),
+            takes_clients: true,
+            followers_refuse: false,
+            elects: true,
+        }]
     }
 
     /// One group of all nodes, which have no leader.
     pub fn of_equals(nodes: u16) -> Vec<Self> {
-        vec![Self { name: "nodes", nodes: NodeId::all(nodes), takes_clients: true, elects: false }]
+        vec![Self {
+            name: "nodes",
+            nodes: NodeId::all(nodes),
+            takes_clients: true,
+            followers_refuse: false,
+            elects: false,
+        }]
     }
 
     /// Two groups, without clients and leaders: so many first nodes, and the others.
     pub fn split(nodes: u16, (first, size): (&'static str, u16), second: &'static str) -> (Self, Self) {
         let (head, tail) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= size);
-        let group = |name, nodes| Self { name, nodes, takes_clients: false, elects: false };
+        let group =
+            |name, nodes| Self { name, nodes, takes_clients: false, followers_refuse: false, elects: false };
         (group(first, head), group(second, tail))
     }
 

@@ -161,6 +161,10 @@ pub struct RunInfo {
     /// The recovery after the faults; absent if the run ended before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heal: Option<HealInfo>,
+    /// What each node served after the final phase. Absent if the cluster did not recover, if the load invoked no
+    /// operation, and in runs of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub probe: Option<ordalia_verdict::Probed>,
     /// The processes that ended by themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,

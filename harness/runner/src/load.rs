@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_history::Event;
-use ordalia_workload::{Generator, Interpreter, Invocation, Poll, Routing, Workload};
+use ordalia_verdict::Probed;
+use ordalia_workload::{Generator, Interpreter, Invocation, Poll, Probe, Routing, Workload};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
@@ -42,6 +43,22 @@ impl<'a> Load<'a> {
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<()> {
         self.interpreter.begin(generator, self.recorder.now_ns());
+        self.run_phase(limit, stop).await
+    }
+
+    /// Runs the probe to its end. The history must be [closed](Recorder::close) before.
+    ///
+    /// # Errors
+    /// The history cannot be flushed.
+    pub(crate) async fn probe(&mut self, probe: Probe<'a>) -> io::Result<Option<Probed>> {
+        // The probe has time limits of its own.
+        const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);
+        self.interpreter.begin_probe(probe, self.recorder.now_ns());
+        self.run_phase(NO_LIMIT, &mut watch::channel(false).1).await?;
+        Ok(self.interpreter.end_probe())
+    }
+
+    async fn run_phase(&mut self, limit: Duration, stop: &mut watch::Receiver<bool>) -> io::Result<()> {
         let end = Instant::now() + limit;
         let mut ending = *stop.borrow();
         loop {
@@ -78,8 +95,10 @@ impl<'a> Load<'a> {
     }
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
-        let Invocation { thread, process, op, event } = invocation;
-        let node = self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op));
+        let Invocation { thread, process, op, event, node } = invocation;
+        let node = node.unwrap_or_else(|| {
+            self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
+        });
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.invoked += 1;
         let request = self.workload.request_of(&op, process);

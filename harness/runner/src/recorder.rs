@@ -24,6 +24,7 @@ struct Stream {
     writer: BufWriter<File>,
     next_index: u64,
     last_time: u64,
+    is_closed: bool,
 }
 
 impl Recorder {
@@ -33,7 +34,7 @@ impl Recorder {
     /// The file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let writer = BufWriter::with_capacity(1 << 16, File::create(path)?);
-        let file = Mutex::new(Stream { writer, next_index: 0, last_time: 0 });
+        let file = Mutex::new(Stream { writer, next_index: 0, last_time: 0, is_closed: false });
         Ok(Self { start: Instant::now(), file })
     }
 
@@ -55,10 +56,20 @@ impl Recorder {
         let mut stream = self.lock();
         event.index = stream.next_index;
         event.time = self.now_ns().max(stream.last_time);
+        if stream.is_closed {
+            return Ok(event.time);
+        }
         jsonl::write_event(&mut stream.writer, &event)?;
         stream.next_index += 1;
         stream.last_time = event.time;
         Ok(event.time)
+    }
+
+    /// Ends the history: later events are dropped. Returns the time of its end, in nanoseconds since the start of the load.
+    pub fn close(&self) -> u64 {
+        let mut stream = self.lock();
+        stream.is_closed = true;
+        self.now_ns().max(stream.last_time)
     }
 
     /// Flushes the buffer to the operating system, so that the events survive the end of this process.

@@ -92,8 +92,14 @@ impl Node for Sensor {
     fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
         let (core, sensors) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= CORE);
         vec![
-            Group { name: "core", nodes: core, takes_clients: true, elects: true },
-            Group { name: "sensors", nodes: sensors, takes_clients: false, elects: false },
+            Group { name: "core", nodes: core, takes_clients: true, followers_refuse: false, elects: true },
+            Group {
+                name: "sensors",
+                nodes: sensors,
+                takes_clients: false,
+                followers_refuse: false,
+                elects: false,
+            },
         ]
     }
 

@@ -3,9 +3,13 @@
 //!
 //! It does no I/O. The runner uses it with the wall clock, and the simulator with virtual time.
 
-use ordalia_history::{Event, EventType, Process, Value};
+use std::collections::BTreeMap;
 
-use crate::{Completion, Context, Generator, Next, Op, Thread};
+use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_node::NodeId;
+use ordalia_verdict::{Probed, operation_kind};
+
+use crate::{Completion, Context, Generator, Next, Op, Probe, Thread};
 
 /// What the driver must do now.
 #[derive(Clone, Debug, PartialEq)]
@@ -32,6 +36,40 @@ pub struct Invocation {
     pub op: Op,
     /// The event to record. The recorder sets its index and time.
     pub event: Event,
+    /// The node that the probe asks. `None` in all other phases, where the [routing](crate::Routing) chooses.
+    pub node: Option<NodeId>,
+}
+
+/// A kind of operation that was invoked in a phase.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct InvokedKind {
+    /// The name of its operations.
+    pub f: &'static str,
+    /// The lowest thread that invoked it.
+    pub thread: Thread,
+}
+
+/// A load that has ended, and that a [`Probe`] can continue.
+pub struct SuspendedLoad<'g> {
+    pub(crate) generator: Box<dyn Generator + 'g>,
+    /// The time on the generator's clock, in nanoseconds.
+    pub(crate) time_ns: u64,
+    pub(crate) kinds: BTreeMap<&'static str, InvokedKind>,
+}
+
+/// Where the operations of a phase come from.
+enum Source<'g> {
+    Workload(Box<dyn Generator + 'g>),
+    Probe(Box<Probe<'g>>),
+}
+
+impl Source<'_> {
+    fn generator(&mut self) -> &mut dyn Generator {
+        match self {
+            Source::Workload(generator) => generator.as_mut(),
+            Source::Probe(probe) => probe.as_mut(),
+        }
+    }
 }
 
 /// The state of a thread.
@@ -47,7 +85,12 @@ struct ThreadState {
 pub struct Interpreter<'g> {
     threads: Vec<ThreadState>,
     free: Vec<Thread>,
-    generator: Option<Box<dyn Generator + 'g>>,
+    source: Option<Source<'g>>,
+    /// Whether the phase invokes no more operations. Its generator still gets the completions.
+    is_over: bool,
+    /// The kinds of operation that the phase has invoked, and whether any operation was answered.
+    kinds: BTreeMap<&'static str, InvokedKind>,
+    was_answered: bool,
     /// The start of the phase on the driver's clock. The times of the generator count from here.
     phase_start: u64,
 }
@@ -59,20 +102,51 @@ impl<'g> Interpreter<'g> {
         Self {
             threads: (0..threads).map(state).collect(),
             free: (0..threads).collect(),
-            generator: None,
+            source: None,
+            is_over: true,
+            kinds: BTreeMap::new(),
+            was_answered: false,
             phase_start: 0,
         }
     }
 
     /// Begins a phase. Times of the generator count from `now_ns`.
     pub fn begin(&mut self, generator: Box<dyn Generator + 'g>, now_ns: u64) {
-        self.generator = Some(generator);
-        self.phase_start = now_ns;
+        self.begin_with(Source::Workload(generator), now_ns);
+    }
+
+    /// Begins the probe as a phase. The driver sends each operation to the node of its invocation, and records none.
+    pub fn begin_probe(&mut self, probe: Probe<'g>, now_ns: u64) {
+        self.begin_with(Source::Probe(Box::new(probe)), now_ns);
+    }
+
+    fn begin_with(&mut self, source: Source<'g>, now_ns: u64) {
+        (self.source, self.phase_start) = (Some(source), now_ns);
+        (self.is_over, self.was_answered) = (false, false);
+        self.kinds.clear();
+    }
+
+    /// Takes the load after it has finished. `None` if the last phase was the probe, or if there was none.
+    pub fn suspend(&mut self, now_ns: u64) -> Option<SuspendedLoad<'g>> {
+        let Source::Workload(generator) = self.source.take()? else { return None };
+        let time_ns = now_ns.saturating_sub(self.phase_start);
+        Some(SuspendedLoad { generator, time_ns, kinds: std::mem::take(&mut self.kinds) })
+    }
+
+    /// Takes the results of the probe after it has finished. `None` if the last phase was another one.
+    pub fn end_probe(&mut self) -> Option<Probed> {
+        let Source::Probe(probe) = self.source.take()? else { return None };
+        Some(probe.into_results())
+    }
+
+    /// Whether the last phase invoked operations, and none of them was answered.
+    pub fn got_no_answer(&self) -> bool {
+        !self.kinds.is_empty() && !self.was_answered
     }
 
     /// Ends the phase: there are no new invocations, and open operations are awaited.
     pub fn finish(&mut self) {
-        self.generator = None;
+        self.is_over = true;
     }
 
     /// What to do at this time of the driver's clock. Call it again until it returns something other than
@@ -80,17 +154,17 @@ impl<'g> Interpreter<'g> {
     pub fn poll(&mut self, now_ns: u64) -> Poll {
         let time = now_ns.saturating_sub(self.phase_start);
         let threads = self.threads.len();
-        let Some(generator) = &mut self.generator else { return self.drain() };
+        let Some(source) = self.source.as_mut().filter(|_| !self.is_over) else { return self.drain() };
         if self.free.is_empty() {
             return Poll::Wait { until: None };
         }
-        match generator.next(&Context { time, free: &self.free, threads }) {
+        match source.generator().next(&Context { time, free: &self.free, threads }) {
             Next::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
             Next::Pending { until } => {
                 Poll::Wait { until: until.map(|ns| ns.saturating_add(self.phase_start)) }
             }
             Next::Done => {
-                self.generator = None;
+                self.finish();
                 self.drain()
             }
         }
@@ -109,6 +183,10 @@ impl<'g> Interpreter<'g> {
         }
         let at = self.free.partition_point(|free| *free < thread);
         self.free.insert(at, thread);
+        self.was_answered |= event.is_answer();
+        if let Some(Source::Probe(probe)) = &mut self.source {
+            probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
+        }
         self.update(now_ns, &event);
         Some(event)
     }
@@ -126,13 +204,20 @@ impl<'g> Interpreter<'g> {
         let process = state.process;
         state.open = Some(op.clone());
         self.update(time + self.phase_start, &event);
-        Poll::Invoke(Box::new(Invocation { thread, process, op, event }))
+        let kind =
+            self.kinds.entry(operation_kind(op.f, &op.value)).or_insert(InvokedKind { f: op.f, thread });
+        kind.thread = kind.thread.min(thread);
+        let node = match &self.source {
+            Some(Source::Probe(probe)) => probe.node_of(thread),
+            _ => None,
+        };
+        Poll::Invoke(Box::new(Invocation { thread, process, op, event, node }))
     }
 
     fn update(&mut self, now_ns: u64, event: &Event) {
         let (time, threads) = (now_ns.saturating_sub(self.phase_start), self.threads.len());
-        if let Some(generator) = &mut self.generator {
-            generator.update(&Context { time, free: &self.free, threads }, event);
+        if let Some(source) = &mut self.source {
+            source.generator().update(&Context { time, free: &self.free, threads }, event);
         }
     }
 }

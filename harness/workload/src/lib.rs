@@ -6,12 +6,14 @@
 mod generator;
 pub mod generators;
 mod interpreter;
+mod probe;
 mod routing;
 mod shape;
 mod workload;
 
 pub use generator::{Context, Generator, Next, Op, Thread};
-pub use interpreter::{Interpreter, Invocation, Poll};
+pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
+pub use probe::Probe;
 pub use routing::Routing;
 pub use shape::{Bursts, LoadShape, MOST_KEYS};
 pub use workload::{Completion, Reply, Workload, WorkloadInfo, WorkloadSettings, unsupported};

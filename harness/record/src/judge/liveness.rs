@@ -5,6 +5,7 @@ use ordalia_verdict::wording::{listed, span};
 use ordalia_verdict::{History, Judgement, Verdict, message};
 
 use super::LIVENESS;
+use super::probe::judge_probe;
 use crate::{HealInfo, RunInfo};
 
 /// The kind of finding for a cluster that was not ready after the heal.
@@ -30,6 +31,9 @@ pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgem
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
         judge_answers(info, limit_ms, history, &mut judgement);
+    }
+    if let Some(probed) = &info.probe {
+        judge_probe(probed, history, &mut judgement);
     }
     Some(judgement)
 }

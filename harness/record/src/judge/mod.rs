@@ -8,6 +8,7 @@ mod answers;
 mod blame;
 mod folder;
 mod liveness;
+mod probe;
 mod run;
 
 use std::cell::LazyCell;
@@ -33,7 +34,7 @@ pub const JUDGEMENTS: [(&str, &str); 5] = [
     ("run", "the run came to its end, no node ended by itself, and the network was healed"),
     (
         LIVENESS,
-        "once all faults are healed, the cluster agrees on a leader and answers again within a time limit",
+        "once all faults are healed, the cluster agrees on a leader, and each node serves each kind of operation again within a time limit",
     ),
 ];
 

@@ -18,10 +18,14 @@ use crate::{
 };
 
 /// `node-events.json`: what is needed to merge the events of the nodes into the history.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeEventsInfo {
     /// When the load began, on the system's monotonic clock in nanoseconds.
     pub load_start_ns: u64,
+    /// When the history ended, in nanoseconds since the start of the load. Later events belong to the probe, and are not
+    /// merged. Absent if the run did not get that far.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end_ns: Option<u64>,
     /// What was merged; absent before the merge.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub merged: Option<MergedNodeEvents>,
@@ -79,6 +83,7 @@ pub fn merge_node_events(
         info_file.remove().map_err(RecordError::at(&info_file))?;
         return Ok(None);
     }
+    stored_events.retain(|(time, ..)| info.end_ns.is_none_or(|end_ns| *time <= end_ns));
     // The sort is stable, so the events of each node keep their order.
     stored_events.sort_by_key(|(time, ..)| *time);
     let mut slots = Slots::default();
@@ -217,7 +222,7 @@ mod tests {
             )
         };
         fs::write(folder.history(), format!("{}\n{}\n", line(0, 50, "invoke"), line(1, 60, "ok"))).unwrap();
-        let info = NodeEventsInfo { load_start_ns: 1_000, merged: None };
+        let info = NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() };
         write_json(&folder.node_events_json(), &info).unwrap();
         let kill = r#"{"time":300,"fault":0,"kind":"kill","phase":"start","label":"kill n1","resolved":{"kill":["n1"]}}"#;
         fs::write(folder.faults(), format!("{kill}\n")).unwrap();
@@ -271,8 +276,11 @@ mod tests {
         assert_eq!(merge_node_events(&folder, &[]).unwrap(), Some(merged), "a second time changes nothing");
         assert_eq!(described(&folder), expected);
         // The same state as after a crash of the controller between the writes of the two files.
-        write_json(&folder.node_events_json(), &NodeEventsInfo { load_start_ns: 1_000, merged: None })
-            .unwrap();
+        write_json(
+            &folder.node_events_json(),
+            &NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() },
+        )
+        .unwrap();
         merge_node_events(&folder, &[]).unwrap();
         assert_eq!(described(&folder), expected);
     }

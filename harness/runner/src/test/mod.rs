@@ -12,7 +12,9 @@ use ordalia_record::{
     write_json,
 };
 use ordalia_target::Target;
-use ordalia_workload::{Interpreter, Routing, Workload, WorkloadSettings, generators, unsupported};
+use ordalia_workload::{
+    Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
+};
 use tokio::sync::watch;
 
 use crate::audit::Audit;
@@ -43,6 +45,7 @@ struct Test<'a> {
     observer: &'a dyn Observer,
     folder: RunFolder,
     info: RunInfo,
+    node_events: NodeEventsInfo,
     interrupt: watch::Receiver<bool>,
 }
 
@@ -69,7 +72,8 @@ pub async fn run_test(
     let info = describe(target, workload, settings);
     folder.write_info(&info)?;
     write_json(&folder.schedule(), &settings.schedule)?;
-    let mut test = Test { target, workload, settings, observer, folder, info, interrupt };
+    let node_events = NodeEventsInfo::default();
+    let mut test = Test { target, workload, settings, observer, folder, info, node_events, interrupt };
     let outcome = test.run().await;
     if let Err(error) = &outcome {
         test.info.ended_early = Some(error.to_string());
@@ -97,18 +101,16 @@ impl Test<'_> {
         let path = self.folder.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         let stalls = StallMeter::start(&recorder);
-        let load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
-        write_json(&self.folder.node_events_json(), &NodeEventsInfo { load_start_ns, merged: None })?;
+        self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
+        write_json(&self.folder.node_events_json(), &self.node_events)?;
         events.begin(&recorder);
         let outcome = self.run_phases(&world, &recorder).await;
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         recorder.sync().map_err(recording(&path))?;
         self.info.deaths.extend(world.deaths(recorder.now_ns()).await);
         self.observer.phase("stopping the cluster");
-        write_json(&self.folder.links(), &world.link_totals())?;
-        let disks = world.disk_totals().await;
-        if !disks.is_empty() {
-            write_json(&self.folder.disks(), &disks)?;
+        if self.node_events.end_ns.is_none() {
+            self.end_records(&world, &recorder).await?;
         }
         world.cluster.read().await.stop_all(STOP_GRACE).await?;
         drop(service);
@@ -131,6 +133,18 @@ impl Test<'_> {
         Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
 
+    /// Ends the history, and records the totals of the links and the disks for the same time.
+    async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
+        self.node_events.end_ns = Some(recorder.close());
+        write_json(&self.folder.node_events_json(), &self.node_events)?;
+        write_json(&self.folder.links(), &world.link_totals())?;
+        let disks = world.disk_totals().await;
+        if !disks.is_empty() {
+            write_json(&self.folder.disks(), &disks)?;
+        }
+        Ok(())
+    }
+
     /// Starts the external service, if the target has one.
     async fn start_service(&self, events: &ServiceEvents) -> Result<Option<Server>, RunError> {
         let seed = self.settings.seed();
@@ -142,7 +156,7 @@ impl Test<'_> {
         Server::start(service, seed, events.clone()).await.map(Some).map_err(failed)
     }
 
-    /// Runs the load with faults, the heal and the final phase, while the nodes are monitored.
+    /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
     async fn run_phases(&mut self, world: &World<'_>, recorder: &Arc<Recorder>) -> Result<(), RunError> {
         let counts = Counts::default();
         let threads = self.settings.threads();
@@ -186,6 +200,7 @@ impl Test<'_> {
         self.end_phase("load", 0, &recorder);
         load.audit.end_load();
         world.check_target()?;
+        let suspended = load.interpreter.suspend(recorder.now_ns());
 
         self.observer.phase("healing");
         let begun = recorder.now_ns();
@@ -202,8 +217,12 @@ impl Test<'_> {
         self.end_phase(Phase::FINAL, begun, &recorder);
         load.audit.end_final_phase();
         world.check_target()?;
-        // The target counts requests too, and the retries are not part of the test.
+        // The target counts requests too, and the probe and the retries are not part of the test.
         self.info.findings.extend(self.target.findings());
+        self.end_records(world, &recorder).await?;
+        if let Some(suspended) = suspended {
+            self.probe(world, load, suspended).await?;
+        }
         self.retry_timeouts(world, &load.timeouts).await;
         Ok(())
     }
@@ -219,10 +238,32 @@ impl Test<'_> {
         }
     }
 
+    /// Asks each node for each kind of operation, unless the run cannot be valid anyway.
+    async fn probe<'a>(
+        &mut self,
+        world: &World<'_>,
+        load: &mut Load<'a>,
+        suspended: SuspendedLoad<'a>,
+    ) -> Result<(), RunError> {
+        if !self.has_recovered() || self.info.ended_early.is_some() || load.interpreter.got_no_answer() {
+            return Ok(());
+        }
+        let limit_ns = u64::try_from(self.settings.plan.liveness().as_nanos()).unwrap_or(u64::MAX);
+        let groups = world.target.groups(self.info.nodes);
+        if let Some(probe) = Probe::new(load.workload, suspended, &groups, |_| true, limit_ns) {
+            self.observer.phase("asking each node");
+            self.info.probe = load.probe(probe).await.map_err(recording(self.folder.history().path()))?;
+        }
+        Ok(())
+    }
+
+    fn has_recovered(&self) -> bool {
+        self.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty())
+    }
+
     /// Runs the final operations. A cluster that has recovered must answer them within the liveness limit.
     async fn run_final_phase(&self, load: &mut Load<'_>) -> Result<(), RunError> {
-        let has_recovered = self.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty());
-        let within = if has_recovered { self.settings.plan.liveness() } else { Duration::ZERO };
+        let within = if self.has_recovered() { self.settings.plan.liveness() } else { Duration::ZERO };
         let within_ns = u64::try_from(within.as_nanos()).unwrap_or(u64::MAX);
         let operations = generators::final_phase(load.workload, load.invoked, within_ns);
         // An interrupt does not end the final phase: without it the rest has little meaning.

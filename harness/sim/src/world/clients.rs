@@ -2,7 +2,7 @@
 
 use ordalia_history::{Event, OpError};
 use ordalia_node::{Body, Node, NodeId, Refusal, Ticket};
-use ordalia_workload::{Generator, Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
+use ordalia_workload::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -22,13 +22,13 @@ struct Call {
 
 /// The client threads.
 pub(super) struct Clients<'a> {
-    interpreter: Interpreter<'a>,
+    pub(super) interpreter: Interpreter<'a>,
     routing: Routing,
     calls: Vec<Option<Call>>,
     pub(super) rng: Rng,
     /// The last number that was given to a request or a message.
     last_number: u64,
-    /// Operations invoked so far.
+    /// Operations invoked so far, without those of the probe.
     pub(super) invoked: u64,
     /// When the interpreter is polled again.
     poll_ns: u64,
@@ -76,6 +76,15 @@ impl<'a, N: Node> World<'a, N> {
         self.poll_clients();
     }
 
+    /// Runs the probe to its end. It has time limits of its own.
+    pub(super) fn run_probe(&mut self, probe: Probe<'a>) {
+        let now = self.load_ns();
+        self.clients.interpreter.begin_probe(probe, now);
+        self.clients.finished = false;
+        self.poll_clients();
+        while !self.clients.finished && self.advance(u64::MAX) {}
+    }
+
     /// Invokes no more operations, and waits for those in progress.
     pub(super) fn finish_phase(&mut self) {
         self.clients.interpreter.finish();
@@ -107,11 +116,12 @@ impl<'a, N: Node> World<'a, N> {
     }
 
     fn invoke(&mut self, invocation: Invocation) {
-        let Invocation { thread, process, op, event } = invocation;
+        let Invocation { thread, process, op, event, node } = invocation;
         let now = self.load_ns();
-        let id = self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op));
+        let id =
+            node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
-        self.clients.invoked += 1;
+        self.clients.invoked += u64::from(node.is_none());
         let request = self.workload.request_of(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);

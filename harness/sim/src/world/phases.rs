@@ -2,14 +2,13 @@
 
 use ordalia_node::{Node, NodeId};
 use ordalia_record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
-use ordalia_verdict::MessageCounts;
-use ordalia_verdict::{Message, wording};
-use ordalia_workload::{Generator, generators};
+use ordalia_verdict::{Message, MessageCounts, Probed, wording};
+use ordalia_workload::{Generator, Probe, SuspendedLoad, generators};
 
 use super::World;
 use super::clients::nanos;
 use super::process::SimNode;
-use crate::SimRun;
+use crate::{Effort, SimRun};
 
 /// The longest wait for a leader before the load begins.
 const READY_LIMIT_NS: u64 = 10_000_000_000;
@@ -43,12 +42,29 @@ impl<'a, N: Node> World<'a, N> {
             self.settings.max_operations,
         );
         self.end_phase(&mut info, "load", 0);
+        let load = self.clients.interpreter.suspend(self.load_ns());
         info.messages = Some(self.sent);
         self.elections = self.highest_term().zip(term_before).map(|(last, first)| last.saturating_sub(first));
         if self.invariants.violation().is_none() {
             self.heal_and_finish(&mut info);
         }
-        self.into_sim_run(info)
+        let mut run = self.take_records(info);
+        if run.info.heal.as_ref().is_some_and(|heal| heal.problems.is_empty()) {
+            run.info.probe = load.and_then(|load| self.probe(load));
+        }
+        self.conclude(run)
+    }
+
+    /// Asks each node for each kind of operation. `None` if the run has ended, or if the cluster answers nothing anyway.
+    fn probe(&mut self, load: SuspendedLoad<'a>) -> Option<Probed> {
+        if self.stop_reason.is_some() || self.clients.interpreter.got_no_answer() {
+            return None;
+        }
+        let groups = N::groups(self.settings.nodes, &self.settings.target.options);
+        let can_run = |node: NodeId| !self.nodes[node.index()].disk.is_damaged();
+        let probe = Probe::new(self.workload, load, &groups, can_run, nanos(self.settings.liveness))?;
+        self.run_probe(probe);
+        self.clients.interpreter.end_probe().filter(|_| self.stop_reason.is_none())
     }
 
     /// Heals all faults, waits until the cluster has recovered, and runs the final phase.
@@ -215,7 +231,9 @@ impl<'a, N: Node> World<'a, N> {
         Finding::violation(LIVENESS, "livelock", Message::from(why).with([wording::at(self.load_ns())]))
     }
 
-    fn into_sim_run(self, mut info: RunInfo) -> SimRun {
+    /// Adds what is known only at the very end: how the run ended, and its trace.
+    fn conclude(self, mut run: SimRun) -> SimRun {
+        let info = &mut run.info;
         info.deaths.clone_from(&self.deaths);
         info.ended_early.clone_from(&self.stop_reason);
         info.invariants = self.invariants.names();
@@ -229,7 +247,11 @@ impl<'a, N: Node> World<'a, N> {
             }
             None => self.stop_reason.iter().map(|why| self.livelock(why)).collect(),
         };
-        let effort = self.effort();
+        SimRun { effort: self.effort(), digest: self.digest.0, trace: self.tracer.into_events(), ..run }
+    }
+
+    /// Takes the history and the measurements. They end before the probe.
+    fn take_records(&mut self, info: RunInfo) -> SimRun {
         let link = |(from, to, [_, delivered, affected]): (NodeId, NodeId, [u64; 3])| LinkTotals {
             from: from.to_string(),
             to: to.to_string(),
@@ -250,15 +272,18 @@ impl<'a, N: Node> World<'a, N> {
             disks: self.nodes.iter().map(disk).collect(),
             elections: self.elections,
             info,
-            events: self.history,
-            faults: self.faults,
-            status: self.status,
+            events: std::mem::take(&mut self.history),
+            faults: std::mem::take(&mut self.faults),
+            status: std::mem::take(&mut self.status),
             links,
-            trace: self.tracer.into_events(),
-            reached: self.coverage.map_or_else(Vec::new, |coverage| coverage.reached(self.load_start_ns)),
+            trace: Vec::new(),
+            reached: self
+                .coverage
+                .take()
+                .map_or_else(Vec::new, |coverage| coverage.reached(self.load_start_ns)),
             load_start_ns: self.load_start_ns,
-            digest: self.digest.0,
-            effort,
+            digest: 0,
+            effort: Effort::default(),
         }
     }
 }

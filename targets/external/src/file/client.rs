@@ -18,6 +18,8 @@ pub(crate) struct ClientSpec {
     pub stdio: bool,
     #[serde(default)]
     pub local_reads: bool,
+    /// Whether a node may refuse requests that another one serves. By default it may if the file has `[leader]`.
+    pub followers_refuse: Option<bool>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]

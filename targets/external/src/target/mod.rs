@@ -162,6 +162,7 @@ impl Target for External {
                 name,
                 nodes: roles.flat_map(|(_, nodes)| nodes).collect(),
                 takes_clients,
+                followers_refuse: self.file.client.followers_refuse.unwrap_or(self.file.leader.is_some()),
                 elects: takes_clients && has_leader,
             }
         };

@@ -1,0 +1,150 @@
+//! The part of liveness that the probe shows: at the end each kind of operation succeeds, and each node serves clients.
+//!
+//! The verdict is invalid only if something worked earlier in the run, and does not any more. What never worked may be
+//! described wrongly, and a node that refuses may be a follower, so then the verdict is unknown.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::{Operation, Outcome};
+use ordalia_verdict::text::{many, one_line, shorten};
+use ordalia_verdict::wording::{at, describe, listed, node, span};
+use ordalia_verdict::{
+    Attempts, History, Judgement, Message, Probed, ProbedNode, Verdict, message, operation_kind,
+};
+
+/// The most characters of an error that are quoted.
+const ERROR_LENGTH: usize = 120;
+
+/// Adds the findings of the probe, and the detail `failing_kinds`: the kinds of operation that succeeded at no node.
+pub(super) fn judge_probe(probed: &Probed, history: &History, judgement: &mut Judgement) {
+    let failing: Vec<&str> = probed.failing_kinds().collect();
+    let (proven, untried): (Vec<&str>, Vec<&str>) =
+        failing.iter().partition(|kind| probed.of_kind(kind).always_failed());
+    for kind in proven {
+        judge_kind(kind, probed, history, judgement);
+    }
+    let mut groups: BTreeMap<Shortfall<'_>, Vec<&ProbedNode>> = BTreeMap::new();
+    for node in &probed.nodes {
+        if let Some(shortfall) = Shortfall::of(node, probed, &failing, history) {
+            groups.entry(shortfall).or_default().push(node);
+        }
+    }
+    for (shortfall, nodes) in groups {
+        shortfall.report(&nodes, probed, history, judgement);
+    }
+    // Some kinds are invoked only after another one has succeeded, so they are no finding of their own.
+    if !untried.is_empty() && judgement.valid == Verdict::Valid {
+        let why = message!(
+            "no {} operation succeeded at the end, but too few were tried to judge",
+            listed(untried)
+        );
+        judgement.unknown("kind-not-tried", why);
+    }
+    if !failing.is_empty() {
+        judgement.detail("failing_kinds", failing);
+    }
+    judgement.detail("probe_ns", probed.took_ns);
+}
+
+/// Judges a kind of operation that always failed.
+fn judge_kind(kind: &str, probed: &Probed, history: &History, judgement: &mut Judgement) {
+    let tried = failures(&probed.of_kind(kind), probed);
+    let is_of_kind = |one: &Operation| operation_kind(&one.f, &one.input) == kind;
+    match last_success(history, is_of_kind) {
+        Some(last) => judgement.broken(
+            "kind-not-recovered",
+            message!(
+                "no {kind} operation succeeds any more, with all nodes up and no fault in force: {}. {}",
+                tried,
+                last
+            ),
+        ),
+        None => judgement
+            .unknown("kind-never-succeeded", message!("no {kind} operation ever succeeded: {}", tried)),
+    }
+}
+
+/// What a node has not shown. Nodes with the same shortfall are named in one finding.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Shortfall<'a> {
+    /// A kind of operation that it does not serve; `None` if it serves none.
+    kind: Option<&'a str>,
+    /// Whether it has replied to such a request, with a refusal.
+    refuses: bool,
+    /// Whether it served such requests earlier in the run, and was now asked often enough to say that it has stopped.
+    has_stopped: bool,
+}
+
+impl<'a> Shortfall<'a> {
+    /// `failing` are the kinds that no node serves. They are not held against a single node.
+    fn of(node: &ProbedNode, probed: &'a Probed, failing: &[&str], history: &History) -> Option<Self> {
+        let kind = if probed.followers_refuse {
+            (!node.replied()).then_some(None)?
+        } else if probed.kinds.is_empty() {
+            (node.total().ok == 0).then_some(None)?
+        } else {
+            let others = probed.kinds.iter().map(String::as_str).filter(|kind| !failing.contains(kind));
+            let lacking = others.filter(|kind| !node.served(kind));
+            let most_tried = lacking.max_by_key(|kind| attempts(node, Some(kind)).failed())?;
+            (node.total().ok > 0).then_some(most_tried)
+        };
+        let attempts = attempts(node, kind);
+        let has_stopped = attempts.always_failed() && last_success(history, sent_to(node, kind)).is_some();
+        Some(Self { kind, refuses: attempts.refused > 0, has_stopped })
+    }
+
+    fn report(&self, nodes: &[&ProbedNode], probed: &Probed, history: &History, judgement: &mut Judgement) {
+        let Some(first) = nodes.first() else { return };
+        let what = self.kind.map_or("operation".to_owned(), |kind| format!("{kind} operation"));
+        let names = listed(nodes.iter().map(|one| node(&one.name)));
+        let example =
+            if nodes.len() > 1 { message!("at {}, ", node(&first.name)) } else { Message::default() };
+        let tried = failures(&attempts(first, self.kind), probed);
+        let mut text =
+            message!("{} served no {what} at the end, with no fault in force: {}{}", names, example, tried);
+        if let Some(last) = last_success(history, sent_to(first, self.kind)) {
+            text.push(message!(". {}", last));
+        }
+        if self.has_stopped && !self.refuses {
+            return judgement.broken("node-not-recovered", text);
+        }
+        text.push(match self.refuses {
+            true => ". If only a leader is meant to serve, the target must declare that its followers refuse",
+            false => ". If a node is not meant to serve, the target must declare that it takes no clients",
+        });
+        judgement.unknown("node-not-serving", text);
+    }
+}
+
+/// The outcomes at a node of one kind of operation, or of all.
+fn attempts(node: &ProbedNode, kind: Option<&str>) -> Attempts {
+    kind.map_or_else(|| node.total(), |kind| node.attempts.get(kind).cloned().unwrap_or_default())
+}
+
+fn sent_to(node: &ProbedNode, kind: Option<&str>) -> impl Fn(&Operation) -> bool {
+    move |one| {
+        one.node.as_deref() == Some(node.name.as_str())
+            && kind.is_none_or(|kind| operation_kind(&one.f, &one.input) == kind)
+    }
+}
+
+/// `31 attempts in 30.0 s failed (timeout: no answer within 1s)`
+fn failures(attempts: &Attempts, probed: &Probed) -> Message {
+    let error =
+        attempts.last_error.as_ref().map(|error| shorten(&one_line(&error.to_string()), ERROR_LENGTH));
+    let (count, error) =
+        (many(attempts.failed(), "attempt"), error.map(|text| format!(" ({text})")).unwrap_or_default());
+    message!("{count} in {} failed{error}", span(probed.took_ns))
+}
+
+/// Cites the last of the chosen operations of clients that succeeded, and the next one, which did not. `None` if none
+/// succeeded.
+fn last_success(history: &History, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
+    let chosen = || history.operations.iter().filter(|one| one.is_client() && is_chosen(one));
+    let last = chosen().rfind(|one| one.outcome == Outcome::Ok)?;
+    let mut text = message!("The last success was {} at {}", describe(last), at(last.invoked_ns));
+    if let Some(next) = chosen().find(|one| one.invoke_index > last.invoke_index) {
+        text.push(message!(", and the first failure after it was {}", describe(next)));
+    }
+    Some(text)
+}

@@ -1,0 +1,229 @@
+//! The probe, the last step of a run: does each node serve each kind of operation again?
+//!
+//! The final phase cannot show that. It mostly reads, and its clients move on to another node when one fails. So after it
+//! the load continues for a few operations, and each is sent to a node that has not served all kinds yet. A working cluster
+//! needs a few operations for each node, however low the rate of the load was.
+//!
+//! These operations are counted, but they are not in the history: checkers rely on the final reads being the last
+//! operations, and a new write could hide a lost one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_history::{Event, EventType, OpError};
+use ordalia_node::{ErrorCode, Group, NodeId};
+use ordalia_verdict::{Attempts, Probed, ProbedNode, operation_kind};
+
+use crate::{Context, Generator, Next, Op, SuspendedLoad, Thread, Workload};
+
+/// The number of threads that take part. With many of them, operations would fail because they compete.
+const THREADS: usize = 3;
+
+/// The most nodes that are asked. Only simulated clusters have more.
+const MOST_NODES: usize = 100;
+
+/// The most operations in a row that a thread sends to one node. Some threads never invoke all kinds.
+const LONGEST_VISIT: u64 = 30;
+
+/// The shortest time limit, so that a very short limit for liveness leaves time for some operations.
+const LEAST_LIMIT_NS: u64 = 1_000_000_000;
+
+/// If too few operations have failed to be sure, the probe goes on for this multiple of its time limit.
+const OVERTIME: u64 = 3;
+
+/// The pause between operations is this fraction of the time without progress, up to the longest pause.
+const PAUSE_DIVISOR: u64 = 50;
+const LONGEST_PAUSE_NS: u64 = 100_000_000;
+
+/// How often the clock of the load is put forward to get one operation.
+const MOST_SKIPS: usize = 100;
+
+/// The operations of one thread at one node. A thread stays while it succeeds, because a lock or a session may belong to
+/// the node.
+#[derive(Debug, Default)]
+struct Visit {
+    /// The position of the node in [`Probe::nodes`].
+    node: usize,
+    operations: u64,
+    succeeded: BTreeSet<&'static str>,
+    is_over: bool,
+    /// The kind of the operation in progress.
+    open: Option<&'static str>,
+}
+
+/// Continues a load until each node has served each kind of operation, or until nothing new has succeeded for a time limit.
+/// [`Interpreter::begin_probe`](crate::Interpreter::begin_probe) runs it.
+pub struct Probe<'w> {
+    workload: &'w dyn Workload,
+    load: Box<dyn Generator + 'w>,
+    /// How far the clock of the load is ahead of that of the probe. It is put forward to skip the pauses of the load.
+    ahead_ns: u64,
+    /// The threads that are offered to the load, in ascending order.
+    threads: Vec<Thread>,
+    nodes: Vec<NodeId>,
+    visits: BTreeMap<Thread, Visit>,
+    limit_ns: u64,
+    /// When a kind last succeeded at a node for the first time, and when the last operation was invoked.
+    progress_ns: u64,
+    invoked_ns: u64,
+    results: Probed,
+}
+
+impl<'w> Probe<'w> {
+    /// A probe of the nodes that take clients, except those that cannot run. It requires the kinds of operation that the
+    /// load has invoked and a checker [requires](ordalia_verdict::Checker::requires). `None` if the load has invoked
+    /// nothing, or if the workload has no checkers.
+    pub fn new(
+        workload: &'w dyn Workload,
+        load: SuspendedLoad<'w>,
+        groups: &[Group],
+        can_run: impl Fn(NodeId) -> bool,
+        limit_ns: u64,
+    ) -> Option<Self> {
+        let SuspendedLoad { generator, time_ns, mut kinds } = load;
+        let checkers = workload.checkers();
+        let is_judged = !kinds.is_empty() && !checkers.is_empty();
+        kinds.retain(|_, invoked| checkers.iter().any(|checker| checker.requires(invoked.f)));
+        let threads: BTreeSet<Thread> = (0..THREADS).chain(kinds.values().map(|kind| kind.thread)).collect();
+        let nodes: Vec<NodeId> =
+            Group::for_clients(groups).into_iter().filter(|node| can_run(*node)).take(MOST_NODES).collect();
+        let unasked = |node: &NodeId| ProbedNode { name: node.to_string(), attempts: BTreeMap::new() };
+        let results = Probed {
+            took_ns: 0,
+            kinds: kinds.keys().map(|kind| (*kind).to_owned()).collect(),
+            followers_refuse: groups.iter().any(|group| group.takes_clients && group.followers_refuse),
+            nodes: nodes.iter().map(unasked).collect(),
+        };
+        (is_judged && !nodes.is_empty()).then(|| Self {
+            workload,
+            load: generator,
+            ahead_ns: time_ns,
+            threads: threads.into_iter().collect(),
+            nodes,
+            visits: BTreeMap::new(),
+            limit_ns: limit_ns.max(LEAST_LIMIT_NS),
+            progress_ns: 0,
+            invoked_ns: 0,
+            results,
+        })
+    }
+
+    /// The node for the operation that was just generated for a thread.
+    pub(crate) fn node_of(&self, thread: Thread) -> Option<NodeId> {
+        self.visits.get(&thread).map(|visit| self.nodes[visit.node])
+    }
+
+    pub(crate) fn into_results(self) -> Probed {
+        self.results
+    }
+
+    fn unconfirmed(&self) -> impl Iterator<Item = &ProbedNode> {
+        self.results.nodes.iter().filter(|node| !self.results.is_confirmed(node))
+    }
+
+    /// The time at which the probe gives up, unless there is progress before.
+    fn deadline_ns(&self) -> u64 {
+        let has_failed = |node: &ProbedNode| {
+            let fails = |kind: &String| node.attempts.get(kind).is_some_and(Attempts::always_failed);
+            node.total().always_failed() || self.results.kinds.iter().any(fails)
+        };
+        let factor = if self.unconfirmed().all(has_failed) { 1 } else { OVERTIME };
+        self.progress_ns.saturating_add(self.limit_ns.saturating_mul(factor))
+    }
+
+    /// The next operation of the load for one of these threads, without waiting for its time.
+    fn generate(&mut self, context: &Context<'_>, free: &[Thread]) -> Option<(Op, Thread)> {
+        for _ in (0..MOST_SKIPS).take_while(|_| !free.is_empty()) {
+            let time = context.time.saturating_add(self.ahead_ns);
+            match self.load.next(&Context { time, free, threads: context.threads }) {
+                Next::Op { op, thread, .. } => return Some((op, thread)),
+                Next::Pending { until } => self.ahead_ns = until?.max(time) - context.time,
+                Next::Done if context.free.len() < context.threads => return None,
+                Next::Done => (self.load, self.ahead_ns) = (self.workload.load(), 0),
+            }
+        }
+        None
+    }
+
+    /// The next unconfirmed node after this one, of those with the fewest threads.
+    fn node_after(&self, last: usize) -> usize {
+        let others = (last + 1..self.nodes.len()).chain(0..last);
+        let visitors = |node: &usize| self.visits.values().filter(|visit| visit.node == *node).count();
+        let unconfirmed = others.filter(|node| !self.results.is_confirmed(&self.results.nodes[*node]));
+        unconfirmed.min_by_key(visitors).unwrap_or(last)
+    }
+
+    /// Chooses the node of an operation. A thread begins at the node that it preferred during the load.
+    fn route(&mut self, op: &Op, thread: Thread) {
+        let first = Visit { node: thread % self.nodes.len(), ..Visit::default() };
+        let mut visit = self.visits.remove(&thread).unwrap_or(first);
+        if visit.is_over && !self.workload.keeps_node(op) {
+            visit = Visit { node: self.node_after(visit.node), ..Visit::default() };
+        }
+        visit.operations += 1;
+        visit.open = Some(operation_kind(op.f, &op.value));
+        self.visits.insert(thread, visit);
+    }
+
+    /// Counts the completion of a thread's operation, at this time since the start of the probe.
+    pub(crate) fn count(&mut self, time_ns: u64, thread: Thread, completion: &Event) {
+        let Some(visit) = self.visits.get_mut(&thread) else { return };
+        let Some(kind) = visit.open.take() else { return };
+        let attempts = self.results.nodes[visit.node].attempts.entry(kind.to_owned()).or_default();
+        match completion.kind {
+            EventType::Ok => attempts.ok += 1,
+            EventType::Fail if completion.error.as_ref().is_some_and(is_from_node) => attempts.refused += 1,
+            _ => attempts.unanswered += 1,
+        }
+        if completion.kind == EventType::Ok {
+            self.progress_ns = if attempts.ok == 1 { time_ns } else { self.progress_ns };
+            visit.succeeded.insert(kind);
+        } else {
+            attempts.last_error.clone_from(&completion.error);
+        }
+        let has_all = self.results.kinds.iter().all(|kind| visit.succeeded.contains(kind.as_str()));
+        visit.is_over = completion.kind != EventType::Ok || has_all || visit.operations >= LONGEST_VISIT;
+        self.results.took_ns = time_ns;
+    }
+}
+
+/// Whether the error of a failed operation is a refusal by the node, and not a timeout or a connection that failed.
+fn is_from_node(error: &OpError) -> bool {
+    let unable = [ErrorCode::TemporarilyUnavailable, ErrorCode::Abort, ErrorCode::NodeNotFound];
+    OpError::is_refusal(&error.kind) || unable.iter().any(|code| code.name() == error.kind)
+}
+
+impl Generator for Probe<'_> {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        if self.unconfirmed().next().is_none() {
+            return Next::Done;
+        }
+        let (is_idle, deadline_ns) = (context.free.len() == context.threads, self.deadline_ns());
+        if context.time >= deadline_ns {
+            // An operation in progress may still succeed.
+            return if is_idle { Next::Done } else { Next::Pending { until: None } };
+        }
+        let pause_ns = self.invoked_ns.saturating_sub(self.progress_ns) / PAUSE_DIVISOR;
+        let due_ns = self.invoked_ns.saturating_add(pause_ns.clamp(1_000, LONGEST_PAUSE_NS));
+        if context.time < due_ns {
+            return Next::Pending { until: Some(due_ns) };
+        }
+        let free: Vec<Thread> =
+            context.free.iter().copied().filter(|free| self.threads.contains(free)).collect();
+        let mut next = self.generate(context, &free);
+        if next.is_none() && is_idle {
+            // The load may wait for all of its threads.
+            next = self.generate(context, context.free);
+        }
+        let Some((op, thread)) = next else { return Next::Pending { until: Some(deadline_ns) } };
+        self.route(&op, thread);
+        self.invoked_ns = context.time;
+        Next::Op { op, thread, intended: context.time }
+    }
+
+    fn update(&mut self, context: &Context<'_>, event: &Event) {
+        self.load.update(&Context { time: context.time.saturating_add(self.ahead_ns), ..*context }, event);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,117 @@
+use ordalia_history::Value;
+use ordalia_node::Body;
+use ordalia_verdict::{Checker, Stats};
+
+use super::*;
+use crate::{Completion, Interpreter, Poll, Reply, generators};
+
+const SECOND: u64 = 1_000_000_000;
+const LIMIT: u64 = 10 * SECOND;
+
+/// One operation a minute: a setup, and then reads and writes of new numbers, up to this number.
+struct Slow(u64);
+
+impl Workload for Slow {
+    fn name(&self) -> &'static str {
+        "slow"
+    }
+    fn requires(&self) -> &'static [&'static str] {
+        &[]
+    }
+    fn load(&self) -> Box<dyn Generator> {
+        let f = |number| if number == 0 { "setup" } else { ["read", "write"][number as usize % 2] };
+        let ops = (0..self.0).map(move |number| Op { f: f(number), key: None, value: number.into() });
+        Box::new(generators::delay(60 * SECOND, generators::ops(ops)))
+    }
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::ops([]))
+    }
+    fn request(&self, _: &Op) -> Body {
+        Body::of(&BTreeMap::from([("type", "read")]))
+    }
+    fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {
+        Completion::ok(Value::Null)
+    }
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![Box::new(Stats::default().sparing(["setup"]))]
+    }
+}
+
+/// Runs three operations of the load with one thread, and then the probe of three nodes. `error` gives the error of an
+/// operation at a node. Returns the results, and the values of the probe's operations.
+fn probe(
+    workload: &Slow,
+    followers_refuse: bool,
+    latency_ns: u64,
+    error: impl Fn(u16, &str) -> Option<&'static str>,
+) -> (Probed, Vec<Value>) {
+    let (mut interpreter, mut now, mut values) = (Interpreter::new(1), 0, Vec::new());
+    let groups = [Group { followers_refuse, ..Group::of_all(3).remove(0) }];
+    interpreter.begin(workload.load(), now);
+    loop {
+        match interpreter.poll(now) {
+            Poll::Invoke(invocation) => {
+                now += latency_ns;
+                let failed = invocation.node.and_then(|node| error(node.number(), invocation.op.f));
+                let completion = failed.map_or(Completion::ok(Value::Null), |kind| {
+                    Completion::fail(Value::Null, OpError::new(kind))
+                });
+                interpreter.complete(now, 0, completion);
+                if invocation.node.is_some() {
+                    values.push(invocation.op.value);
+                } else if invocation.op.value == 2 {
+                    let load = interpreter.suspend(now).unwrap();
+                    interpreter
+                        .begin_probe(Probe::new(workload, load, &groups, |_| true, LIMIT).unwrap(), now);
+                }
+            }
+            Poll::Wait { until } => now = until.unwrap(),
+            Poll::Finished => return (interpreter.end_probe().unwrap(), values),
+        }
+    }
+}
+
+fn confirmed(probed: &Probed) -> Vec<bool> {
+    probed.nodes.iter().map(|node| probed.is_confirmed(node)).collect()
+}
+
+#[test]
+fn the_load_continues_without_its_pauses_until_each_node_has_served_each_kind() {
+    let (probed, values) = probe(&Slow(99), false, 1_000, |_, _| None);
+    assert_eq!(Vec::from_iter(&probed.kinds), ["read", "write"]);
+    assert_eq!((confirmed(&probed), values), (vec![true; 3], (3..9).map(Value::from).collect()));
+    assert!(probed.took_ns < SECOND);
+}
+
+#[test]
+fn a_load_that_ends_begins_again() {
+    assert_eq!(confirmed(&probe(&Slow(3), false, 1_000, |_, _| None).0), [true; 3]);
+}
+
+#[test]
+fn a_slow_cluster_gets_more_time_while_it_makes_progress() {
+    let (probed, _) = probe(&Slow(99), false, 4 * SECOND, |_, _| None);
+    assert!(confirmed(&probed) == [true; 3] && probed.took_ns > 2 * LIMIT, "{probed:?}");
+}
+
+#[test]
+fn a_node_that_hangs_is_asked_until_the_limit_and_hides_no_other() {
+    for followers_refuse in [false, true] {
+        let hangs = |node, _: &str| (node == 1).then_some("timeout");
+        let (probed, _) = probe(&Slow(999), followers_refuse, SECOND, hangs);
+        assert_eq!(confirmed(&probed), [false, true, true]);
+        assert!(probed.nodes[0].total().always_failed() && !probed.nodes[0].replied());
+        assert!((LIMIT..2 * LIMIT).contains(&probed.took_ns), "{probed:?}");
+    }
+}
+
+#[test]
+fn followers_may_refuse_only_if_that_is_declared() {
+    let refuses = |node, f: &str| (node != 2 && f == "write").then_some("temporarily-unavailable");
+    assert_eq!(confirmed(&probe(&Slow(9_999), false, 1_000, refuses).0), [false, true, false]);
+    assert_eq!(confirmed(&probe(&Slow(9_999), true, 1_000, refuses).0), [true; 3]);
+    let (read_only, values) =
+        probe(&Slow(9_999), true, 1_000, |_, f| (f == "write").then_some("txn-conflict"));
+    assert_eq!(Vec::from_iter(read_only.failing_kinds()), ["write"]);
+    assert!(values.len() < 1_000, "refusals are not repeated at full speed");
+}
