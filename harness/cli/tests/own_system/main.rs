@@ -6,6 +6,7 @@ mod bad_input;
 mod blame;
 mod examples;
 mod gossip_glomers;
+mod impostors;
 mod maelstrom;
 #[path = "../support/mod.rs"]
 mod support;

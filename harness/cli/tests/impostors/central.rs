@@ -1,0 +1,111 @@
+//! A correct system for the workloads that no built-in target supports: n1 has the data, and the others forward to it.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{
+    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Ticket,
+};
+use serde_json::{Value, json};
+
+#[derive(Debug, Default)]
+pub struct Central {
+    has_data: bool,
+    requests: u64,
+    logs: BTreeMap<String, Vec<Value>>,
+    committed: BTreeMap<String, u64>,
+}
+
+fn offsets(request: &Value) -> BTreeMap<String, u64> {
+    serde_json::from_value(request["offsets"].clone()).unwrap()
+}
+
+impl Central {
+    fn apply(&mut self, request: &Value) -> Value {
+        self.requests += 1;
+        let kind = request["type"].as_str().unwrap();
+        let mut answer = match kind {
+            "generate" => json!({"id": self.requests}),
+            "send" => {
+                let log = self.logs.entry(request["key"].as_str().unwrap().to_owned()).or_default();
+                log.push(json!([log.len(), request["msg"]]));
+                json!({"offset": log.len() - 1})
+            }
+            "poll" => {
+                let rest = |(key, from): (String, u64)| {
+                    Some((key.clone(), json!(self.logs.get(&key)?.get(from as usize..)?)))
+                };
+                json!({"msgs": offsets(request).into_iter().filter_map(rest).collect::<Value>()})
+            }
+            "commit_offsets" => {
+                for (key, offset) in offsets(request) {
+                    self.committed.entry(key).and_modify(|old| *old = offset.max(*old)).or_insert(offset);
+                }
+                json!({})
+            }
+            _ => {
+                let keys = request["keys"].as_array().unwrap().iter().filter_map(Value::as_str);
+                json!({"offsets": keys.filter_map(|key| Some((key, *self.committed.get(key)?))).collect::<Value>()})
+            }
+        };
+        answer["type"] = format!("{kind}_ok").into();
+        answer
+    }
+
+    fn serve(&mut self, request: Value, out: &mut Effects<Self>) -> Value {
+        let answer = self.apply(&request);
+        out.persist(request);
+        answer
+    }
+}
+
+impl Node for Central {
+    /// A ticket, with a request to n1 or an answer from it.
+    type Message = (u64, Value);
+    type Record = Value;
+    type Timer = ();
+    type Request = Value;
+    type Reply = Value;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "central",
+        about: "logs and identifiers on one node",
+        supports: &["generate", "send", "poll", "commit_offsets", "list_committed_offsets"],
+        options: &[],
+        bugs: &[],
+    };
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Value>,
+        _: &mut Env,
+        _: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        let mut node = Self { has_data: config.id == NodeId::new(1), ..Self::default() };
+        disk.records.iter().for_each(|request| drop(node.apply(request)));
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request } if self.has_data => {
+                let answer = self.serve(request, out);
+                out.reply(ticket, Ok(answer));
+            }
+            Input::Request { ticket, request } => out.send(NodeId::new(1), (ticket.0, request)),
+            Input::Message { from, message: (ticket, request) } if self.has_data => {
+                let answer = self.serve(request, out);
+                out.send(from, (ticket, answer));
+            }
+            Input::Message { message: (ticket, answer), .. } => out.reply(Ticket(ticket), Ok(answer)),
+            Input::Timer(()) | Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("up")
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+}

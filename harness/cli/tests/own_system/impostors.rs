@@ -1,0 +1,124 @@
+//! Degenerate systems as real programs, and their histories in `ordalia check`. The test `impostors` simulates them for every
+//! workload.
+
+use std::fs;
+
+use tempfile::TempDir;
+
+use crate::support::{expect_in, has, results};
+
+const PROGRAM: &str = include_str!("impostor.py");
+const FLAGS: &str = "-n 3 -t 2s --rate 100 --liveness 3s --seed 1";
+const ALL: &str = r#"["n1", "n2", "n3"]"#;
+
+/// A directory with the program, and with a schedule that kills these nodes in the middle of the load.
+fn directory(killed: &str) -> TempDir {
+    let directory = results();
+    fs::write(directory.path().join("impostor.py"), PROGRAM).unwrap();
+    let kill = format!(
+        r#"{{"id": 0, "at_ms": 1200, "for_ms": 100, "kind": "kill", "targets": {{"nodes": {killed}}}}}"#
+    );
+    fs::write(
+        directory.path().join("kill.json"),
+        format!(r#"{{"version": 1, "nodes": 3, "faults": [{kill}]}}"#),
+    )
+    .unwrap();
+    directory
+}
+
+#[track_caller]
+fn run(directory: &TempDir, defect: &str, flags: &str, status: i32, text: &str) -> String {
+    let command = format!("run --maelstrom 'python3 impostor.py {defect}' {FLAGS} {flags}");
+    expect_in(directory.path(), &command, status, text)
+}
+
+#[test]
+fn the_program_is_valid_without_a_defect() {
+    if has(&["python3"]) {
+        let said = run(&directory(ALL), "none", "-w txn-list-append --schedule kill.json", 0, "commits ");
+        assert!(said.contains("after 1 of 1 fault"), "{said}");
+    }
+}
+
+#[test]
+fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
+    if has(&["python3"]) {
+        for (defect, flags, text) in [
+            ("aborts", "-w txn-list-append", "commits     0 of "),
+            ("forgets", "-w txn-rw-register --level read-committed", "no read saw any of them"),
+        ] {
+            let directory = directory(ALL);
+            assert!(run(&directory, defect, flags, 2, text).contains("holds: no level"));
+            let check = "check results/latest/history.jsonl --level read-committed";
+            expect_in(directory.path(), check, 2, "no other transaction read their writes");
+        }
+    }
+}
+
+#[test]
+fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
+    if has(&["python3"]) {
+        let (flags, text) =
+            ("-w txn-list-append --schedule kill.json", "no writing txn operation succeeds any more");
+        let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
+        assert!(said.contains("after 0 of 1 fault"), "{said}");
+    }
+}
+
+#[test]
+fn nodes_that_never_serve_again_are_named() {
+    if has(&["python3"]) {
+        for (defect, status) in [("hangs-after-restart", 1), ("refuses-after-restart", 2)] {
+            let flags = "-w txn-list-append --schedule kill.json --client-timeout 1s";
+            run(&directory(r#"["n2", "n3"]"#), defect, flags, status, "n2, n3 served no operation");
+        }
+    }
+}
+
+/// The only client stays at n1 for the whole load.
+#[test]
+fn a_node_that_no_client_prefers_is_asked_too() {
+    if has(&["python3"]) {
+        let flags = "-w txn-list-append --concurrency 1 --client-timeout 1s";
+        run(&directory(ALL), "n2-hangs", flags, 2, "n2 served no operation");
+    }
+}
+
+#[test]
+fn a_target_may_declare_nodes_that_do_not_serve() {
+    if has(&["python3"]) {
+        run(&directory(ALL), "only-n1-serves", "-w txn-list-append --followers refuse", 0, "VALID");
+        let directory = directory(ALL);
+        let file = "node = { command = 'python3 impostor.py only-n1-serves', env = { ORDALIA_DATA = '{data}' } }\n\
+            roles = [{ name = 'server', count = 1 }, { name = 'witness', clients = false }]\n\
+            client = { protocol = 'maelstrom', stdio = true, operations = ['txn'] }";
+        fs::write(directory.path().join("witnesses.toml"), file).unwrap();
+        expect_in(
+            directory.path(),
+            &format!("run witnesses.toml -w list-append --faults none {FLAGS}"),
+            0,
+            "VALID",
+        );
+    }
+}
+
+#[test]
+fn a_history_in_which_every_write_failed_is_unknown() {
+    let history = |writes: u64| {
+        let operation = |f: &str, value: String, outcome: &str| {
+            let event = |kind| {
+                format!("{{\"process\": 0, \"type\": \"{kind}\", \"f\": \"{f}\", \"value\": {value}}}\n")
+            };
+            event("invoke") + &event(outcome)
+        };
+        let pair = |value: u64| {
+            operation("write", value.to_string(), "fail") + &operation("read", "null".into(), "ok")
+        };
+        (1..=writes).map(pair).collect::<String>()
+    };
+    let directory = results();
+    for (writes, status, text) in [(1, 0, "valid"), (10, 2, "0 of 10 updates succeeded")] {
+        fs::write(directory.path().join("history.jsonl"), history(writes)).unwrap();
+        expect_in(directory.path(), "check history.jsonl", status, text);
+    }
+}
