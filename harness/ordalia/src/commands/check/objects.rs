@@ -10,7 +10,9 @@ use ordalia_verdict::message;
 
 use super::renumber::renumber;
 use super::ties::{Untied, untie};
-use super::{account, choice, draw, flags, hints, input, keys, make, observation, output, progress, properties, writes};
+use super::{
+    account, choice, draw, flags, hints, input, keys, make, observation, output, progress, properties, writes,
+};
 use crate::Catalog;
 use crate::args::CheckArgs;
 use crate::commands::interrupt;
