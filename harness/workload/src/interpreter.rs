@@ -133,10 +133,11 @@ impl<'g> Interpreter<'g> {
         Some(SuspendedLoad { generator, time_ns, kinds: std::mem::take(&mut self.kinds) })
     }
 
-    /// Takes the results of the probe after it has finished. `None` if the last phase was another one.
+    /// Takes the results of the probe after it has finished. `None` if the last phase was another one, or if there
+    /// was nothing to ask.
     pub fn end_probe(&mut self) -> Option<Probed> {
         let Source::Probe(probe) = self.source.take()? else { return None };
-        Some(probe.into_results())
+        probe.into_results()
     }
 
     /// Whether the last phase invoked operations, and none of them was answered.

@@ -112,8 +112,9 @@ impl<'w> Probe<'w> {
         self.visits.get(&thread).map(|visit| self.nodes[visit.node])
     }
 
-    pub(crate) fn into_results(self) -> Probed {
-        self.results
+    /// `None` if no kind is required and the load had nothing to ask, as at a rate of 0.
+    pub(crate) fn into_results(self) -> Option<Probed> {
+        Some(self.results).filter(|results| !results.kinds.is_empty() || !self.visits.is_empty())
     }
 
     fn unconfirmed(&self) -> impl Iterator<Item = &ProbedNode> {
@@ -214,7 +215,9 @@ impl Generator for Probe<'_> {
             // The load may wait for all of its threads.
             next = self.generate(context, context.free);
         }
-        let Some((op, thread)) = next else { return Next::Pending { until: Some(deadline_ns) } };
+        let Some((op, thread)) = next else {
+            return if is_idle { Next::Done } else { Next::Pending { until: None } };
+        };
         self.route(&op, thread);
         self.invoked_ns = context.time;
         Next::Op { op, thread, intended: context.time }

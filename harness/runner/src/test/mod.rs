@@ -118,7 +118,6 @@ impl Test<'_> {
         merge_node_events(&self.folder, &self.info.deaths)?;
         let (assertions, violated) = read_assertions(&self.folder, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
-        self.info.traffic = self.target.traffic();
         self.info.findings.extend(violated);
         outcome
     }
@@ -133,10 +132,11 @@ impl Test<'_> {
         Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
 
-    /// Ends the history, and records the totals of the links and the disks for the same time.
+    /// Ends the history, and records the totals of the messages, links and disks for the same time.
     async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.folder.node_events_json(), &self.node_events)?;
+        self.info.traffic = self.target.traffic();
         write_json(&self.folder.links(), &world.link_totals())?;
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
