@@ -63,6 +63,16 @@ impl<'a> Evidence<'a> {
             && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
     }
 
+    /// Whether the controller missed a considerable part of the probe, whose requests follow the history.
+    pub fn stalled_in_probe(&self) -> bool {
+        self.probe().is_some_and(|probe| self.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
+    }
+
+    fn probe(&self) -> Option<Interval> {
+        let (start_ns, took_ns) = (self.end_ns(), self.info.probe.as_ref()?.took_ns);
+        Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
+    }
+
     /// Whether the nodes had too little undisturbed time before that moment.
     pub fn stalled_shortly_before(&self, end_ns: u64) -> bool {
         let mut stalled_ns = 0_u64;
@@ -130,8 +140,8 @@ impl<'a> Evidence<'a> {
     pub fn finding(&self, cause: Cause) -> Finding {
         let (kind, message) = match cause {
             Cause::Stall => {
-                let stalled = span(self.stalled_ns(Interval { start_ns: 0, end_ns: self.end_ns() }));
-                let all = span(self.end_ns());
+                let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
+                let (stalled, all) = (span(self.stalled_ns(Interval { start_ns: 0, end_ns })), span(end_ns));
                 let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
                 (
                     "controller-stalled",

@@ -85,7 +85,8 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> Option<C
         Basis::Answers { from_ns } => {
             let window = window(finding, from_ns, evidence);
             let by_operations = || evidence.explain_most(&unanswered(finding, window, evidence));
-            evidence.stalled_much(window).then_some(Cause::Stall).or_else(by_operations)
+            let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
+            (is_in_probe || evidence.stalled_much(window)).then_some(Cause::Stall).or_else(by_operations)
         }
     }
 }

@@ -70,7 +70,7 @@ impl Checker for Progress {
 fn reviewed(info: &RunInfo, history: &History, (property, kind): (&str, &str), message: Message) -> Finding {
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.broken(kind, message);
-    let mut verdict = TestVerdict::compose([(property.to_owned(), judgement)].into());
+    let mut verdict = TestVerdict::compose([(property.to_owned(), judgement.of_property(property))].into());
     let run = Recorded { info, schedule: &Schedule::empty(2), faults: &[], history, is_torn: false };
     withdraw_explained(&run, &[Box::new(Progress)], &mut verdict);
     let [finding] = &verdict.checkers[property].findings[..] else { panic!("{verdict:?}") };
@@ -90,6 +90,13 @@ fn a_stall_explains_only_what_happened_during_it() {
     assert_eq!(kind_after(&info(10_100, &[(2_000, 7_000)]), SILENT), "not-answered");
     let busy: Vec<(u64, u64)> = (0..20).map(|second| (second * 1_000, second * 1_000 + 100)).collect();
     assert_eq!(kind_after(&info(10_100, &busy), SILENT), "not-answered");
+}
+
+#[test]
+fn a_stall_explains_the_failures_of_the_probe() {
+    let probe = Some(ordalia_verdict::Probed { took_ns: 5_000 * MS, ..Default::default() });
+    let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
+    assert_eq!(kind_after(&info, (LIVENESS, "node-not-recovered")), "controller-stalled");
 }
 
 #[test]
