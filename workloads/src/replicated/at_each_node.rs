@@ -32,7 +32,7 @@ impl Checker for AtEachNode {
         [super::stable_latency::figures(run), super::spread::figures(run)].concat()
     }
 
-    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let nodes: BTreeSet<&Name> =
             final_reads(&seen.operations).filter_map(|read| read.node.as_ref()).collect();
         let at = |one: &Operation, node: &Name| {
@@ -47,7 +47,8 @@ impl Checker for AtEachNode {
             _ => Vec::new(),
         });
         let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
-        let mut judgement = self.0.judge(&view, budget);
+        let add = if seen.operations.iter().any(|one| one.f == "broadcast") { "broadcast" } else { "add" };
+        let mut judgement = self.0.judge_additions(add, &view);
         // This detail is about single nodes. The metrics have the stable latency of the cluster.
         judgement.details.remove("stable_latency_ns");
         for finding in &mut judgement.findings {

@@ -89,12 +89,19 @@ impl Checker for SetFull {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        self.judge_additions("add", seen)
+    }
+}
+
+impl SetFull {
+    /// Judges a history in which the operation that adds an element has this name.
+    pub fn judge_additions(&self, add: &str, seen: &View<'_>) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made_up"];
         kinds.extend(self.linearizable.then_some("stale"));
         let mut findings = Findings::of(&kinds);
         let (mut counts, mut stale) = (Counts::default(), 0);
         for of in by_key(&seen.operations) {
-            stale += self.check_key(&of, &mut counts, &mut findings);
+            stale += self.check_key(add, &of, &mut counts, &mut findings);
         }
         if counts.stable == 0 && findings.count("lost") == 0 {
             findings
@@ -106,17 +113,15 @@ impl Checker for SetFull {
         findings.detail("lost_latency_ns", quantiles(&mut counts.lost_ns));
         findings.conclude()
     }
-}
 
-impl SetFull {
     /// Checks one set, and returns the number of its stale elements.
-    fn check_key(&self, of: &OfKey<'_>, counts: &mut Counts, findings: &mut Findings) -> usize {
+    fn check_key(&self, add: &str, of: &OfKey<'_>, counts: &mut Counts, findings: &mut Findings) -> usize {
         let mut elements: HashMap<&Value, Element<'_>> = HashMap::new();
         let mut in_order: Vec<&Value> = Vec::new();
         let mut reads: Vec<&Operation> = Vec::new();
         for operation in &of.operations {
             match operation.f.as_str() {
-                "add" | "broadcast" => {
+                f if f == add => {
                     let element = elements.entry(&operation.input).or_insert_with(|| {
                         in_order.push(&operation.input);
                         Element::default()
