@@ -59,7 +59,7 @@ fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
 fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
     if has(&["python3"]) {
         let (flags, text) =
-            ("-w txn-list-append --schedule kill.json", "no writing txn operation succeeds any more");
+            ("-w txn-list-append --schedule kill.json", "No writing txn operation succeeds any more");
         let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
         assert!(said.contains("after 0 of 1 fault"), "{said}");
     }
