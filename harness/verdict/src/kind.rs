@@ -17,3 +17,13 @@ pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
         None => f,
     }
 }
+
+/// The keys that a read or a read-only transaction asks for; null stands for the only object of a test. `None` for any other
+/// operation. `value` is that of its invocation or of its completion.
+pub fn objects_read(f: &str, key: Option<&Value>, value: &Value) -> Option<Vec<Value>> {
+    match operation_kind(f, value) {
+        "read" => Some(vec![key.cloned().unwrap_or_default()]),
+        READ_ONLY_TXN => Some(value.as_array()?.iter().map(|step| step[1].clone()).collect()),
+        _ => None,
+    }
+}

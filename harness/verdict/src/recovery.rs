@@ -46,7 +46,7 @@ pub struct FaultRecovery {
     pub clear_ns: Option<u64>,
     /// The first answer after that, or the first success of a kind of operation that kept failing.
     pub first_ok_ns: Option<u64>,
-    /// The time between the two.
+    /// The time between the two, without a long pause of all clients.
     pub recovery_ns: Option<u64>,
     /// The number of the next fault, if it began before there was an answer. Then nothing was measured.
     pub interrupted_by: Option<u64>,
@@ -74,6 +74,7 @@ impl Checker for Recovery {
             by_kind.entry(operation_kind(&one.f, &one.input)).or_default().push(one);
         }
         recoveries.iter_mut().for_each(|recovery| recovery.wait_for_each_kind(&by_kind, &faults));
+        recoveries.iter_mut().for_each(|recovery| recovery.leave_out_idle_time(&seen.operations));
         let mut judgement = Judgement::new(Verdict::Valid);
         self.judge_the_end(&faults, &seen.operations, &answers, &mut judgement);
         judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
@@ -117,7 +118,26 @@ impl Recovery {
     }
 }
 
+/// Clients that ask for nothing for this long are waiting on purpose, as before their final reads.
+const IDLE_NS: u64 = 1_000_000_000;
+
 impl FaultRecovery {
+    /// Does not count a long time after the heal in which no client asked for anything.
+    fn leave_out_idle_time(&mut self, operations: &[Operation]) {
+        let Some((clear_ns, recovery_ns)) =
+            self.clear_ns.zip(self.recovery_ns).filter(|(_, ns)| *ns > IDLE_NS)
+        else {
+            return;
+        };
+        let (earlier, later) =
+            operations.split_at(operations.partition_point(|one| one.invoked_ns < clear_ns));
+        let busy_ns = earlier.iter().map(|one| one.completed_ns.unwrap_or(u64::MAX)).fold(clear_ns, u64::max);
+        let idle_ns = later.first().map_or(0, |first| first.invoked_ns.saturating_sub(busy_ns));
+        if idle_ns > IDLE_NS {
+            self.recovery_ns = Some(recovery_ns.saturating_sub(idle_ns));
+        }
+    }
+
     /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing. The operations of
     /// each kind must be in order of invocation.
     fn wait_for_each_kind(&mut self, by_kind: &BTreeMap<&str, Vec<&Operation>>, faults: &[FaultWindow]) {

@@ -2,9 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::{Operation, Outcome, fault_windows};
 use serde::{Deserialize, Serialize};
 
+use crate::key_evidence::{Accesses, judge_keys};
 use crate::text::{count, many};
 use crate::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
 
@@ -133,6 +134,14 @@ impl Checker for Stats {
             }
         }
         self.judge_writes(&seen.operations, &mut judgement);
+        if let Some((writes, shows_write)) = self.writes.filter(|_| judgement.valid == Verdict::Valid) {
+            judge_keys(
+                &seen.operations,
+                &fault_windows(seen.events),
+                Accesses { writes, shows_write },
+                &mut judgement,
+            );
+        }
         judgement.detail("count", seen.operations.len());
         judgement.detail("total", total);
         judgement.detail("by_f", by_kind);
