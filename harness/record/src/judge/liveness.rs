@@ -1,8 +1,11 @@
 //! Liveness: after all faults are healed, the cluster must make progress again.
 
-use ordalia_history::Operation;
-use ordalia_verdict::wording::{listed, span};
-use ordalia_verdict::{History, Judgement, Verdict, message};
+use std::collections::HashMap;
+
+use ordalia_history::{Operation, Value};
+use ordalia_verdict::text::many;
+use ordalia_verdict::wording::{describe, listed, of_key, span};
+use ordalia_verdict::{History, Judgement, Verdict, message, objects_read};
 
 use super::LIVENESS;
 use super::probe::judge_probe;
@@ -31,6 +34,9 @@ pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgem
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
         judge_answers(info, limit_ms, history, &mut judgement);
+        if judgement.valid == Verdict::Valid {
+            judge_final_reads(info, history, &mut judgement);
+        }
     }
     if let Some(probed) = &info.probe {
         judge_probe(probed, history, &mut judgement);
@@ -54,6 +60,32 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
         );
         judgement.broken(SETTLED_LATE, why);
     }
+}
+
+/// Checks that no final read failed every time that it was tried. What it would have shown is then unknown, even if other
+/// keys work.
+fn judge_final_reads(info: &RunInfo, history: &History, judgement: &mut Judgement) {
+    let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else { return };
+    let mut attempts: HashMap<Vec<Value>, Vec<&Operation>> = HashMap::new();
+    for one in history.operations.iter().filter(|one| one.is_client() && one.invoked_ns >= phase.start_ns) {
+        if let Some(keys) = objects_read(&one.f, one.key.as_ref(), &one.input) {
+            attempts.entry(keys).or_default().push(one);
+        }
+    }
+    let failed = attempts.values().filter(|all| !all.iter().any(|one| one.is_answered()));
+    let Some((last, times)) =
+        failed.filter_map(|all| Some((*all.last()?, all.len()))).min_by_key(|(last, _)| last.invoke_index)
+    else {
+        return;
+    };
+    let (key, times) = (of_key(last.key.as_ref()), many(times, "attempt"));
+    let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
+    let why = message!(
+        "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
+        key,
+        describe(last)
+    );
+    judgement.unknown("final-read-failed", why);
 }
 
 /// Checks that operations of the final phase, in which there are no faults, were answered in time.

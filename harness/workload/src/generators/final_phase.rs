@@ -1,19 +1,35 @@
 //! The final phase of a test: after all faults are healed, clients read the final state.
 
-use ordalia_history::Event;
+use std::collections::{BTreeMap, HashSet};
 
-use crate::{Context, Generator, Next, Workload};
+use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_verdict::objects_read;
+
+use crate::{Context, Generator, Next, Op, Thread, Workload};
 
 /// The minimum time between the starts of two rounds, in case the cluster refuses requests at once.
 const ROUND_INTERVAL_NS: u64 = 500_000_000;
+
+/// How often the reads that failed are repeated, if others were answered.
+const MOST_REPETITIONS: u32 = 5;
 
 /// The final operations of a workload. `invoked` is the number of operations of the load. If none of the final
 /// operations is answered, they are repeated until the time limit. With a limit of 0 they are invoked once.
 ///
 /// The reason for repeating: clients time out early, but a cluster that recovers slowly is not one that never recovers.
+/// Single reads that fail are repeated a few times too, because what they would have shown is not known otherwise.
 pub fn final_phase(workload: &dyn Workload, invoked: u64, limit_ns: u64) -> impl Generator {
     let round = workload.final_phase(invoked);
-    FinalPhase { workload, invoked, limit_ns, round, begun_ns: 0, has_operations: false, was_answered: false }
+    FinalPhase {
+        workload,
+        invoked,
+        limit_ns,
+        round,
+        begun_ns: 0,
+        has_operations: false,
+        was_answered: false,
+        reads: Reads::default(),
+    }
 }
 
 struct FinalPhase<'w> {
@@ -25,6 +41,45 @@ struct FinalPhase<'w> {
     begun_ns: u64,
     has_operations: bool,
     was_answered: bool,
+    reads: Reads,
+}
+
+/// The final reads, by the keys that they ask for.
+#[derive(Default)]
+struct Reads {
+    open: BTreeMap<Thread, (Vec<Value>, Op)>,
+    failed: Vec<(Vec<Value>, Op)>,
+    answered: HashSet<Vec<Value>>,
+    repetitions: u32,
+}
+
+impl Reads {
+    fn invoke(&mut self, op: &Op, thread: Thread) {
+        if let Some(keys) = objects_read(op.f, op.key.as_ref(), &op.value) {
+            self.open.insert(thread, (keys, op.clone()));
+        }
+    }
+
+    fn complete(&mut self, event: &Event, thread: Thread) {
+        let Some((keys, op)) = self.open.remove(&thread) else { return };
+        if event.is_answer() {
+            self.failed.retain(|(other, _)| *other != keys);
+            self.answered.insert(keys);
+        } else if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
+            self.failed.push((keys, op));
+        }
+    }
+
+    /// Whether no read is left to repeat, and none that is in progress can become one.
+    fn are_settled(&self) -> bool {
+        let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
+        self.repetitions == MOST_REPETITIONS || self.failed.is_empty() && self.open.values().all(is_answered)
+    }
+
+    fn repeat(&mut self) -> Box<dyn Generator> {
+        self.repetitions += 1;
+        Box::new(super::ops(Vec::from_iter(self.failed.iter().map(|(_, op)| op.clone()))))
+    }
 }
 
 impl Generator for FinalPhase<'_> {
@@ -32,10 +87,16 @@ impl Generator for FinalPhase<'_> {
         loop {
             let next = self.round.next(context);
             if next != Next::Done {
-                self.has_operations |= matches!(next, Next::Op { .. });
+                if let Next::Op { op, thread, .. } = &next {
+                    self.has_operations = true;
+                    self.reads.invoke(op, *thread);
+                }
                 return next;
             }
-            if self.was_answered || !self.has_operations || context.time >= self.limit_ns {
+            if self.was_answered && self.reads.are_settled()
+                || !self.has_operations
+                || context.time >= self.limit_ns
+            {
                 return Next::Done;
             }
             if context.free.len() < context.threads {
@@ -46,12 +107,16 @@ impl Generator for FinalPhase<'_> {
                 return Next::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
-            self.round = self.workload.final_phase(self.invoked);
+            self.round =
+                if self.was_answered { self.reads.repeat() } else { self.workload.final_phase(self.invoked) };
         }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         self.was_answered |= event.is_answer();
+        if let (Process::Client(process), false) = (event.process, event.kind == EventType::Invoke) {
+            self.reads.complete(event, process as Thread % context.threads);
+        }
         self.round.update(context, event);
     }
 }
@@ -121,6 +186,34 @@ mod tests {
         assert_eq!(values(&steps), [7, 8, 9, 7, 8, 9, 7, 8, 9]);
         assert_eq!(steps.last().map(|step| step.time), Some(5 * SECOND));
         assert_eq!(values(&played(&Finals(3), 5 * SECOND, SECOND, 5)), [7, 8, 9, 7, 8, 9]);
+    }
+
+    #[test]
+    fn a_read_that_failed_is_repeated_a_few_times() {
+        let played = |failures: usize| {
+            let read = |key: u64| Op { f: "read", key: Some(key.into()), value: key.into() };
+            let workload = Finals(0);
+            let round = Box::new(ops([read(0), read(1)]));
+            let (invoked, limit_ns, begun_ns, has_operations, was_answered) =
+                (0, 10 * SECOND, 0, false, false);
+            let phase = FinalPhase {
+                workload: &workload,
+                invoked,
+                limit_ns,
+                round,
+                begun_ns,
+                has_operations,
+                was_answered,
+                reads: Reads::default(),
+            };
+            let outcome = |ended: usize, op: &Op| match op.value == 0 || ended > failures {
+                true => Completion::ok(op.value.clone()),
+                false => Completion::fail(Value::Null, OpError::new("timeout")),
+            };
+            values(&play_with(phase, 1, 999, 10, outcome))
+        };
+        assert_eq!(played(2), [0, 1, 1, 1]);
+        assert_eq!(played(99), [0, 1, 1, 1, 1, 1, 1]);
     }
 
     #[test]
