@@ -56,6 +56,17 @@ impl Checker for Anomalies {
             let known = log.offsets(report);
             unseen += log.check_sends(report);
             log.check_polls(key, &known, report);
+            let sent = log.acknowledged().count();
+            if sent >= ENOUGH_SENDS
+                && log.polled().next().is_none()
+                && log.is_polled_after_its_sends(key, &seen.operations)
+            {
+                findings.unknown("unseen-log", || {
+                    format!(
+                        "key {key}: none of {sent} acknowledged messages was ever polled, so they may be lost"
+                    )
+                });
+            }
         }
         if logs.values().all(|log| log.polled().next().is_none()) {
             findings.unknown("nothing", || "no poll returned a message".to_owned());
@@ -85,7 +96,17 @@ fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
     logs
 }
 
+/// A log with fewer messages can stay unseen by chance, because polls need not be recent.
+const ENOUGH_SENDS: usize = 3;
+
 impl Log<'_> {
+    /// Whether a poll asked for this log after its last send.
+    fn is_polled_after_its_sends(&self, key: &str, operations: &[Operation]) -> bool {
+        let last = self.sends.last().map(|send| send.invoke_index);
+        let mut later = operations.iter().rev().take_while(|one| Some(one.invoke_index) > last);
+        later.any(|one| one.f == "poll" && one.input.get(key).is_some())
+    }
+
     fn acknowledged(&self) -> impl Iterator<Item = (i64, &Value, &Operation)> {
         let acknowledged = self.sends.iter().filter(|send| send.outcome == Outcome::Ok);
         acknowledged.filter_map(|send| Some((send.output.as_i64()?, &send.input, *send)))

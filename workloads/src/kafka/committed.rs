@@ -23,6 +23,23 @@ const TOO_HIGH: &str = "uncommitted-offset";
 /// can all be stale by chance.
 const ENOUGH_LISTINGS: usize = 5;
 
+/// Logs with fewer commits say little, and fewer logs can all be stale by chance.
+const ENOUGH_COMMITS: usize = 4;
+const ENOUGH_LOGS: usize = 2;
+
+/// The highest offset that was listed for a log, and the invocation of its last listing.
+#[derive(Default)]
+struct Listed {
+    highest: i64,
+    last: u64,
+}
+
+impl Listed {
+    fn note(&mut self, listing: &Operation, offset: i64) {
+        *self = Self { highest: self.highest.max(offset), last: listing.invoke_index };
+    }
+}
+
 /// What is known about one log.
 #[derive(Default)]
 struct Log<'a> {
@@ -47,13 +64,14 @@ impl Checker for CommittedOffsets {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let (logs, mut findings) = (logs(&seen.operations), Findings::of(&[TOO_HIGH]));
-        let (mut asked, mut shown) = (0, 0);
+        let (mut asked, mut shown, mut listed) = (0, 0, BTreeMap::<String, Listed>::new());
         for listing in seen.operations.iter().filter(|one| one.f == LIST && one.outcome == Outcome::Ok) {
             let keys =
                 listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
             asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
             for (key, offset) in offsets(&listing.output) {
                 let Some(log) = logs.get(&key) else { continue };
+                listed.entry(key.clone()).or_default().note(listing, offset);
                 shown += usize::from(log.shows_commit(listing, offset));
                 if let Some(why) = log.too_high(listing, offset) {
                     let (key, offset) = (of_key(Some(&key.into())), found(&offset.into()));
@@ -62,6 +80,13 @@ impl Checker for CommittedOffsets {
                     });
                 }
             }
+        }
+        let stuck = logs.iter().filter(|(key, log)| log.is_stuck(listed.get(*key))).count();
+        if shown > 0 && stuck >= ENOUGH_LOGS && 2 * stuck > logs.values().filter(|log| log.is_busy()).count()
+        {
+            findings.unknown("never-advanced", || {
+                format!("the listed offsets of {stuck} logs never followed their later commits, so commits may be lost")
+            });
         }
         if shown == 0 && asked >= ENOUGH_LISTINGS {
             findings.unknown("never-listed", || {
@@ -114,6 +139,23 @@ impl<'a> Log<'a> {
         if commit.outcome == Outcome::Ok && offset > 0 {
             self.acknowledged = self.acknowledged.into_iter().chain(commit.complete_index).min();
         }
+    }
+
+    /// The offsets whose commits were acknowledged, in order, each with the event of its acknowledgement.
+    fn acknowledged_commits(&self) -> impl Iterator<Item = (i64, u64)> {
+        let ok = self.commits.iter().filter(|(_, commit)| commit.outcome == Outcome::Ok);
+        ok.filter_map(|(offset, commit)| Some((*offset, commit.complete_index?)))
+    }
+
+    fn is_busy(&self) -> bool {
+        self.acknowledged_commits().count() >= ENOUGH_COMMITS
+    }
+
+    /// Whether many commits were acknowledged before the last listing, and no listing went beyond the first of them.
+    fn is_stuck(&self, listed: Option<&Listed>) -> bool {
+        let Some(listed) = listed else { return false };
+        let before: Vec<_> = self.acknowledged_commits().filter(|(_, at)| *at < listed.last).collect();
+        before.len() >= ENOUGH_COMMITS && listed.highest <= before[0].0.saturating_add(1)
     }
 
     /// The highest commit up to an offset that began before the listing ended.
