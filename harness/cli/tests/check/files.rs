@@ -323,3 +323,23 @@ fn deeply_nested_values_get_a_message_or_a_verdict() {
         expect(&format!("f,value,call,return\nwrite,1,1,2\nread,{deep},3,4\n"), "--json", 1, "false");
     }
 }
+
+#[test]
+fn an_unused_field_that_has_the_values_is_refused() {
+    let stale = "client,op,payload,start,end\n1,write,1,1,2\n1,write,2,3,4\n2,read,1,5,6\n";
+    expect(stale, "", 254, "use --map value=payload");
+    expect(stale, "--map value=payload", 1, "overwritten");
+    let correct = "client,op,value,got,start,end\n1,write,1,,1,2\n2,read,,1,3,4\n";
+    expect(&correct.replace("got", "answered_with"), "", 254, "use --map output=answered_with");
+}
+
+#[test]
+fn a_nested_key_and_the_result_of_a_cas_are_not_ignored() {
+    let record = |op: &str, value: Value, start: u64, name: &str, more: Value| {
+        json!({"client": 0, "op": op, "value": value, "start": start, "end": start + 1, "status": "ok", name: more}).to_string()
+    };
+    let nested = [("write", 0, "a"), ("read", 2, "b")]
+        .map(|(op, start, key)| record(op, json!(1), start, "meta", json!({"key": key})));
+    expect(&nested.join("\n"), "", 254, "the unused field meta looks like a key");
+    expect(&record("cas", json!([null, 1]), 0, "swapped", json!(false)), "", 254, "the unused field swapped");
+}

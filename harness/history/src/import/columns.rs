@@ -13,12 +13,14 @@ use super::Import;
 use super::fields::{FIELDS, Field};
 use super::words::{Suggests, folded, is_failure, kind, text};
 use crate::read_error::excerpt;
-use crate::{EventType, ParseError, Reading, Setting};
+use crate::{EventType, Name, ParseError, Reading, Setting};
 
 /// The most different fields of a file.
 const MOST_COLUMNS: usize = 10_000;
 /// The most different values of an ignored field that are remembered.
 const MOST_VALUES: usize = 1024;
+/// The most different names of operations that are remembered.
+const MOST_NAMES: usize = 64;
 
 /// One field of a file.
 pub(super) struct Column {
@@ -47,6 +49,10 @@ struct Ignored {
     /// For operations that were taken for ok: how many had false and true (or a word for success), and the last line.
     signals: [u64; 2],
     signal_line: u64,
+    /// The names of the operations that have it.
+    operations: Vec<Name>,
+    /// If its values are objects with a member that is named like a key: the first value of that member, and whether it varies.
+    inner_key: Option<(Value, bool)>,
 }
 
 /// How it is known that an operation was ok.
@@ -69,6 +75,8 @@ pub(super) struct Columns<'a> {
     /// The number of completions of clients.
     completions: u64,
     pub assumed_ok: u64,
+    /// The names of the operations that have a value in some record.
+    with_values: Vec<Name>,
 }
 
 impl<'a> Columns<'a> {
@@ -80,6 +88,7 @@ impl<'a> Columns<'a> {
             is_first_record: true,
             completions: 0,
             assumed_ok: 0,
+            with_values: Vec::new(),
         }
     }
 
@@ -108,12 +117,18 @@ impl<'a> Columns<'a> {
         Ok(self.all.len() - 1)
     }
 
+    /// Notes that an operation with this name has an argument or a result.
+    pub fn note_value(&mut self, f: &Name) {
+        remember(&mut self.with_values, f);
+    }
+
     /// Looks at the ignored fields of a client's completion.
     ///
     /// # Errors
     /// The operation is taken for ok, but one of them says otherwise.
     pub fn ignore(
         &mut self,
+        f: &Name,
         fields: &[(usize, Value)],
         success: Success,
         line: u64,
@@ -125,10 +140,16 @@ impl<'a> Columns<'a> {
             if column.is_dismissed || value.is_null() {
                 continue;
             }
-            if column.denies(success, value) {
+            // A cas is the one operation whose result is a truth value.
+            let denies_cas = *f == "cas"
+                && *value == false
+                && success != Success::Certain
+                && column.suggests == Suggests::Nothing;
+            if denies_cas || column.denies(success, value) {
                 return Err(column.outcome_error(line, &format!("has {}", excerpt(text(value).as_bytes()))));
             }
             column.observe(value, success, line);
+            remember(&mut column.ignored.operations, f);
         }
         Ok(())
     }
@@ -147,12 +168,15 @@ impl<'a> Columns<'a> {
         if let Some(column) = self.all.iter().find(|column| column.has_mixed_signals(self.assumed_ok)) {
             return Err(column.outcome_error(column.ignored.signal_line, "is not the same in all operations"));
         }
+        if let Some(column) = self.all.iter().find(|column| judges_values && self.has_the_values(column)) {
+            return Err(column.value_error(self.with_values.is_empty()));
+        }
         let is_used = |field| self.all.iter().any(|column| column.used_as == Some(field));
         let has_groups = |column: &Column| judges_values && column.has_groups(self.completions);
         let is_key = |column: &&Column| match column.suggests {
             Suggests::KeySpace => column.varies(),
             Suggests::Key => !is_used(Field::Key) && column.varies(),
-            _ => !is_used(Field::Key) && has_groups(column),
+            _ => !is_used(Field::Key) && (has_groups(column) || judges_values && column.has_inner_keys()),
         };
         if let Some(column) = self.all.iter().find(is_key).filter(|_| has_objects) {
             return Err(column.key_error(self.all.iter().find(|column| column.used_as == Some(Field::Key))));
@@ -174,6 +198,18 @@ impl<'a> Columns<'a> {
         Ok(())
     }
 
+    /// Whether an ignored field looks like the values that operations lack: only operations without a value have it, and
+    /// either others do have values, or its own values repeat as those of writes and reads do.
+    fn has_the_values(&self, column: &Column) -> bool {
+        let Ignored { count, hashes, operations, has_others, .. } = &column.ignored;
+        let repeats = column.varies() && (hashes.len() as u64) < *count && !has_others;
+        column.suggests == Suggests::Nothing
+            && column.used_as.is_none()
+            && !operations.is_empty()
+            && !operations.iter().any(|f| self.with_values.contains(f))
+            && (repeats || !self.with_values.is_empty())
+    }
+
     /// The settings that name no field of the file, or one that is not used as they say.
     fn idle(&self) -> impl Iterator<Item = Setting> {
         let named = |name: &str| {
@@ -187,6 +223,12 @@ impl<'a> Columns<'a> {
         let ignored = self.import.ignored.iter().filter(move |name| named(name).next().is_none());
         maps.map(|(ours, theirs)| Setting::Map(ours.clone(), theirs.clone()))
             .chain(ignored.cloned().map(Setting::Ignore))
+    }
+}
+
+fn remember(names: &mut Vec<Name>, f: &Name) {
+    if names.len() < MOST_NAMES && !names.contains(f) {
+        names.push(f.clone());
     }
 }
 
@@ -216,6 +258,12 @@ impl Column {
         ignored.has_others |= !(value.is_string() || value.is_i64() || value.is_u64());
         if ignored.hashes.len() < MOST_VALUES {
             ignored.hashes.insert(FixedState::default().hash_one(value));
+        }
+        if let Some((_, key)) =
+            value.as_object().into_iter().flatten().find(|(name, _)| Suggests::of(name) == Suggests::Key)
+        {
+            let (first, varies) = ignored.inner_key.get_or_insert_with(|| (key.clone(), false));
+            *varies |= first != key;
         }
         let signal = match self.suggests {
             _ if success != Success::Assumed => None,
@@ -261,6 +309,19 @@ impl Column {
              use --map {ours}={name}, {result}or --ignore {name}"
         );
         ParseError::Ambiguous { line, why }
+    }
+
+    fn has_inner_keys(&self) -> bool {
+        self.ignored.inner_key.as_ref().is_some_and(|(_, varies)| *varies)
+    }
+
+    fn value_error(&self, are_all_missing: bool) -> ParseError {
+        let (name, f) = (&self.name, self.ignored.operations.first().map_or("", Name::as_str));
+        let ours = if are_all_missing { "value" } else { "output" };
+        let why = format!(
+            "no {f} has a value, and the unused field {name} looks like one; use --map {ours}={name}, or --ignore {name}"
+        );
+        ParseError::Ambiguous { line: self.ignored.first_line, why }
     }
 
     fn key_error(&self, key: Option<&Self>) -> ParseError {

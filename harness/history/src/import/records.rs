@@ -156,6 +156,9 @@ impl<'a> Records<'a> {
             (fields.take_key(), fields.take(Field::Intended).and_then(|time| time.as_u64()));
         let ignored = fields.into_ignored();
         self.demand_outcome(&f, &outcome, line)?;
+        if argument.as_ref().is_some_and(|argument| !argument.is_null()) {
+            self.columns.note_value(&f);
+        }
         let (kind, error) = (outcome.kind, outcome.error.and_then(op_error));
         let event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
         self.count(&event, &ignored, outcome.success, line)?;
@@ -186,11 +189,14 @@ impl<'a> Records<'a> {
         line: u64,
     ) -> Result<(), ParseError> {
         self.of_nemesis += u64::from(event.process == Process::Nemesis);
+        if event.process.is_client() && !event.value.is_null() {
+            self.columns.note_value(&event.f);
+        }
         if !event.process.is_client() || event.kind == EventType::Invoke {
             return Ok(());
         }
         self.has_objects = self.has_objects || event.f != "txn" && !has_steps(&event.value);
-        self.columns.ignore(ignored, success, line)
+        self.columns.ignore(&event.f, ignored, success, line)
     }
 
     /// Adds all that is known about the file, apart from its events.

@@ -37,7 +37,8 @@ fn unobserved(operations: &[Operation]) -> Option<String> {
     } else {
         committed.iter().all(|update| BLIND_UPDATES.contains(&update.f.as_str()))
             && results.iter().all(|result| is_blank(result))
-            && (results.is_empty() || !committed.iter().any(|update| is_blank(&update.input)))
+            // A read of 0 shows a write of 0.
+&& !committed.iter().any(|update| is_blank(&update.input) && results.contains(&&update.input))
     };
     (is_unobserved && updates.len() >= MANY_UPDATES).then(|| {
         let (committed, all) = (count(committed.len() as u64), many(updates.len(), "update"));

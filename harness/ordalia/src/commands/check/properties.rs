@@ -46,7 +46,7 @@ pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Resu
     }
     if with_linearizable(args) || args.checkers.iter().any(|name| !TIMELESS.contains(&name.as_str())) {
         let (place, others) = (recorded.lines.place(&args.file, 0), TIMELESS.join(", "));
-        return Err(anyhow::anyhow!("{place}: expected an invocation for each operation, found only completions; these are enough for --checker {others}").into());
+        return Err(anyhow::anyhow!("{place}: expected an invocation for each operation, found only completions; if each record has both of its times, name them with --map call=NAME,return=NAME. Completions alone are enough for --checker {others}").into());
     }
     note!("ordalia: there are only completions, which is enough for {}", args.checkers.join(", "));
     Ok(())
