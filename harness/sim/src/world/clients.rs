@@ -1,5 +1,7 @@
 //! The clients. They use the same interpreter, routing and workload as in a test with real processes.
 
+use std::time::Duration;
+
 use ordalia_history::{Event, OpError};
 use ordalia_node::{Body, Node, NodeId, Refusal, Ticket};
 use ordalia_workload::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
@@ -30,6 +32,8 @@ pub(super) struct Clients<'a> {
     last_number: u64,
     /// Operations invoked so far, without those of the probe.
     pub(super) invoked: u64,
+    /// How long a client waits for an answer.
+    timeout: Duration,
     /// When the interpreter is polled again.
     poll_ns: u64,
     finished: bool,
@@ -45,6 +49,7 @@ impl Clients<'_> {
             rng,
             last_number: 0,
             invoked: 0,
+            timeout: settings.client_timeout,
             poll_ns: u64::MAX,
             finished: true,
         }
@@ -79,6 +84,8 @@ impl<'a, N: Node> World<'a, N> {
     /// Runs the probe to its end. It has time limits of its own.
     pub(super) fn run_probe(&mut self, probe: Probe<'a>) {
         let now = self.load_ns();
+        // A node whose peer stays down with a damaged disk may be slow for good. That is not the same as never answering.
+        self.clients.timeout = self.clients.timeout.max(self.settings.liveness / 10);
         self.clients.interpreter.begin_probe(probe, now);
         self.clients.finished = false;
         self.poll_clients();
@@ -138,7 +145,7 @@ impl<'a, N: Node> World<'a, N> {
             let request =
                 WorldEvent::Request { node: id, incarnation: node.incarnation, thread, call: number };
             self.queue.put(self.now_ns + latency_ns, request);
-            let at_ns = self.now_ns + nanos(self.settings.client_timeout);
+            let at_ns = self.now_ns + nanos(self.clients.timeout);
             self.queue.put(at_ns, WorldEvent::ClientTimeout { thread, call: number });
         } else {
             let refused = OpError::with_text("connection-refused", "the node is down");
@@ -198,7 +205,7 @@ impl<'a, N: Node> World<'a, N> {
     /// The timeout of a request is over. In most cases the reply came long before.
     pub(super) fn time_out(&mut self, thread: Thread, number: u64) {
         if self.clients.call(thread, number).is_some() {
-            self.complete_call(thread, number, timeout_error(self.settings));
+            self.complete_call(thread, number, timeout_error(self.clients.timeout));
         }
     }
 
@@ -242,11 +249,11 @@ fn split_ticket(ticket: Ticket) -> (Thread, u64) {
     ((ticket.0 & ((1 << THREAD_BITS) - 1)) as Thread, ticket.0 >> THREAD_BITS)
 }
 
-fn timeout_error(settings: &SimSettings) -> Reply {
-    let text = format!("no answer within {:?}", settings.client_timeout);
+fn timeout_error(timeout: Duration) -> Reply {
+    let text = format!("no answer within {timeout:?}");
     Reply::Lost(OpError::with_text("timeout", text))
 }
 
-pub(super) fn nanos(span: std::time::Duration) -> u64 {
+pub(super) fn nanos(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }
