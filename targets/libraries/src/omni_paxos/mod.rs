@@ -28,6 +28,9 @@ const REJOIN: OptionInfo = OptionInfo::one_of(
 /// The ticks after which it does so.
 const PATIENCE: u32 = 80;
 
+/// A follower that has ignored so many `Prepare`s of its leader in a row has been forgotten by it.
+const MOST_IGNORED: u32 = 8;
+
 /// A message of the library in a session.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "omnipaxos")]
@@ -45,9 +48,30 @@ pub struct Core {
     rejoins: bool,
     /// The ticks since it last led or followed.
     outside: u32,
+    /// The `Prepare`s of its own ballot that it has ignored since the leader last sent entries.
+    ignored: u32,
     incarnation: u64,
     sent: BTreeMap<NodeId, u64>,
     received: BTreeMap<NodeId, (u64, u64)>,
+}
+
+impl Core {
+    /// Counts a message. Returns whether the leader keeps waiting for a promise that this follower will not repeat.
+    fn is_forgotten(&mut self, message: &messages::Message<Entry>) -> bool {
+        let messages::Message::SequencePaxos(PaxosMessage { msg, .. }) = message else { return false };
+        match msg {
+            PaxosMsg::Prepare(prepare)
+                if prepare.n == self.paxos.get_promise() && self.leader().1.is_some() =>
+            {
+                self.ignored += 1
+            }
+            PaxosMsg::AcceptSync(_) | PaxosMsg::AcceptDecide(_) | PaxosMsg::Decide(_) => self.ignored = 0,
+            _ => {}
+        }
+        let is_forgotten = self.ignored == MOST_IGNORED;
+        self.ignored %= MOST_IGNORED;
+        is_forgotten
+    }
 }
 
 impl Library for Core {
@@ -76,6 +100,7 @@ impl Library for Core {
             decided: 0,
             rejoins: REJOIN.text(&config.options) == "on",
             outside: 0,
+            ignored: 0,
             incarnation,
             sent: BTreeMap::new(),
             received: BTreeMap::new(),
@@ -97,6 +122,9 @@ impl Library for Core {
         }
         *last = number;
         let is_below_promise = matches!(&message, messages::Message::SequencePaxos(PaxosMessage { msg: PaxosMsg::Prepare(prepare), .. }) if prepare.n < self.paxos.get_promise());
+        if self.rejoins && self.is_forgotten(&message) {
+            self.paxos.reconnected(from.number().into());
+        }
         self.paxos.handle_incoming(message);
         if self.rejoins && is_below_promise && self.outside > PATIENCE {
             self.outside = 0;
