@@ -18,6 +18,9 @@ use crate::world::World;
 /// A signal takes a moment to reach all threads and children of a process, so earlier requests prove nothing.
 pub(crate) const GRACE: Duration = Duration::from_millis(100);
 
+/// After this time a stopped node has been probed, if it can be.
+const ENOUGH_TIME: Duration = GRACE.saturating_mul(3);
+
 /// The answers of a stopped node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Answers {
@@ -124,6 +127,13 @@ impl World<'_> {
     /// Call this before a node is started or continued. Returns the number of requests that it has answered while it was
     /// stopped.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
+        // A short fault ends before any request can prove anything. If the node still listens, it gets the time for that.
+        let age = self.stopped.lock().get(&node).map(|stop| stop.since.elapsed());
+        if let Some(rest) = age.and_then(|age| ENOUGH_TIME.checked_sub(age))
+            && self.has_foreign_listener(node).await
+        {
+            sleep(rest).await;
+        }
         let Answers { own, unattributed } = self.stopped.take(node);
         let is_its_own = unattributed > 0 && self.has_foreign_listener(node).await;
         own + if is_its_own { unattributed } else { 0 }

@@ -88,7 +88,9 @@ fn conclude(
         verdict.add(ANSWERS, judgement);
     }
     verdict.figures = figures(run, checkers);
-    verdict.add("faults", judge_faults(run.info, run.schedule, run.faults));
+    let mut faults = judge_faults(run.info, run.schedule, run.faults);
+    judge_traffic(run, &verdict, &mut faults);
+    verdict.add("faults", faults);
     verdict.add("run", run::judge_run(run.info, run.is_torn));
     if let Some(judgement) = liveness::judge_liveness(run.info, run.history) {
         verdict.add(LIVENESS, judgement);
@@ -104,6 +106,18 @@ fn conclude(
     mark_expected(run.info, &mut verdict);
     add_context(run, &mut verdict);
     verdict
+}
+
+/// Nodes that show each other's writes without ever sending a message share them in another way, such as a file. Faults of
+/// links cannot have touched them.
+fn judge_traffic(run: &Recorded<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
+    let is_silent = run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
+    let has_state = verdict.checkers.get("stats").is_some_and(|stats| stats.details.contains_key("writes"));
+    let hits_links = run.schedule.faults.iter().any(|one| one.fault.kind().is_of_links());
+    if is_silent && has_state && hits_links {
+        let why = "the nodes never sent a message, so the faults of their links had no effect; they may share their data in another way";
+        faults.unknown("no-traffic", why);
+    }
 }
 
 /// What the checkers measure.

@@ -119,6 +119,14 @@ impl<'a> Evidence<'a> {
         (was_never_enough || self.is_late_answer(retry)).then_some(Cause::ShortTimeout)
     }
 
+    /// Whether each of these nodes, of which there is at least one, answered a retry late.
+    pub fn are_slow(&self, nodes: &[String]) -> bool {
+        let is_slow = |node: &String| {
+            self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_answer(retry))
+        };
+        !nodes.is_empty() && nodes.iter().all(is_slow)
+    }
+
     fn is_late_answer(&self, retry: &Retry) -> bool {
         retry.answered && retry.waited_ms >= self.info.client_timeout_ms
     }
