@@ -2,11 +2,14 @@
 
 use ordalia_record::{Happened, TraceEvent};
 
+/// Variants whose names say nothing, among them those of JSON values.
+const WRAPPERS: [&str; 5] = ["Some", "Ok", "String", "Number", "Bool"];
+
 /// Rewrites the texts of messages and replies in a trace.
 pub(crate) fn simplify(trace: &mut [TraceEvent]) {
     for event in trace {
         if let Happened::Sent { text, .. } | Happened::Replied { text, .. } = &mut event.what {
-            *text = plain(text);
+            *text = crate::format::unpadded(&plain(text));
         }
     }
 }
@@ -21,7 +24,7 @@ fn plain(debug: &str) -> String {
         let inner = after.strip_prefix('(').filter(|_| first.is_alphabetic());
         let repeats = |inner: &str| inner.strip_prefix(token).is_some_and(|fields| fields.starts_with(" {"));
         match (token, inner) {
-            (_, Some(inner)) if ["Some", "Ok"].contains(&token) || repeats(inner) => {
+            (_, Some(inner)) if WRAPPERS.contains(&token) || repeats(inner) => {
                 open.push(false);
                 rest = inner;
             }
@@ -30,6 +33,9 @@ fn plain(debug: &str) -> String {
                 text.push('(');
             }
             (")" | " }", _) => text.extend(open.pop().unwrap_or(true).then_some(')')),
+            ("Array" | "Object", _) if after.starts_with(" [") || after.starts_with(" {\"") => {
+                rest = &after[1..]
+            }
             ("None", _) => text.push_str("none"),
             _ => text.push_str(token),
         }
@@ -68,6 +74,7 @@ mod tests {
             "Vote (term: 2, by: n1, hint: none)"
         );
         assert_eq!(plain(r#"Ok(Read { value: "a \" Some(b) }" })"#), r#"Read (value: "a \" Some(b) }")"#);
+        assert_eq!(plain(r#"Op(R, Number(8), Array [String("a")])"#), r#"Op(R, 8, ["a"])"#);
         assert_eq!(plain("Prepare(3.n1, {n1, n2})"), "Prepare(3.n1, {n1, n2})");
     }
 

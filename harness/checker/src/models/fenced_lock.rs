@@ -224,11 +224,11 @@ impl Model for FencedLock {
         vec![Box::new(Holds)]
     }
 
-    fn show_state(&self, state: &Fence, values: &Values) -> String {
+    fn show_state(&self, state: &Fence, _: &Values) -> String {
         let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {}", last.number));
         match state.holder {
             Holder::Nobody => format!("free ({token})"),
-            Holder::Process(process) => format!("held by process {} ({token})", values.text(process)),
+            Holder::Process(_) => format!("held with {token}"),
             Holder::Crashed => format!("held by an acquire that crashed (after {token})"),
         }
     }

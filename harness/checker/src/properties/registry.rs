@@ -37,7 +37,7 @@ pub static PROPERTIES: &[CheckerInfo] = &[
     },
     CheckerInfo {
         name: "set-full",
-        about: "no element of a set is lost, duplicated or made up; how long until all reads show it",
+        about: "no element of a set is lost, duplicated or made up",
         make: |_| Box::new(SetFull { linearizable: false }),
     },
     CheckerInfo {

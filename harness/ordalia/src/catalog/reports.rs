@@ -58,6 +58,8 @@ impl Catalog {
             schedule,
             time_limit,
             beyond_assumptions,
+            // An invariant would end the run before clients see what they saw in the real one.
+            no_invariants: true,
             ..TestPlan::default()
         };
         crate::test::resolve(self, &plan).ok()?;

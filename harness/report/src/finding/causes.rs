@@ -111,7 +111,7 @@ impl<'a> Explanation<'a> {
         let (then, now) = (self.leader_at(fault.start_ns)?, self.leader_at(self.end_ns)?);
         (then != now).then(|| {
             format!(
-                " After that the leadership passed {}to {}.",
+                " Since that fault began, the leadership had passed {}to {}.",
                 if then.0 == now.0 { "back " } else { "" },
                 now.0
             )

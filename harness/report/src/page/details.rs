@@ -101,7 +101,7 @@ fn text(name: &str, value: &Value) -> Option<String> {
         Value::String(text) => Some(format::shorten(text, 120)),
         Value::Bool(yes) => Some(if *yes { "yes" } else { "no" }.to_owned()),
         Value::Array(gaps) if name == "gaps" => Some(format::count(gaps.len() as u64)),
-        Value::Object(members) if are_counts(members) => {
+        Value::Object(members) if are_counts(members) && !name.ends_with("_ns") => {
             let member = |(name, count): (&String, &Value)| format!("{} {count}", name.replace('_', " "));
             let all: Vec<String> = members.iter().map(member).collect();
             Some(format::shorten(&all.join(", "), 120))

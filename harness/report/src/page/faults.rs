@@ -31,7 +31,9 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
             } @else {
                 (scrolling(&table))
             }
-            @if let Some(heal) = loaded.info.as_ref().and_then(|info| info.heal.as_ref()) { (healing(heal)) }
+            @if let Some(heal) = loaded.info.as_ref().and_then(|info| info.heal.as_ref()) {
+                @if !loaded.windows.is_empty() || !heal.problems.is_empty() { (healing(heal)) }
+            }
         }
     }
 }
