@@ -69,6 +69,9 @@ impl Checker for CommittedOffsets {
             let keys =
                 listing.input.as_array().into_iter().flatten().filter_map(|key| logs.get(key.as_str()?));
             asked += keys.filter(|log| log.acknowledged.is_some_and(|at| at < listing.invoke_index)).count();
+            for key in listing.input.as_array().into_iter().flatten().filter_map(Value::as_str) {
+                listed.entry(key.to_owned()).or_default().note(listing, 0);
+            }
             for (key, offset) in offsets(&listing.output) {
                 let Some(log) = logs.get(&key) else { continue };
                 listed.entry(key.clone()).or_default().note(listing, offset);

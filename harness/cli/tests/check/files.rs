@@ -330,6 +330,8 @@ fn an_unused_field_that_has_the_values_is_refused() {
     expect(stale, "", 254, "use --map value=payload");
     expect(stale, "--map value=payload", 1, "overwritten");
     let correct = "client,op,value,got,start,end\n1,write,1,,1,2\n2,read,,1,3,4\n";
+    let returned = r#"[{"op":"write","arg":1,"t0":1,"t1":2,"success":true},{"op":"read","ret":1,"t0":3,"t1":4,"success":true}]"#;
+    expect(returned, "--map call=t0,return=t1", 254, "use --map output=ret");
     expect(&correct.replace("got", "answered_with"), "", 254, "use --map output=answered_with");
 }
 

@@ -203,11 +203,11 @@ impl<'a> Columns<'a> {
     fn has_the_values(&self, column: &Column) -> bool {
         let Ignored { count, hashes, operations, has_others, .. } = &column.ignored;
         let repeats = column.varies() && (hashes.len() as u64) < *count && !has_others;
-        column.suggests == Suggests::Nothing
+        matches!(column.suggests, Suggests::Nothing | Suggests::Code)
             && column.used_as.is_none()
             && !operations.is_empty()
             && !operations.iter().any(|f| self.with_values.contains(f))
-            && (repeats || !self.with_values.is_empty())
+            && (!self.with_values.is_empty() || repeats && column.suggests == Suggests::Nothing)
     }
 
     /// The settings that name no field of the file, or one that is not used as they say.
