@@ -87,7 +87,11 @@ fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> Option<C
             let by_operations = || evidence.explain_most(&unanswered(finding, window, evidence));
             let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
             // The requests of the probe are not in the history.
-            let by_retries = || evidence.are_slow(&finding.facts.nodes).then_some(Cause::ShortTimeout);
+            let by_retries = || {
+                let has_no_proof =
+                    finding.valid == Verdict::Unknown || unanswered(finding, window, evidence).is_empty();
+                (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
+            };
             let stall = (is_in_probe || evidence.stalled_much(window)).then_some(Cause::Stall);
             stall.or_else(by_operations).or_else(by_retries)
         }
