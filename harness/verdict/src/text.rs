@@ -19,15 +19,13 @@ pub fn value(value: &Value) -> String {
     }
 }
 
-/// The text with `…` in place of each long row of dashes. Workloads append them to values, to reach a given size.
+/// The text without the rows of dashes at the ends of its values. Workloads append them, to reach a given size.
 pub fn unpadded(text: &str) -> String {
-    const PADDING: &str = "--------";
-    let (mut shown, mut rest) = (String::new(), text);
-    while let Some((before, after)) = rest.split_once(PADDING) {
-        shown.extend([before, "…"]);
-        rest = after.trim_start_matches(['-', '…']);
-    }
-    shown + rest
+    let parts = text.split('"').map(|part| match part.trim_end_matches(['-', '…']) {
+        rest if !rest.is_empty() && part[rest.len()..].starts_with("-----") => rest,
+        _ => part,
+    });
+    parts.collect::<Vec<_>>().join("\"")
 }
 
 /// Who performed an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
@@ -172,7 +170,7 @@ mod tests {
 
     #[test]
     fn values_are_shown_without_their_padding() {
-        assert_eq!(value(&format!("v7{}", "-".repeat(500)).into()), "\"v7…\"");
+        assert_eq!(value(&format!("v7{}", "-".repeat(500)).into()), "\"v7\"");
         assert_eq!([value(&"a--b".into()), value(&Value::Null)], ["\"a--b\"", "nil"]);
     }
 

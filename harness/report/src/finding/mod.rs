@@ -12,7 +12,7 @@ pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::NodeId;
 use ordalia_transactions::Isolation;
 use ordalia_verdict::{Failure, Finding, Interval, Judgement, Verdict};
@@ -53,8 +53,12 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let keys = loaded.visualization.iter().flat_map(|shown| &shown.keys);
     let key = keys.filter(|key| is_unexplained && key.key == finding.facts.key);
     let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.operations.get(*at));
+    // Without a minimal history, the last operation that could be linearized has made the state.
+    let violation =
+        violation::Violation::of(loaded).filter(|_| is_unexplained && loaded.visualization.is_none());
+    let last = violation.and_then(|found| found.order.into_iter().rfind(|one| one.outcome == Outcome::Ok));
     let mut seen = BTreeSet::new();
-    let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal);
+    let all = cited.filter_map(|index| loaded.operation(*index)).chain(minimal).chain(last);
     let mut core: Vec<_> = all.filter(|one| seen.insert(one.invoke_index)).take(MOST_OPERATIONS).collect();
     core.sort_by_key(|one| one.invoke_index);
     core
