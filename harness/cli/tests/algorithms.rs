@@ -60,7 +60,11 @@ fn the_failures_in_the_documents_happen() {
     assert!(examples.len() >= 8);
     for (command, sentence) in examples {
         let output = run(&format!("sim {command}"), 1);
-        assert!(output.contains(sentence), "{command}: expected {sentence:?} in {output}");
+        // The story of a finding begins with a capital.
+        assert!(
+            output.to_lowercase().contains(&sentence.to_lowercase()),
+            "{command}: expected {sentence:?} in {output}"
+        );
     }
 }
 
