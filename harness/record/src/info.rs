@@ -225,3 +225,19 @@ impl RunInfo {
         self.check_memory_bytes = Some(budget.memory_bytes);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_findings_of_an_earlier_version_keep_their_time_and_sentence() {
+        let mut stored = json!(RunInfo::default());
+        stored["findings"] =
+            json!([{"property": "vote-rule", "kind": "broken", "time": 7, "reason": "n1 voted twice"}]);
+        let [finding] = &RunInfo::deserialize(stored).unwrap().findings[..] else { panic!("one finding") };
+        assert_eq!((finding.time_ns(), finding.to_string()), (Some(7), "n1 voted twice".to_owned()));
+    }
+}

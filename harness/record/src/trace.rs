@@ -92,6 +92,9 @@ pub enum Happened {
         event: String,
         /// Details.
         detail: String,
+        /// The term of the node at that time, if it has terms. Earlier versions did not record it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        term: Option<u64>,
     },
     /// The node added an event to the history.
     #[serde(alias = "acted")]

@@ -79,7 +79,9 @@ impl Explanation<'_> {
     /// What a simulated node traced until then.
     fn traced_log(&self, node: NodeId, at: u64) -> Vec<String> {
         self.traced(at, LINES, |what| match what {
-            Happened::Traced { node: by, event, detail } if *by == node => Some(format!("{event}: {detail}")),
+            Happened::Traced { node: by, event, detail, .. } if *by == node => {
+                Some(format!("{event}: {detail}"))
+            }
             Happened::Down { node: by, why } if *by == node => Some(format!("down: {why}")),
             _ => None,
         })

@@ -107,6 +107,8 @@ pub(super) struct Event {
     pub at: i64,
     pub mark: Mark,
     pub text: String,
+    /// The new role of the node with its term, if it traced `become-ROLE`.
+    pub became: Option<(String, Option<u64>)>,
 }
 
 /// How a message ended.
@@ -246,8 +248,11 @@ impl Builder {
             Happened::Resumed { node } => self.alone(*node, at, Mark::Resumed, ""),
             Happened::Timer { node, timer } => self.alone(*node, at, Mark::Timer, timer),
             Happened::Synced { node } => self.alone(*node, at, Mark::Synced, ""),
-            Happened::Traced { node, event, detail } => {
+            Happened::Traced { node, event, detail, term } => {
                 self.alone(*node, at, Mark::Traced, format!("{event} {detail}").trim_end());
+                if let Some(last) = self.diagram.events.last_mut() {
+                    last.became = event.strip_prefix("become-").map(|role| (role.to_owned(), *term));
+                }
             }
             Happened::NodeEvent { node, text, .. } => self.alone(*node, at, Mark::Traced, text),
             Happened::HttpCall { node, url, .. } => {
@@ -275,7 +280,7 @@ impl Builder {
         receives: Option<Signal>,
     ) -> usize {
         let lane = self.diagram.lanes.node(node);
-        self.note(Event { at, mark, text: text.to_owned() }, Step { lane, sends, receives })
+        self.note(Event { at, mark, text: text.to_owned(), became: None }, Step { lane, sends, receives })
     }
 
     fn alone(&mut self, node: NodeId, at: i64, mark: Mark, text: &str) {
@@ -323,7 +328,7 @@ impl Builder {
     fn invoked(&mut self, at: i64, node: NodeId, thread: usize, number: u64, text: &str) {
         let (node, client) = (self.diagram.lanes.node(node), self.diagram.lanes.thread(thread));
         let step = Step { lane: client, sends: Some(Signal::Request(number)), receives: None };
-        let invoked = self.note(Event { at, mark: Mark::Invoked, text: text.to_owned() }, step);
+        let invoked = self.note(Event { at, mark: Mark::Invoked, text: text.to_owned(), became: None }, step);
         self.calls.insert(number, self.diagram.calls.len());
         let text = text.to_owned();
         self.diagram.calls.push(Call { node, client, thread, start: at, invoked, text, ..Call::default() });
@@ -332,7 +337,8 @@ impl Builder {
     fn completed(&mut self, at: i64, thread: usize, number: u64, text: &str, replied: bool) {
         let lane = self.diagram.lanes.thread(thread);
         let step = Step { lane, sends: None, receives: replied.then_some(Signal::Reply(number)) };
-        let completed = self.note(Event { at, mark: Mark::Completed, text: text.to_owned() }, step);
+        let completed =
+            self.note(Event { at, mark: Mark::Completed, text: text.to_owned(), became: None }, step);
         if let Some(call) = self.call(number) {
             (call.end, call.completed) = (Some(at), Some(completed));
             text.clone_into(&mut call.result);

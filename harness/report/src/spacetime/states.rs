@@ -1,6 +1,6 @@
 //! The states of nodes: when each was up, down or paused, with its role and term.
 
-use super::diagram::{Diagram, Mark};
+use super::diagram::{Diagram, Event, Mark};
 
 /// Whether a node ran.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -38,7 +38,7 @@ pub(super) fn node_states(diagram: &Diagram) -> Vec<Span> {
     let mut spans = Vec::new();
     for (event, step) in diagram.events.iter().zip(&diagram.steps) {
         let Some(span) = current.get_mut(step.lane) else { continue };
-        let next = after(span, event.mark, &event.text);
+        let next = after(span, event);
         if (next.condition, &next.role, next.term) != (span.condition, &span.role, span.term) {
             let completed = std::mem::replace(span, Span { start: event.at, ..next });
             spans.push(Span { end: event.at, ..completed });
@@ -51,8 +51,8 @@ pub(super) fn node_states(diagram: &Diagram) -> Vec<Span> {
 }
 
 /// The state after an event.
-fn after(span: &Span, mark: Mark, text: &str) -> Span {
-    let mut next = span.clone();
+fn after(span: &Span, event: &Event) -> Span {
+    let (mut next, mark) = (span.clone(), event.mark);
     match mark {
         Mark::Up | Mark::Down => {
             next.condition = if mark == Mark::Up { Condition::Up } else { Condition::Down };
@@ -61,21 +61,14 @@ fn after(span: &Span, mark: Mark, text: &str) -> Span {
         Mark::Paused => next.condition = Condition::Paused,
         Mark::Resumed => next.condition = Condition::Up,
         Mark::Traced => {
-            if let Some(role) = text.split(' ').next().and_then(|event| event.strip_prefix("become-")) {
+            if let Some((role, term)) = &event.became {
                 role.clone_into(&mut next.role);
-                next.term = term(text).or(span.term);
+                next.term = term.or(span.term);
             }
         }
         _ => {}
     }
     next
-}
-
-/// The number after the word `term`.
-fn term(text: &str) -> Option<u64> {
-    let mut words = text.split([' ', ',', ':', ';']).filter(|word| !word.is_empty());
-    words.find(|word| *word == "term")?;
-    words.next()?.parse().ok()
 }
 
 #[cfg(test)]
@@ -86,16 +79,16 @@ mod tests {
 
     #[test]
     fn spans_follow_conditions_roles_and_terms() {
-        let traced = |at: u64, event: &str, detail: &str| json!({"at": at, "what": "traced", "node": "n1", "event": event, "detail": detail});
+        let traced = |at: u64, event: &str, term: u64| json!({"at": at, "what": "traced", "node": "n1", "event": event, "detail": "term 99", "term": term});
         let trace: Vec<TraceEvent> = serde_json::from_value(json!([
             {"at": 0, "what": "up", "node": "n2"},
             {"at": 10, "what": "up", "node": "n1"},
-            traced(20, "become-candidate", "term 3"),
-            traced(30, "become-leader", "term 3 from index 7"),
-            traced(35, "append", "4 opens term 9"),
+            traced(20, "become-candidate", 3),
+            traced(30, "become-leader", 3),
+            traced(35, "append", 9),
             {"at": 40, "what": "paused", "node": "n1"},
             {"at": 50, "what": "resumed", "node": "n1"},
-            traced(60, "become-follower", "of n2, term 4"),
+            traced(60, "become-follower", 4),
             {"at": 70, "what": "down", "node": "n1", "why": "killed"},
             {"at": 90, "what": "timer", "node": "n2", "timer": "Election"},
         ]))

@@ -191,7 +191,11 @@ impl<N: Node> World<'_, N> {
 
     fn trace(&mut self, node: NodeId, event: &'static str, detail: String) {
         self.cover(Some((node, event)));
-        self.tracer.note(self.now_ns, || Happened::Traced { node, event: event.to_owned(), detail });
+        let running = self.nodes[node.index()].running();
+        self.tracer.note(self.now_ns, || {
+            let term = running.and_then(|running| running.node.status().term);
+            Happened::Traced { node, event: event.to_owned(), detail, term }
+        });
         if self.nemesis.may_strike_in_step() {
             self.fire_trigger(node, event);
         }

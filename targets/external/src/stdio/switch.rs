@@ -254,6 +254,7 @@ impl Switch {
                 self.traffic.with_services += 2;
                 let mut answer = self.services.answer(dest, node, body, &mut self.rng);
                 self.trace.add(|| Happened::Traced {
+                    term: None,
                     node,
                     event: dest.to_owned(),
                     detail: format!("{} → {}", summary(body), summary(&answer)),

@@ -38,6 +38,7 @@ impl Trace {
         self.events += 1;
         let is_full = self.events == MOST_EVENTS;
         let last = || Happened::Traced {
+            term: None,
             node: NodeId::new(1),
             event: "trace-full".to_owned(),
             detail: "later events are left out".to_owned(),
