@@ -6,6 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::expect;
@@ -53,6 +54,26 @@ impl Home {
         (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
     }
 
+    /// Expects an invalid run with this reason. Real processes may miss a race, so it is searched for.
+    fn find(&self, args: &str, reason: &str) {
+        let mut runs = (1..=5).map(|seed| self.run(&format!("{args} --seed {seed}")));
+        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all five runs are valid");
+        assert!(status == 1 && said.contains(reason), "{said}");
+    }
+
+    /// The records of a file of the latest run.
+    fn records(&self, file: &str) -> Vec<Value> {
+        let text = fs::read_to_string(self.folder.path().join("results/latest").join(file)).unwrap();
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    }
+
+    /// Whether the minimal failing history of the latest run has a read at the leader.
+    fn needs_a_read_at_the_leader(&self) -> bool {
+        let samples = self.records("status.jsonl");
+        let leader = &samples.iter().find(|sample| sample["status"]["role"] == "leader").unwrap()["node"];
+        self.records("minimal.jsonl").iter().any(|event| event["f"] == "read" && event["node"] == *leader)
+    }
+
     fn faults(&self) -> String {
         fs::read_to_string(self.folder.path().join("results/latest/faults.jsonl")).unwrap_or_default()
     }
@@ -71,10 +92,8 @@ impl Home {
 /// With the first option the system is invalid, and with the second one valid.
 fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     let Some(home) = Home::with(system) else { return };
-    // Real processes may miss a race, so it is searched for. The safe setting gets no second try.
-    let mut runs = (1..=5).map(|seed| home.run(&format!("run {system} {weak} {test} --seed {seed}")));
-    let (status, said) = runs.find(|(status, _)| *status != 0).expect("all five runs are valid");
-    assert!(status == 1 && said.contains(reason), "{said}");
+    home.find(&format!("run {system} {weak} {test}"), reason);
+    // The safe setting gets no second try.
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
     assert_eq!(status, 0, "{said}");
     let faults = home.faults();
@@ -92,10 +111,14 @@ fn serializable_reads_of_etcd_are_stale() {
     finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
 }
 
+/// The leader's own reads can be stale despite a sync; `targets/external/README.md` has that finding.
 #[test]
-fn reads_of_zookeeper_need_a_sync() {
-    let test = "-w plain-register --faults none -t 4s -r max --keys 1";
-    finding("zookeeper", ["--reads local", "--reads sync"], test, "linearizable (invalid)");
+fn reads_at_followers_of_zookeeper_need_a_sync() {
+    let Some(home) = Home::with("zookeeper") else { return };
+    let test = "run zookeeper -w plain-register --faults none -t 4s -r max --keys 1";
+    home.find(&format!("{test} --reads local"), "linearizable (invalid)");
+    let (status, said) = home.run(&format!("{test} --reads sync --seed 1"));
+    assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
 }
 
 #[test]
