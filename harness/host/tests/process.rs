@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+#[path = "integration/ledger/mod.rs"]
 mod ledger;
 
 use std::collections::BTreeMap;

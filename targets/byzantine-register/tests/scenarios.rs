@@ -1,4 +1,4 @@
-//! Golden scenarios. The planted bugs and the claims are tested through the program, in `harness/cli/tests/algorithms.rs`.
+//! Golden scenarios. The planted bugs and the claims are tested through the program, in `harness/cli/tests/integration/algorithms.rs`.
 
 use ordalia_sim::testing::{Plain, play};
 

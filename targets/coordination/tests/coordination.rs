@@ -7,6 +7,7 @@ mod agents;
 mod hostile;
 mod network;
 mod planted;
+mod recipes;
 mod regressions;
 mod scenarios;
 mod sessions;

@@ -234,7 +234,7 @@ fn a_history_without_measuring_has_no_rounds() {
 }
 
 #[test]
-#[ignore = "writes plots to look at: ROUNDS_OUT=folder cargo test -p ordalia-sections --test rounds -- --ignored"]
+#[ignore = "writes plots to look at: ROUNDS_OUT=folder cargo test -p ordalia-sections rounds -- --ignored"]
 fn plots_to_look_at() {
     let Some(out) = std::env::var_os("ROUNDS_OUT").map(std::path::PathBuf::from) else { return };
     for (name, events, verdict) in [

@@ -12,7 +12,7 @@ use ordalia_node::Key;
 use super::*;
 use crate::storage::Folder;
 
-#[path = "../../tests/ledger/mod.rs"]
+#[path = "../../tests/integration/ledger/mod.rs"]
 mod ledger;
 use ledger::{Ledger, Request, Update};
 

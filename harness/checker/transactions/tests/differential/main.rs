@@ -1,7 +1,7 @@
 //! The checker against the definitions of all levels. The long versions:
 //!
 //! ```sh
-//! cargo test --release -p ordalia-transactions --test differential -- --ignored --nocapture
+//! cargo test --release -p ordalia-transactions differential -- --ignored --nocapture
 //! ```
 
 #![allow(clippy::unwrap_used)]

@@ -1,0 +1,19 @@
+//! The integration tests of this crate. They are one program, so that the crate is linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod barrier;
+mod budget;
+mod collections;
+mod differential;
+mod golden;
+mod histories;
+mod locks;
+mod oracle;
+mod proof;
+mod properties;
+mod reachable;
+mod settings;
+mod support;
+mod versions;
+mod zones;

@@ -1,0 +1,247 @@
+//! `ordalia campaign`.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Output, Stdio};
+use std::time::Duration;
+
+use crate::support::{assert_same_verdict_again, json, ordalia, ordalia_with, results, status, stderr_of};
+
+/// Writes the file of a campaign.
+fn file(folder: &Path, text: &str) -> PathBuf {
+    let path = folder.join("trial.toml");
+    fs::write(&path, text).unwrap();
+    path
+}
+
+fn campaign(results: &Path, file: &Path, more: &[&str]) -> Output {
+    let args = ["campaign", file.to_str().unwrap(), "--plain", "--results", results.to_str().unwrap()];
+    ordalia_with(&[&args, more].concat())
+}
+
+/// The number of lines of this kind in the journal, for each job.
+fn lines(campaign: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
+    let mut count = BTreeMap::new();
+    for line in fs::read_to_string(campaign.join("journal.jsonl")).unwrap().lines() {
+        let line: serde_json::Value = serde_json::from_str(line).unwrap();
+        if line["line"] == kind {
+            let id = (line["cell"].as_str().unwrap().to_owned(), line["seed"].as_u64().unwrap());
+            *count.entry(id).or_default() += 1;
+        }
+    }
+    count
+}
+
+fn newest(results: &Path) -> PathBuf {
+    fs::canonicalize(results.join("campaigns/trial/latest")).unwrap()
+}
+
+#[test]
+fn a_campaign_has_the_worst_verdict_and_its_page_links_to_the_findings() {
+    let folder = results();
+    let file = file(
+        folder.path(),
+        r#"
+[defaults]
+nodes = 3
+faults = "partition"
+seeds = [1, 3]
+[matrix]
+target = ["raft-kv", "raft-kv --bug ack-before-commit"]
+time-limit = "4s"
+[[include]]
+mode = "real"
+target = "raft-kv"
+faults = "none"
+time-limit = "1s"
+seeds = [5]
+"#,
+    );
+    let output = campaign(folder.path(), &file, &["--json"]);
+    assert_eq!(status(&output), 1, "{}", stderr_of(&output));
+    let newest = newest(folder.path());
+    let summary = json(&newest.join("summary.json"));
+    assert_eq!(serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap(), summary);
+    assert_eq!((&summary["verdict"], &summary["finished"]), (&false.into(), &true.into()));
+    assert_eq!((&summary["totals"]["done"], &summary["cells"][0]["valid"]), (&5.into(), &2.into()));
+    let finding = &summary["cells"][1]["findings"][0];
+    assert_eq!(finding["checker"], "commit-rule", "{finding:#}");
+    let run = folder.path().join(finding["first"]["folder"].as_str().unwrap());
+    for kept in ["history.jsonl.zst", "trace.jsonl.zst", "report/index.html", "verdict.json"] {
+        assert!(run.join(kept).is_file(), "{kept}");
+    }
+    assert!(!run.join("history.jsonl").exists());
+    let page = fs::read_to_string(newest.join("index.html")).unwrap();
+    let link = format!("../../../{}/report/index.html", finding["first"]["folder"].as_str().unwrap());
+    assert!(page.contains(&link) && newest.join(link).is_file());
+    let repeat = finding["first"]["repeat"].as_str().unwrap();
+    let words: Vec<&str> =
+        repeat.split(' ').skip(1).chain(["--results", folder.path().to_str().unwrap()]).collect();
+    assert_eq!(status(&ordalia_with(&words)), 1, "{repeat}");
+    // Compressed runs are checked like others.
+    assert_same_verdict_again(&run);
+    assert_same_verdict_again(&folder.path().join(summary["runs"][4]["folder"].as_str().unwrap()));
+    // The invariant was violated before clients saw an effect, and perhaps before there were any.
+    assert_ne!(status(&ordalia_with(&["check", run.join("history.jsonl").to_str().unwrap()])), 1);
+    assert_eq!(summary["runs"][4]["cell"], "real raft-kv · register · none · n3 · t1s", "{summary:#}");
+    assert!(summary["runs"][4]["figures"]["ok"].as_u64().unwrap() > 0);
+}
+
+#[test]
+fn a_killed_campaign_is_resumed() {
+    let folder = results();
+    let text = "[matrix]\ntarget = \"raft-kv\"\nnodes = [3, 5]\ntime-limit = \"2s\"\nfaults = \"none\"\nrate = 200\nseeds = \"0..12\"\n";
+    let file = file(folder.path(), text);
+    let args = ["campaign", file.to_str().unwrap(), "--plain", "-j", "2", "--results"];
+    let mut killed = ordalia().args(args).arg(folder.path()).stderr(Stdio::piped()).spawn().unwrap();
+    // The folder is printed before the first job.
+    let mut lines_of_stderr = BufReader::new(killed.stderr.take().unwrap()).lines();
+    assert!(lines_of_stderr.next().unwrap().unwrap().contains("24 runs in 2 cells"));
+    let newest = newest(folder.path());
+    let journal = newest.join("journal.jsonl");
+    let written = || fs::read_to_string(&journal).unwrap_or_default().lines().count();
+    while written() < 20 {
+        assert!(killed.try_wait().unwrap().is_none(), "it ended before it could be killed");
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    killed.kill().unwrap();
+    killed.wait().unwrap();
+    let before = lines(&newest, "done");
+    assert!(!before.is_empty() && before.len() < 24, "{before:?}");
+    let output = campaign(folder.path(), &file, &[]);
+    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
+    assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
+    let done = lines(&newest, "done");
+    assert_eq!((done.len(), done.values().max()), (24, Some(&1)), "lost or repeated: {done:?}");
+    let (begun, abandoned) = (lines(&newest, "begun"), lines(&newest, "abandoned"));
+    for (job, times) in begun {
+        assert_eq!(times, 1 + abandoned.get(&job).copied().unwrap_or(0), "{job:?}");
+    }
+    assert_eq!(json(&newest.join("summary.json"))["totals"]["valid"], 24);
+    // A finished campaign is not resumed.
+    let output = campaign(folder.path(), &file, &["--stop-early", "invalid"]);
+    assert!(!stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
+}
+
+#[test]
+fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
+    let folder = results();
+    let text = "[matrix]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 7\n";
+    let file = file(folder.path(), text);
+    let args = ["campaign", file.to_str().unwrap(), "--plain", "--results"];
+    let mut killed = ordalia().args(args).arg(folder.path()).stderr(Stdio::null()).spawn().unwrap();
+    let journal = folder.path().join("campaigns/trial/latest/journal.jsonl");
+    let recording = || fs::read_to_string(&journal).unwrap_or_default().contains("recording");
+    while !(recording() && folder.path().join("latest/run.json").is_file()) {
+        assert!(killed.try_wait().unwrap().is_none(), "it ended before it could be killed");
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    killed.kill().unwrap();
+    killed.wait().unwrap();
+    let output = campaign(folder.path(), &file, &[]);
+    assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
+    let newest = newest(folder.path());
+    let journal: Vec<serde_json::Value> = fs::read_to_string(newest.join("journal.jsonl"))
+        .unwrap()
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect();
+    let kinds: Vec<&str> = journal.iter().map(|line| line["line"].as_str().unwrap()).collect();
+    assert_eq!(kinds, ["begun", "recording", "abandoned", "begun", "recording", "done"]);
+    let (left, whole) = (journal[2]["folder"].as_str().unwrap(), journal[4]["folder"].as_str().unwrap());
+    assert_ne!(left, whole);
+    let info = json(&folder.path().join(left).join("run.json"));
+    assert_eq!(info["ended_early"], "its campaign was killed");
+    assert!(folder.path().join(whole).join("history.jsonl.zst").is_file());
+}
+
+#[test]
+fn a_journal_cannot_name_a_folder_outside_of_the_results() {
+    let folder = results();
+    let (results, victim) = (folder.path().join("results"), folder.path().join("victim"));
+    let text =
+        "[matrix]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 1\n";
+    let file = file(folder.path(), text);
+    campaign(&results, &file, &[]);
+    let newest = newest(&results);
+    // Without its summary the campaign is resumed, and marks the runs that were under way.
+    fs::remove_file(newest.join("summary.json")).unwrap();
+    let line = "{\"line\":\"recording\",\"cell\":\"c\",\"seed\":1,\"folder\":\"../victim\"}\n";
+    let journal = fs::read_to_string(newest.join("journal.jsonl")).unwrap() + line;
+    fs::write(newest.join("journal.jsonl"), journal).unwrap();
+    fs::create_dir(&victim).unwrap();
+    let info = r#"{"version":"0","binary":"0","command":"","started":"","target":{"name":"t"},"workload":"w","seed":1,
+        "nodes":3,"concurrency":1,"time_limit_ms":1,"client_timeout_ms":1,"faults":[],"fault_interval_ms":1,"proxied":true}"#;
+    fs::write(victim.join("run.json"), info).unwrap();
+    let output = campaign(&results, &file, &[]);
+    assert_eq!(status(&output), 255, "{}", stderr_of(&output));
+    assert!(stderr_of(&output).contains("expected a folder in"), "{}", stderr_of(&output));
+    assert_eq!(fs::read_to_string(victim.join("run.json")).unwrap(), info);
+}
+
+/// It checks all tests of the file, but no run begins after the budget.
+#[test]
+fn the_campaign_of_planted_bugs_is_possible() {
+    let folder = results();
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../campaigns/planted-bugs.toml");
+    let output = campaign(folder.path(), Path::new(file), &["--budget", "1ms"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(text.contains("of 14 planted bugs found"), "{text}{}", stderr_of(&output));
+}
+
+#[test]
+fn errors_in_the_file_are_reported_with_line_and_suggestion() {
+    let folder = results();
+    let refused = |text: &str, words: &[&str]| {
+        let output = campaign(folder.path(), &file(folder.path(), text), &[]);
+        assert_eq!(status(&output), 254, "{text}: {}", stderr_of(&output));
+        for word in words {
+            let stderr = stderr_of(&output);
+            assert!(stderr.contains(word), "{text}: expected {word:?} in: {stderr}");
+        }
+    };
+    let good = "[matrix]\nseeds = \"0..2\"\n";
+    refused("[matirx]\n", &["trial.toml:1", "unknown key \"matirx\"", "did you mean \"matrix\"?"]);
+    refused(&format!("{good}target = \"raftkv\""), &["trial.toml:3", "did you mean \"raft-kv\"?"]);
+    refused(&format!("{good}target = \"raft-kv --reads laese\""), &["did you mean \"lease\"?"]);
+    refused(&format!("{good}target = \"raft-kv\"\nfaults = \"kil\""), &["toml:4", "did you mean \"kill\"?"]);
+    refused(&format!("{good}target = \"raft-kv\"\nworkload = \"rounds\""), &["toml:4", "unknown workload"]);
+    refused(&format!("{good}target = \"raft-kv\"\ntime-limit = \"10\""), &["toml:4", "expected a duration"]);
+    refused(&format!("{good}target = \"raft-kv\"\nnodes = 0"), &["toml:4", "from 1 to 1000"]);
+    refused(&format!("{good}target = \"raft-kv\"\nseed = 1"), &["toml:4", "did you mean \"seeds\"?"]);
+    let versions = format!("{good}target = \"raft-kv\"\nworkload = \"versions\"");
+    refused(&versions, &["toml:4", "raft-kv does not support"]);
+    let simulated = format!("{good}target = \"zookeeper\"");
+    refused(&simulated, &["toml:3", "only runs as real processes"]);
+    let unsupported = format!("{good}target = \"raft-kv\"\nmode = \"real\"\nfaults = \"clock\"");
+    refused(&unsupported, &["toml:5", "clock faults are not supported"]);
+    let impossible =
+        format!("{good}target = \"raft-kv\"\nmode = \"real\"\nnodes = 1\nfaults = \"partition\"");
+    refused(&impossible, &["toml:3", "no fault of \"partition\" is possible with 1 node"]);
+    refused("", &["toml:1", "the matrix is empty"]);
+    refused(&format!("{good}target = []"), &["toml:3", "the matrix is empty"]);
+    refused("[matrix]\nseeds = \"5..5\"\ntarget = \"raft-kv\"", &["toml:2", "is empty"]);
+    refused("[matrix\n", &["toml:1", "expected TOML"]);
+    assert!(!folder.path().join("campaigns").exists(), "a campaign was started");
+    let missing = ordalia_with(&["campaign", "/no/such.toml"]);
+    assert_eq!(status(&missing), 254);
+    let wrong = ordalia_with(&["campaign", "x.toml", "--stop-early", "invald"]);
+    assert!(status(&wrong) == 254 && stderr_of(&wrong).contains("did you mean"), "{}", stderr_of(&wrong));
+}
+
+#[test]
+fn a_campaign_that_demands_all_places_is_unknown_without_them() {
+    let folder = results();
+    let matrix =
+        "[[include]]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = [1]\n";
+    let with = |head: &str| {
+        campaign(folder.path(), &file(folder.path(), &format!("{head}\n{matrix}")), &["--fresh"])
+    };
+    assert_eq!(with("").status.code(), Some(0));
+    assert_eq!(with("demand-points = true").status.code(), Some(2));
+    let summary = fs::read_to_string(newest(folder.path()).join("summary.json")).unwrap();
+    assert!(summary.contains("raft-kv: a follower truncated a conflict"), "{summary}");
+    assert_eq!(with("demand-points = 1").status.code(), Some(254));
+}

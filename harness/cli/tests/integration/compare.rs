@@ -1,0 +1,215 @@
+//! `ordalia compare`.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::support::{json as read, ordalia_with, results, status, stderr_of};
+use serde_json::{Value, json};
+
+/// Compares with these arguments, and expects status 254 and these words in the error message.
+fn refused(args: &[&str], words: &[&str]) {
+    let output = ordalia_with(&[&["compare"], args].concat());
+    let stderr = stderr_of(&output);
+    assert_eq!(status(&output), 254, "{args:?}: {stderr}");
+    for word in words {
+        assert!(stderr.contains(word), "{args:?}: expected {word:?} in: {stderr}");
+    }
+}
+
+#[test]
+fn wrong_sides_are_reported_before_the_first_run() {
+    refused(&[], &["SIDES"]);
+    refused(&["raft-kv"], &["at least two sides", "only \"raft-kv\""]);
+    refused(&["raft-kv", "raft"], &["side \"raft\"", "unknown target", "raft-kv"]);
+    refused(
+        &["raft-kv", "raft-kv --reeds lease"],
+        &["side \"raft-kv --reeds lease\"", "reeds", "did you mean \"reads\"?"],
+    );
+    refused(&["raft-kv", "raft-kv --reads dirty"], &["dirty", "read-index, lease, local"]);
+    refused(&["raft-kv", "raft-kv --bug typo"], &["unknown bug of raft-kv \"typo\""]);
+    refused(&["raft-kv", "raft-kv 'open"], &["a quote is not closed"]);
+    refused(&["raft-kv", " raft-kv "], &["is given twice"]);
+    refused(&["raft-kv", "raft-kv --executable /no/such"], &["/no/such", "no such file"]);
+    refused(&["raft-kv", "zookeeper", "--sim"], &["side \"zookeeper\"", "only runs as real processes"]);
+    refused(&["raft-kv", "raft-kv --bug stale-lease", "--seeds", "5..5"], &["did you mean 5..6?"]);
+    refused(&["raft-kv", "--runs", "x"], &["--runs"]);
+}
+
+#[test]
+fn sides_without_a_common_fault_or_workload_are_an_error() {
+    let lease = ["raft-kv", "raft-kv --reads lease", "--sim"];
+    refused(
+        &[&lease[..], &["--faults", "clock"]].concat(),
+        &[
+            "no fault is supported by all sides",
+            "clock (violates the assumptions of raft-kv --reads lease",
+            "kill",
+        ],
+    );
+    refused(
+        &["coordination", "raft-kv", "--sim"],
+        &["raft-kv does not support get requests, which versions requires"],
+    );
+}
+
+#[test]
+fn the_error_for_an_unknown_fault_lists_the_known_ones() {
+    refused(&["raft-kv", "raft-kv --reads local", "--faults", "kill,fire"], &["fire", "partition"]);
+}
+
+/// Stores a run with two operations and these faults.
+fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf {
+    let folder = parent.join(name);
+    fs::create_dir_all(&folder).unwrap();
+    let mut info = json!({"version": "0", "binary": "0", "command": format!("ordalia run {name}"),
+        "started": "2026-01-02T03:04:05Z", "target": {"name": name}, "workload": "register", "seed": 1, "nodes": 3,
+        "concurrency": 1, "time_limit_ms": 10, "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 1,
+        "proxied": false, "heal": {"took_ms": 0}});
+    for (key, value) in settings.as_object().unwrap() {
+        info[key] = value.clone();
+    }
+    let event = |index: u64, kind: &str| json!({"index": index, "time": index * 1000, "process": 0, "type": kind, "f": "write", "key": "k", "value": 1});
+    fs::write(folder.join("history.jsonl"), format!("{}\n{}\n", event(0, "invoke"), event(1, "ok"))).unwrap();
+    fs::write(folder.join("run.json"), info.to_string()).unwrap();
+    let schedule = json!({"version": 1, "nodes": info["nodes"], "faults": faults});
+    fs::write(folder.join("schedule.json"), schedule.to_string()).unwrap();
+    fs::write(folder.join("verdict.json"), r#"{"valid":true,"checkers":{}}"#).unwrap();
+    folder
+}
+
+fn kill(at_ms: u64) -> Value {
+    json!([{"id": 0, "at_ms": at_ms, "for_ms": 10, "kind": "kill", "targets": {"nodes": ["n1"]}}])
+}
+
+#[test]
+fn the_error_says_why_stored_runs_cannot_be_compared() {
+    let results = results();
+    let folder = results.path().to_str().unwrap();
+    let make = |name: &str, settings: &Value, faults: &Value| {
+        store(results.path(), name, settings, faults).to_str().unwrap().to_owned()
+    };
+    let first = make("a", &json!({}), &kill(5));
+    let of = |runs: &[&str], words: &[&str]| {
+        let args = [&["--results", folder, "--runs", first.as_str()], runs].concat();
+        refused(&args, words);
+        assert!(!results.path().join("comparisons/latest").exists());
+    };
+    of(&[], &["at least two sides", "found 1"]);
+    let other = make("b", &json!({}), &kill(6));
+    of(&[&other], &["fault schedules differ", "kill at 5 ms", "kill at 6 ms", "--schedule"]);
+    let other = make("c", &json!({"workload": "list"}), &kill(5));
+    of(&[&other], &["the workload is register", "and list in"]);
+    let other = make("d", &json!({"nodes": 5}), &kill(5));
+    of(&[&other], &["the number of nodes is 3", "and 5 in"]);
+    let other = make("e", &json!({"seed": 2}), &kill(5));
+    of(&[&other], &["0 runs of seed 1", "one run of each seed on every side"]);
+    let other = make("f", &json!({}), &kill(5));
+    fs::remove_file(Path::new(&other).join("verdict.json")).unwrap();
+    of(&[&other], &["has no verdict yet", "ordalia report"]);
+    of(&["/no/such/run"], &["/no/such/run holds no run"]);
+}
+
+#[test]
+fn stored_runs_with_the_same_faults_are_compared() {
+    let results = results();
+    let folder = results.path().to_str().unwrap();
+    let runs = ["a", "b"].map(|name| store(results.path(), name, &json!({}), &kill(5)));
+    let runs = runs.each_ref().map(|run| run.to_str().unwrap());
+    let output = ordalia_with(&["compare", "--runs", runs[0], runs[1], "--results", folder, "--json"]);
+    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
+    let compared: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(compared["sides"][1]["name"], "b");
+    let row = &compared["rows"][0];
+    assert_eq!(row["figure"], "ok_per_s");
+    assert_eq!(row["differences"][0]["significant"], false);
+    assert!(row["differences"][0]["why_not"].as_str().unwrap().contains("too few"), "{compared:#}");
+}
+
+/// The paths in a JSON value with their types, one a line. The elements of a list share a path.
+fn shape(value: &Value, place: &str, into: &mut BTreeSet<String>) {
+    match value {
+        Value::Object(members) => {
+            members.iter().for_each(|(name, member)| shape(member, &format!("{place}.{name}"), into));
+        }
+        Value::Array(elements) => elements.iter().for_each(|one| shape(one, &format!("{place}[]"), into)),
+        // The value may be unknown in one run and known in another.
+        Value::Null => {}
+        Value::Bool(_) => drop(into.insert(format!("{place}: bool"))),
+        Value::Number(_) => drop(into.insert(format!("{place}: number"))),
+        Value::String(_) => drop(into.insert(format!("{place}: string"))),
+    }
+}
+
+#[test]
+fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
+    let results = results();
+    let folder = results.path().to_str().unwrap();
+    let sides = ["compare", "raft-kv", "raft-kv --reads local", "raft-kv --reads lease"];
+    let how =
+        ["--sim", "--seeds", "0..2", "-n", "3", "-t", "3s", "-r", "100", "--faults", "kill,partition,clock"];
+    let args = [&sides[..], &how, &["--results", folder]].concat();
+    let output = ordalia_with(&args);
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    assert_eq!(status(&output), 1, "{stdout}{}", stderr_of(&output));
+    assert!(stdout.starts_with("verdict     invalid: raft-kv --reads local\n"), "{stdout}");
+    assert!(stdout.contains("throughput") && stdout.contains("too few pairs"), "{stdout}");
+
+    let made = results.path().join("comparisons/latest");
+    let compared = read(&made.join("compare.json"));
+    assert_eq!(compared["conditions"]["seeds"], json!([0, 1]));
+    let left_out = "clock (violates the assumptions of raft-kv --reads lease";
+    assert!(compared["notes"][0].as_str().unwrap().contains(left_out));
+    let faults = |run: &Value| {
+        read(&made.join(run["folder"].as_str().unwrap()).join("schedule.json"))["faults"].clone()
+    };
+    let runs = compared["runs"].as_array().unwrap();
+    assert_eq!(runs.len(), 6);
+    for of_seed in runs.chunks(3) {
+        assert!(!faults(&of_seed[0]).as_array().unwrap().is_empty());
+        assert!(
+            of_seed.iter().all(|run| faults(run) == faults(&of_seed[0]) && run["seed"] == of_seed[0]["seed"])
+        );
+    }
+    assert!(made.join("runs/seed-1-side-3/report/index.html").exists());
+    let page = fs::read_to_string(made.join("index.html")).unwrap();
+    for part in ["raft-kv --reads local", "id=\"seed-1\"", "too few pairs", "after kill began"] {
+        assert!(page.contains(part), "{part}");
+    }
+
+    // The stored runs can be compared again, with the same figures.
+    let stored: Vec<PathBuf> = runs.iter().map(|run| made.join(run["folder"].as_str().unwrap())).collect();
+    let stored: Vec<&str> = stored.iter().map(|run| run.to_str().unwrap()).collect();
+    let again = ordalia_with(&[&["compare", "--results", folder, "--json", "--runs"], &stored[..]].concat());
+    let again: Value = serde_json::from_slice(&again.stdout).unwrap();
+    assert_eq!((&again["rows"], &again["after_faults"]), (&compared["rows"], &compared["after_faults"]));
+
+    // After an intended change, copy the printed shape to the file.
+    let mut found = BTreeSet::new();
+    shape(&compared, "", &mut found);
+    let found: String = found.into_iter().map(|line| line + "\n").collect();
+    let golden =
+        fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compare.shape")).unwrap();
+    assert_eq!(found, golden, "the shape of compare.json:\n{found}");
+}
+
+#[test]
+fn real_processes_are_compared_with_one_recorded_schedule() {
+    let results = results();
+    let folder = results.path().to_str().unwrap();
+    let sides = ["compare", "raft-kv", "raft-kv --reads local"];
+    let how = ["--seeds", "7..8", "-n", "3", "-t", "2s", "-r", "200", "--faults", "kill", "--plain"];
+    let output = ordalia_with(&[&sides[..], &how, &["--results", folder, "--json"]].concat());
+    // The verdict depends on the load of this machine, but there is always one.
+    assert!(matches!(status(&output), 0..=2), "{}", stderr_of(&output));
+    let compared: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let made = results.path().join("comparisons/latest");
+    for run in compared["runs"].as_array().unwrap() {
+        let repeat = run["repeat"].as_str().unwrap();
+        assert!(repeat.contains("schedules/7.json") && repeat.contains("--seed 7"), "{repeat}");
+        assert!(run["figures"]["fsyncs_per_op"].as_f64() > Some(0.0), "{run:#}");
+        assert!(run["figures"]["messages_per_op"].as_f64() > Some(0.0), "{run:#}");
+        let folder = made.join(run["folder"].as_str().unwrap());
+        assert_eq!(read(&folder.join("schedule.json")), read(&made.join("schedules/7.json")));
+    }
+}

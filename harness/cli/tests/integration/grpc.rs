@@ -1,0 +1,44 @@
+//! A client that Python generates from the `.proto` file talks to a gateway.
+
+use std::fs;
+use std::process::{Command, Stdio};
+
+use crate::support::{Background, eventually, ordalia, results, skip, stderr_of};
+
+const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../targets/gateway-grpc/examples/client.py");
+
+#[test]
+fn a_generated_client_is_served_and_bad_input_is_refused() {
+    let has_grpc = |python: &&str| {
+        Command::new(python)
+            .args(["-c", "import grpc, grpc_tools"])
+            .output()
+            .is_ok_and(|output| output.status.success())
+    };
+    let Some(python) = ["/usr/bin/python3", "python3"].into_iter().find(has_grpc) else {
+        return skip("Python's grpcio and grpcio-tools are not installed");
+    };
+    let folder = results();
+    let args = "run gateway -n 5 --faults none -r 1 -t 10m --plain".split(' ');
+    let _cluster =
+        Background(ordalia().args(args).current_dir(&folder).stderr(Stdio::null()).spawn().unwrap());
+    let address = eventually("the address of a gateway", || {
+        let run = folder.path().join("results/latest");
+        let log = fs::read_to_string(run.join("nodes/n5/log"))
+            .ok()
+            .filter(|_| run.join("history.jsonl").exists())?;
+        Some(log.split_once("gRPC at ")?.1.split_whitespace().next()?.to_owned())
+    });
+    let output = Command::new(python).args([CLIENT, &address]).output().unwrap();
+    let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
+    for line in [
+        "too deep: expected values",
+        "not JSON: INVALID_ARGUMENT",
+        "other fields: INVALID_ARGUMENT",
+        "other service: UNIMPLEMENTED",
+        "forged heartbeat: PERMISSION_DENIED",
+        "read: \"hello\"",
+    ] {
+        assert!(said.contains(line), "expected {line:?} in {said}");
+    }
+}

@@ -1,0 +1,29 @@
+//! What people look at: the terminal, a cluster by hand, the pages in a browser, and the documents.
+
+mod by_hand;
+mod documents;
+mod pages;
+mod serve;
+mod stranger;
+mod terminal;
+
+use crate::support;
+use std::io::{BufRead, BufReader};
+use std::path::Path;
+use std::process::Stdio;
+
+use crate::support::Background;
+
+/// Starts a command that keeps running, and waits for its first line.
+fn start(folder: &Path, command: &str) -> (Background, String) {
+    let mut started = Background(
+        support::ordalia()
+            .current_dir(folder)
+            .args(command.split(' '))
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap(),
+    );
+    let line = BufReader::new(started.0.stdout.as_mut().unwrap()).lines().next().unwrap().unwrap();
+    (started, line)
+}

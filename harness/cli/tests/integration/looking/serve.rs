@@ -1,0 +1,87 @@
+//! `serve` with hostile requests and damaged results.
+
+use std::fs;
+use std::io::{Read, Write};
+use std::net::TcpStream;
+use std::os::unix::fs::symlink;
+
+use crate::looking::start;
+use crate::support::{expect_in, results};
+
+fn connect(url: &str) -> TcpStream {
+    TcpStream::connect(url.split('/').nth(2).unwrap()).unwrap()
+}
+
+#[track_caller]
+pub fn expect(url: &str, path: &str, header: &str, status: u16, text: &str) {
+    let (mut stream, mut answer) = (connect(url), String::new());
+    stream.write_all(format!("GET {path} HTTP/1.0\r\n{header}\r\n").as_bytes()).unwrap();
+    stream.read_to_string(&mut answer).unwrap();
+    assert!(
+        answer[9..].starts_with(&status.to_string())
+            && answer.contains(text)
+            && !answer.contains("top secret"),
+        "{path}: {answer}"
+    );
+}
+
+#[test]
+fn only_files_of_the_results_are_served_whatever_is_asked() {
+    let folder = results();
+    let at = |path: &str| folder.path().join(path);
+    expect_in(folder.path(), "sim raft-kv -w register --seed 1 -t 1s -r 300 --faults none", 0, "VALID");
+    fs::write(at("secret"), "top secret").unwrap();
+    for (run, file, text) in [
+        ("1-1", "verdict.json", "{"),
+        ("2-2", "run.json", r#"{"version":"0.0.1"}"#),
+        ("2-2", "history.jsonl", ""),
+        ("3-3", "run.json", ""),
+    ] {
+        fs::create_dir_all(at(&format!("results/a.b/{run}"))).unwrap();
+        fs::write(at(&format!("results/a.b/{run}/{file}")), text).unwrap();
+    }
+    symlink(at("secret"), at("results/a.b/3-3/history.jsonl")).unwrap();
+    let (_server, url) = start(folder.path(), "serve --port 0");
+    let _silent: Vec<TcpStream> = (0..300).map(|_| connect(&url)).collect();
+    for path in [
+        "/files/../secret",
+        "/files/%2e%2e%2fsecret",
+        "/files//etc/passwd",
+        "/files/%00",
+        "/files/a.b/3-3/history.jsonl",
+        "/history?name=a.b/3-3",
+        "/run?name=..",
+    ] {
+        expect(&url, path, "", 404, "no such");
+    }
+    expect(&url, "/ / /", "", 400, "");
+    expect(&url, "/", "Host: example.com\r\n", 403, "");
+    expect(&url, "/files/latest/run.json", "Range: bytes=0-99999999999999999999999\r\n", 200, "raft-kv");
+    expect(&url, "/history?name=latest&from=99999999999999999999999", "", 400, "expected a number");
+    expect(&url, "/history?name=latest&from=4000000000", "", 200, "no events");
+    expect(&url, "/history?name=latest&from=7", "", 200, "from=207");
+    expect(&url, "/?verdict=damaged", "", 200, "a.b/1-1");
+    expect(&url, "/run?name=a.b/2-2", "", 200, "version 0.0.1");
+    expect(&url, "/side-by-side?a=latest&b=a.b/1-1", "", 200, "damaged");
+    expect_in(
+        folder.path(),
+        "sim bully --faults partition:leader --beyond-assumptions -n 3 -t 4s --seed 0",
+        1,
+        "",
+    );
+    expect(&url, "/?verdict=invalid", "", 200, "was cut off");
+    expect(&url, "/run?name=latest", "", 200, "Promised");
+    let _up = start(folder.path(), "up echo");
+    expect(&url, "/run?name=latest", "", 200, "follows the run");
+}
+
+#[test]
+fn beyond_loopback_a_token_is_needed() {
+    let folder = results();
+    let (_server, url) = start(folder.path(), "serve --port 0 --host 0.0.0.0 --results .");
+    let token = url.split('=').nth(1).unwrap();
+    expect(&url, "/", "", 403, "token");
+    expect(&url, "/files/x?token=", "", 403, "token");
+    expect(&url, &format!("/?token={token}"), "", 200, "no runs");
+    expect(&url, "/campaigns", &format!("Cookie: ordalia-token={token}\r\n"), 200, "no campaigns");
+}

@@ -1,0 +1,243 @@
+//! Results from a stranger: nothing outside of them is read, written or executed.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::looking::{serve, start};
+use crate::support::{ROOT, command_in, expect_in, has, json, results, sources};
+
+const SECRET: &str = "top secret\n";
+const SIM: &str = "sim raft-kv -w register --seed 1 -n 3 -t 300ms -r 100 --faults none";
+
+/// Puts something at a path, given the path of a private directory with a file `secret`.
+type Trap = fn(&Path, &Path);
+
+const TRAPS: [Trap; 5] = [
+    |private, at| symlink(private.join("secret"), at).unwrap(),
+    |private, at| fs::hard_link(private.join("secret"), at).unwrap(),
+    |private, at| symlink(private, at).unwrap(),
+    |private, at| symlink(private.join("new"), at).unwrap(),
+    |_, at| assert!(Command::new("mkfifo").arg(at).status().unwrap().success()),
+];
+
+/// All entries below a directory that are not directories themselves.
+fn files(directory: &Path) -> Vec<PathBuf> {
+    let entries = fs::read_dir(directory).unwrap().map(Result::unwrap);
+    entries
+        .flat_map(
+            |entry| {
+                if entry.file_type().unwrap().is_dir() { files(&entry.path()) } else { vec![entry.path()] }
+            },
+        )
+        .collect()
+}
+
+/// A directory with a stored run, and a private directory.
+struct Scene {
+    folder: tempfile::TempDir,
+    run: PathBuf,
+    private: PathBuf,
+}
+
+impl Scene {
+    fn new() -> Self {
+        let folder = results();
+        command_in(folder.path(), SIM);
+        let (run, private) =
+            (folder.path().join("results/latest").canonicalize().unwrap(), folder.path().join("private"));
+        fs::create_dir_all(run.join("nodes/n1")).unwrap();
+        fs::create_dir(&private).unwrap();
+        for name in ["secret", "log", "index.html"] {
+            fs::write(private.join(name), SECRET).unwrap();
+        }
+        Self { folder, run, private }
+    }
+
+    fn set(&self, trap: Trap, path: &Path) {
+        let _ = fs::remove_file(path).or_else(|_| fs::remove_dir_all(path));
+        trap(&self.private, path);
+    }
+
+    /// Runs a command, and checks that the private files are unchanged and were not copied.
+    #[track_caller]
+    fn run(&self, command: &str) -> (i32, String) {
+        let (status, said) = command_in(self.folder.path(), command);
+        assert!(!said.contains(SECRET.trim()) && !said.contains("panicked"), "{command}: {said}");
+        let private = files(&self.private);
+        assert!(
+            private.len() == 3 && private.iter().all(|file| fs::read_to_string(file).unwrap() == SECRET),
+            "{command}"
+        );
+        for file in files(&self.folder.path().join("results"))
+            .iter()
+            .filter(|file| !file.is_symlink() && file.is_file())
+        {
+            let text = fs::read_to_string(file).unwrap_or_default();
+            assert!(text == SECRET || !text.contains(SECRET.trim()), "{command}: {}", file.display());
+        }
+        (status, said)
+    }
+}
+
+#[test]
+fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
+    let scene = Scene::new();
+    let (expected, _) = scene.run("report results/latest");
+    let others = [
+        "verdict.json",
+        "finding.json",
+        "minimal.jsonl",
+        "links.json",
+        "status.jsonl",
+        "logs.jsonl",
+        "nodes/n1/log",
+        "nodes/n2",
+    ];
+    let paths = [files(&scene.run.join("report")), others.map(|name| scene.run.join(name)).to_vec()].concat();
+    for trap in TRAPS {
+        paths.iter().for_each(|path| scene.set(trap, path));
+        let (_server, url) = start(scene.folder.path(), "serve --port 0");
+        for file in ["verdict.json", "report/index.html", "nodes/n1/log", "nodes/n2/log"] {
+            serve::expect(&url, &format!("/files/latest/{file}"), "", 404, "no such");
+        }
+        serve::expect(&url, "/", "", 200, "damaged");
+        for command in [
+            "results list",
+            "results show latest",
+            "results diff latest latest",
+            "compare --runs results/latest results/latest",
+        ] {
+            scene.run(command);
+        }
+        let (status, said) = scene.run("report results/latest");
+        assert_eq!(status, expected, "{said}");
+        assert!(
+            fs::read_to_string(scene.run.join("report/index.html"))
+                .unwrap()
+                .contains("links.json cannot be read")
+        );
+    }
+}
+
+#[test]
+fn what_a_command_needs_must_be_a_regular_file() {
+    let scene = Scene::new();
+    let campaign = "[matrix]\ntarget = 'raft-kv'\nseeds = 1\n";
+    fs::write(scene.folder.path().join("c.toml"), campaign).unwrap();
+    for (name, command) in [
+        ("run.json", "results show latest"),
+        ("history.jsonl", "report results/latest"),
+        ("history.jsonl", "check results/latest"),
+        ("history.jsonl", "convert results/latest/history.jsonl -"),
+        ("schedule.json", "run --repeat results/latest --yes"),
+        ("sim.json", "sim --repeat results/latest"),
+        ("faults.jsonl", "report results/latest"),
+        ("run.lock", "results rm latest"),
+        ("report.lock", "report results/latest"),
+        ("report", "report results/latest"),
+        ("../../removed.jsonl", "results rm latest"),
+        ("../../comparisons", "compare --runs results/latest results/latest"),
+        ("../../campaigns", "campaign c.toml"),
+        ("../../echo.echo.sim", "sim echo --seed 1 -t 100ms"),
+    ] {
+        let (path, aside) = (scene.run.join(name), scene.folder.path().join("aside"));
+        let was_there = fs::rename(&path, &aside).is_ok();
+        for trap in TRAPS {
+            scene.set(trap, &path);
+            let (status, said) = scene.run(command);
+            let is_clear = said.contains(name.trim_start_matches("../")) && said.contains("expected");
+            assert!(status >= 254 && is_clear, "{name}, {command}: {status}: {said}");
+        }
+        fs::remove_file(&path).unwrap();
+        if was_there {
+            fs::rename(&aside, &path).unwrap();
+        }
+    }
+}
+
+#[test]
+fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
+    let folder = results();
+    let expect = |command: &str, status, text: &str| expect_in(folder.path(), command, status, text);
+    let target = "build = \"sh -c 'touch built; false'\"\n[node]\ncommand = 'true {listen}'\n[client]\nprotocol = 'redis'\n[requests]\nread = { command = 'GET {key}' }\nwrite = { command = 'SET {key} {value}' }\n";
+    fs::write(folder.path().join("evil.toml"), target).unwrap();
+    expect("run echo -n 1 -t 500ms --faults none", 0, "VALID");
+    assert!(!expect("run --repeat results/latest", 0, "VALID").contains("not made by you"));
+
+    let file = folder.path().join("results/latest/run.json");
+    let mut info = json(&file);
+    (info["target_file"], info["workload"]) = ("evil.toml".into(), "plain-register".into());
+    fs::write(&file, info.to_string()).unwrap();
+    let said =
+        expect("run --repeat results/latest", 254, "nothing was run; if you trust these commands, add --yes");
+    assert!(said.contains("ordalia run evil.toml") && said.contains("touch built"), "{said}");
+    assert!(!folder.path().join("built").exists());
+    expect("run --repeat results/latest --yes", 254, "build:");
+    assert!(folder.path().join("built").exists());
+}
+
+#[test]
+fn a_run_of_an_older_version_is_named_as_such() {
+    let scene = Scene::new();
+    fs::write(scene.run.join("run.json"), r#"{"version": "0.0.1", "target": "raft-kv"}"#).unwrap();
+    for command in
+        ["results list", "results show latest", "report results/latest", "run --repeat results/latest"]
+    {
+        let (_, said) = scene.run(command);
+        assert!(said.contains("found those of version 0.0.1"), "{command}: {said}");
+    }
+}
+
+#[test]
+fn a_flooded_log_keeps_its_start_and_its_end() {
+    if !has(&["redis-server"]) {
+        return;
+    }
+    let folder = results();
+    let flood = "echo first; yes noise | head -c 60000000; exec redis-server --port {port} --bind {host} --dir {data}";
+    let target = format!(
+        "[node]\ncommand = \"sh -c '{flood}'\"\n[client]\nprotocol = 'redis'\n[requests]\nread = {{ command = 'GET {{key}}' }}\nwrite = {{ command = 'SET {{key}} {{value}}' }}\n"
+    );
+    fs::write(folder.path().join("kv.toml"), target).unwrap();
+    expect_in(folder.path(), "run kv.toml -n 1 -t 1s --faults none", 0, "VALID");
+    let read = |name: &str| fs::read_to_string(folder.path().join("results/latest").join(name)).unwrap();
+    let (log, marks) = (read("nodes/n1/log"), read("logs.jsonl"));
+    assert!(
+        log.len() < 13 << 20 && log.starts_with("first\n") && log.contains("bytes are left out here"),
+        "{}",
+        log.len()
+    );
+    let mark: serde_json::Value = serde_json::from_str(marks.lines().last().unwrap()).unwrap();
+    assert!(log[..mark["bytes"].as_u64().unwrap() as usize].contains("Ready to accept connections"));
+}
+
+#[test]
+fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
+    let mut all = Vec::new();
+    for folder in [
+        "harness/report",
+        "harness/measure",
+        "harness/campaign",
+        "harness/ordalia/src/serve",
+        "workloads/sections",
+    ] {
+        sources(&Path::new(ROOT).join(folder), &mut all);
+    }
+    for file in all.iter().filter(|file| file.extension().is_some_and(|end| end == "rs")) {
+        let text = fs::read_to_string(file).unwrap();
+        for line in text.lines().take_while(|line| line.trim() != "#[cfg(test)]") {
+            let opens = [
+                "fs::read",
+                "fs::write",
+                "fs::create",
+                "fs::copy",
+                "File::open",
+                "File::create",
+                "OpenOptions",
+            ];
+            assert!(!opens.iter().any(|call| line.contains(call)), "{}: {line}", file.display());
+        }
+    }
+}

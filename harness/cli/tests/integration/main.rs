@@ -1,0 +1,30 @@
+//! The integration tests of this crate. They are one program, so that the crate is linked once.
+
+#![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod algorithms;
+mod campaign;
+mod check;
+mod compare;
+mod convert;
+mod corpus;
+mod damaged;
+mod effects;
+mod gate;
+mod grpc;
+mod impostors;
+mod limits;
+mod locks;
+mod looking;
+mod names;
+mod own_system;
+mod real;
+mod refusals;
+mod report;
+mod requests;
+mod results;
+mod run;
+mod sim;
+mod support;
+mod transactions;
+mod verify;

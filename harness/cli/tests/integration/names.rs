@@ -1,0 +1,104 @@
+//! The harness must not name targets, or terms that belong to one workload. They come from the catalog.
+//!
+//! The test reads the sources of all crates in `harness/`, with their comments, except for `cli`, which has the catalog.
+//! It skips tests, examples and documents.
+
+use std::fs;
+use std::path::Path;
+
+use crate::support::{ordalia_with, sources};
+
+const HARNESS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
+
+/// Terms that belong to one target or workload, besides the names of the targets.
+const SPECIFIC_TERMS: [&str; 9] =
+    ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
+
+/// Exceptions: a term, the path where it may occur, and the reason.
+const ALLOWED: [(&str, &str, &str); 10] = [
+    ("gateway", "ordalia/src/by_hand/endpoints.rs", "a status of HTTP"),
+    ("maelstrom", "", "its protocol is that of all nodes, and its flags are understood"),
+    ("chain", "", "iterators and errors have chains"),
+    ("ring", "schedule/src/", "a partition can have this shape"),
+    ("ring", "checker/src/linearizable/frontier/pending.rs", "a ring buffer"),
+    ("raft", "node/src/invariant.rs", "the paper is the example of an invariant's source"),
+    ("raft", "schedule/src/", "Figure 8 of the paper is a schedule of faults"),
+    ("etcd", "history/src/porcupine/", "Porcupine's histories are logs of Jepsen's etcd test"),
+    ("etcd", "ordalia/src/args/check.rs", "the same"),
+    ("broadcast", "checker/src/properties/convergence.rs", "the property is that of Maelstrom's workload"),
+];
+
+/// The names of all targets.
+fn targets() -> Vec<String> {
+    let listed = String::from_utf8(ordalia_with(&["list", "targets"]).stdout).unwrap();
+    let names = listed.lines().filter(|line| !line.starts_with(' '));
+    let names: Vec<String> = names.filter_map(|line| line.split(' ').next()).map(str::to_owned).collect();
+    assert!(names.len() > 3, "{listed}");
+    names
+}
+
+/// The words of a line in lower case, separated by spaces. CamelCase names are included twice, split and whole:
+/// `RaftKv::new` gives ` raft kv new raftkv new `.
+fn words(line: &str) -> String {
+    let (mut split, mut whole) = (String::new(), String::new());
+    let mut last = ' ';
+    for letter in line.chars() {
+        if letter.is_uppercase() && last.is_lowercase() {
+            split.push(' ');
+        }
+        for words in [&mut split, &mut whole] {
+            words.push(if letter.is_alphanumeric() { letter.to_ascii_lowercase() } else { ' ' });
+        }
+        last = letter;
+    }
+    split
+        .split_whitespace()
+        .chain(whole.split_whitespace())
+        .fold(" ".to_owned(), |all, word| all + word + " ")
+}
+
+/// A name in the form of [`words`].
+fn spaced(name: &str) -> String {
+    format!(" {} ", name.replace('-', " "))
+}
+
+#[test]
+fn the_harness_names_no_target_and_no_term_of_a_workload() {
+    let harness = Path::new(HARNESS).canonicalize().unwrap();
+    let names = targets();
+    let names: Vec<(&str, String)> =
+        names.iter().map(String::as_str).chain(SPECIFIC_TERMS).map(|name| (name, spaced(name))).collect();
+    let mut files = Vec::new();
+    sources(&harness, &mut files);
+    assert!(files.len() > 200, "{}", files.len());
+    let mut found = Vec::new();
+    for file in &files {
+        let path = file.strip_prefix(&harness).unwrap().to_str().unwrap();
+        let text = fs::read_to_string(file).unwrap();
+        // Tests are at the end of a file.
+        let lines = text.lines().take_while(|line| line.trim() != "#[cfg(test)]");
+        for (at, line) in lines.enumerate() {
+            let words = words(line);
+            let is_allowed =
+                |name: &str| ALLOWED.iter().any(|(word, at, _)| *word == name && path.starts_with(at));
+            for (name, _) in names.iter().filter(|(name, own)| words.contains(own) && !is_allowed(name)) {
+                found.push(format!("{path}:{}: {name}: {}", at + 1, line.trim()));
+            }
+        }
+    }
+    assert!(found.is_empty(), "move this to the target or workload:\n{}", found.join("\n"));
+}
+
+#[test]
+fn words_are_found_in_all_spellings() {
+    let lines = [
+        ("use RaftKv;", "raft-kv"),
+        ("RAFT_KV", "raft-kv"),
+        ("as ZooKeeper does", "zookeeper"),
+        ("a sensor's session", "sensor"),
+    ];
+    for (line, name) in lines {
+        assert!(words(line).contains(&spaced(name)), "{line}: {}", words(line));
+    }
+    assert!(!words("echoes of rafters").contains(&spaced("raft")));
+}

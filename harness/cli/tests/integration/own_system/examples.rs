@@ -1,0 +1,115 @@
+//! The examples in `harness/examples`.
+
+use std::fs;
+
+use crate::own_system::expect;
+use crate::support::{ROOT, command_in, expect_in, has, json, results};
+
+/// n2 cannot reach n1 for a while.
+const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
+    {"id":0,"at_ms":1500,"for_ms":2500,"kind":"partition","shape":"one-way","links":[["n2","n1"]]}]}"#;
+
+#[test]
+fn from_a_new_file_to_a_violation_and_its_repair() {
+    if !has(&["python3"]) {
+        return;
+    }
+    let folder = results();
+    let (here, expect) =
+        (folder.path(), |command, status, text| expect_in(folder.path(), command, status, text));
+    let take = |name: &str| {
+        fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap()
+    };
+    fs::write(here.join("cut.json"), CUT).unwrap();
+    expect("new target my-kv", 0, "my-kv.toml");
+    expect("new target my-kv", 254, "exists already");
+    take("server.py");
+    expect("target check my-kv.toml", 0, "an answer that never comes → outcome unknown");
+    expect("sim my-kv.toml", 254, "only runs as real processes");
+    expect("run my-kv.toml --schedule cut.json -t 5s --keys 2", 1, "linearizable (invalid)");
+    assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
+    take("mended.py");
+    expect("run --repeat results/latest", 0, "VALID");
+    expect(
+        "run my-kv.toml -w set --faults client-cut:one,delay --fault-interval 500ms -t 3s --seed 1",
+        0,
+        "VALID",
+    );
+}
+
+#[test]
+fn a_file_is_a_target_of_every_command() {
+    if !has(&["python3"]) {
+        return;
+    }
+    let (folder, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
+    let campaign = format!(
+        "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\n"
+    );
+    fs::write(folder.path().join("matrix.toml"), campaign).unwrap();
+    expect_in(folder.path(), "campaign matrix.toml", 0, "valid");
+    expect(
+        &format!("compare '\"{file}\" --server mended.py' raft-kv --faults none -t 1s --seeds 0..1"),
+        0,
+        "p50",
+    );
+    expect(&format!("bench '{file}' -n 2 --clients 2 --rounds 1 -t 500ms"), 0, "of direct");
+}
+
+#[test]
+fn the_go_server_loses_writes_and_its_twin_does_not() {
+    if has(&["go"]) {
+        let command = "run ROOT/harness/examples/go-kv/go-kv.toml -w set -r 200 -t 4s --seed 1";
+        expect(command, 1, "kill n1");
+        expect(&format!("{command} --server mended.go"), 0, "VALID");
+    }
+}
+
+#[test]
+fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
+    if has(&["node"]) {
+        let command =
+            "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r max -c 8 -t 3s --client-timeout 10s";
+        // One run may miss the race.
+        let mut runs = (0..8).map(|_| command_in(results().path(), command));
+        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all runs are valid");
+        assert!(status == 1 && said.contains("linearizable (invalid)"), "{said}");
+        expect(&format!("{command} --server mended.js"), 0, "VALID");
+    }
+}
+
+#[test]
+fn the_clients_in_all_languages_pass_the_check() {
+    for (language, program) in
+        [("python", "python3"), ("javascript", "node"), ("go", "go"), ("rust", "cargo")]
+    {
+        if has(&["python3", program]) {
+            expect(
+                &format!(
+                    "target check ROOT/harness/examples/clients/clients.toml -n 1 --language {language}"
+                ),
+                0,
+                "ready again",
+            );
+        }
+    }
+}
+
+#[test]
+fn a_client_that_takes_every_error_for_a_failure_does_not() {
+    if !has(&["python3"]) {
+        return;
+    }
+    let (folder, examples) = (results(), format!("{ROOT}/harness/examples"));
+    let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
+        fs::write(
+            folder.path().join(to),
+            fs::read_to_string(format!("{examples}/{from}")).unwrap().replace(old, new),
+        )
+        .unwrap();
+    };
+    copy("clients/client.py", "client.py", ("13", "11"));
+    copy("clients/clients.toml", "kv.toml", ("../python-kv/", ""));
+    copy("python-kv/mended.py", "mended.py", ("", ""));
+    expect_in(folder.path(), "target check kv.toml -n 1", 254, "PROBLEM   a connection that is cut");
+}

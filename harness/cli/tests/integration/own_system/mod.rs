@@ -1,0 +1,15 @@
+//! Targets that are files: the examples, Maelstrom programs, installed systems in namespaces, and bad input.
+
+mod bad_input;
+mod blame;
+mod examples;
+mod gossip_glomers;
+mod impostors;
+mod maelstrom;
+mod systems;
+
+/// Runs a command in a new folder; expects a status, and a text in its output.
+#[track_caller]
+fn expect(command: &str, status: i32, text: &str) -> String {
+    support::expect_in(support::results().path(), command, status, text)
+}

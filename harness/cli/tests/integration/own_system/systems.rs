@@ -1,0 +1,220 @@
+//! Installed systems in network namespaces, as a user without privileges.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
+use std::os::unix::process::CommandExt;
+use std::process::{Command, Stdio};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use serde_json::Value;
+use tempfile::TempDir;
+
+use crate::own_system::expect;
+use crate::support::{Background, ROOT, eventually, has, results, skip, status, stderr_of};
+
+const NOBODY: u32 = 65_534;
+
+/// A folder with the program, which any user may use. Only one exists at a time, so that a small machine is not overloaded.
+struct Home {
+    folder: TempDir,
+    _alone: MutexGuard<'static, ()>,
+}
+
+impl Home {
+    /// `None` if this system or namespaces are not available.
+    fn with(system: &str) -> Option<Self> {
+        static MACHINE: Mutex<()> = Mutex::new(());
+        let home = Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), folder: results() };
+        fs::set_permissions(&home.folder, Permissions::from_mode(0o777)).unwrap();
+        // Not in this process: a fork of another test would keep the file open, and then it could not be executed.
+        let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/external/schedules")];
+        assert!(Command::new("cp").arg("-r").args(files).arg(home.folder.path()).status().unwrap().success());
+        let (_, said) = home.run("doctor");
+        let lack = said
+            .lines()
+            .find(|line| line.starts_with("NO") && (line.contains("userns") || line.contains(system)));
+        lack.inspect(|line| skip(line)).is_none().then_some(home)
+    }
+
+    fn command(&self, args: &str) -> Command {
+        let mut command = Command::new(self.folder.path().join("ordalia"));
+        if fs::metadata("/proc/self").unwrap().uid() == 0 {
+            command.uid(NOBODY).gid(NOBODY).env("PATH", "/usr/local/bin:/usr/bin:/bin");
+        }
+        command
+            .args(args.split(' '))
+            .current_dir(&self.folder)
+            .env("HOME", self.folder.path())
+            .stdin(Stdio::null());
+        command
+    }
+
+    fn run(&self, args: &str) -> (i32, String) {
+        let output = self.command(args).output().unwrap();
+        (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
+    }
+
+    /// Expects an invalid run with this reason. Real processes may miss a race, so it is searched for.
+    fn find(&self, args: &str, reason: &str) {
+        let mut runs = (1..=5).map(|seed| self.run(&format!("{args} --seed {seed}")));
+        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all five runs are valid");
+        assert!(status == 1 && said.contains(reason), "{said}");
+    }
+
+    /// The records of a file of the latest run.
+    fn records(&self, file: &str) -> Vec<Value> {
+        let text = fs::read_to_string(self.folder.path().join("results/latest").join(file)).unwrap();
+        text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    }
+
+    /// Whether the minimal failing history of the latest run has a read at the leader.
+    fn needs_a_read_at_the_leader(&self) -> bool {
+        let samples = self.records("status.jsonl");
+        let leader = &samples.iter().find(|sample| sample["status"]["role"] == "leader").unwrap()["node"];
+        self.records("minimal.jsonl").iter().any(|event| event["f"] == "read" && event["node"] == *leader)
+    }
+
+    fn faults(&self) -> String {
+        fs::read_to_string(self.folder.path().join("results/latest/faults.jsonl")).unwrap_or_default()
+    }
+
+    /// The processes that have this home.
+    fn processes(&self) -> usize {
+        let mark = format!("HOME={}\0", self.folder.path().display());
+        let environments = fs::read_dir("/proc")
+            .unwrap()
+            .flatten()
+            .filter_map(|entry| fs::read(entry.path().join("environ")).ok());
+        environments.filter(|bytes| String::from_utf8_lossy(bytes).contains(&mark)).count()
+    }
+}
+
+/// With the first option the system is invalid, and with the second one valid.
+fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
+    let Some(home) = Home::with(system) else { return };
+    home.find(&format!("run {system} {weak} {test}"), reason);
+    // The safe setting gets no second try.
+    let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
+    assert_eq!(status, 0, "{said}");
+    let faults = home.faults();
+    assert!(
+        !test.contains("cut-")
+            || faults.contains("\"packets_passed\":0") && !faults.contains("\"packets_dropped\":0"),
+        "{faults}"
+    );
+}
+
+const CUT_LEADER: &str = "--schedule schedules/cut-leader.json -t 8s -r 200 --keys 2";
+
+#[test]
+fn serializable_reads_of_etcd_are_stale() {
+    finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
+}
+
+/// The leader's own reads can be stale despite a sync; `targets/external/README.md` has that finding.
+#[test]
+fn reads_at_followers_of_zookeeper_need_a_sync() {
+    let Some(home) = Home::with("zookeeper") else { return };
+    let test = "run zookeeper -w plain-register --faults none -t 4s -r max --keys 1";
+    home.find(&format!("{test} --reads local"), "linearizable (invalid)");
+    let (status, said) = home.run(&format!("{test} --reads sync --seed 1"));
+    assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
+}
+
+#[test]
+fn direct_gets_of_nats_are_stale() {
+    finding(
+        "nats",
+        ["--reads direct", "--reads leader"],
+        "-w plain-register --faults none -t 3s -r max --keys 1",
+        "linearizable (invalid)",
+    );
+}
+
+#[test]
+fn a_primary_of_redis_that_is_cut_off_loses_writes() {
+    let test = "--schedule schedules/cut-primary.json -t 12s -r 200";
+    finding(
+        "redis-sentinel",
+        ["--wait none", "--wait all"],
+        test,
+        "during the fault “partition leader (n1)”",
+    );
+}
+
+#[test]
+fn repeatable_read_of_mariadb_loses_updates() {
+    let test = "-w mini-transactions --faults none -t 2s -r max -c 10 --keys 3";
+    finding("mariadb", ["--snapshot-isolation off", "--snapshot-isolation on"], test, "lost-update");
+}
+
+#[test]
+fn repeatable_read_of_postgres_has_write_skew() {
+    let test = "-w write-skew --level serializable --faults none -t 2s -r max -c 10 --keys 2";
+    finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
+}
+
+#[test]
+fn an_asynchronous_standby_of_postgres_loses_commits() {
+    let test = "-n 2 --failover on -w set --schedule schedules/lose-primary.json -t 9s -r 200";
+    finding("postgres", ["--replication async", "--replication sync"], test, "acknowledged writes lost");
+}
+
+#[test]
+fn clients_of_redis_cluster_follow_their_keys() {
+    let Some(home) = Home::with("redis-cluster") else { return };
+    let (status, said) = home.run(
+        "run redis-cluster -w register -t 3s -r 200 --faults client-cut:one --fault-interval 1s --seed 1",
+    );
+    assert_eq!(status, 0, "{said}");
+}
+
+#[test]
+fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
+    finding(
+        "redis",
+        ["--appendonly no", "--appendonly yes"],
+        "-w set -t 3s -r 200",
+        "acknowledged writes lost",
+    );
+    if has(&["redis-server"]) {
+        expect("run sensor-barrier --sink redis --api breaks --faults none -t 5s --seed 1", 0, "VALID");
+    }
+    expect("sim sensor-barrier --sink redis", 254, "needs real processes");
+}
+
+#[test]
+fn nothing_outlives_a_killed_controller() {
+    let Some(home) = Home::with("etcd") else { return };
+    let file = fs::read_to_string(format!("{ROOT}/targets/external/systems/etcd.toml")).unwrap();
+    let with_grandchild =
+        file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
+    fs::write(home.folder.path().join("own.toml"), with_grandchild).unwrap();
+    let mut command = home.command("run own.toml --schedule schedules/cut-leader.json -t 10m -r 10");
+    let controller = Background(command.stderr(Stdio::null()).spawn().unwrap());
+    eventually("the cut", || home.faults().contains("started").then_some(()));
+    assert!(home.processes() >= 7);
+    drop(controller);
+    // Only processes hold the namespaces.
+    eventually("the end of all processes", || (home.processes() == 0).then_some(()));
+}
+
+#[test]
+fn forbidden_namespaces_are_explained() {
+    let Some(home) = Home::with("etcd") else { return };
+    let forbid = "echo 0 > /proc/sys/user/max_user_namespaces; exec setpriv --bounding-set -all ./ordalia $0";
+    for (args, expected) in
+        [("doctor", 0), ("run etcd --network userns", 254), ("run etcd --faults partition", 254)]
+    {
+        let output = Command::new("unshare")
+            .args(["-Ur", "sh", "-c", forbid, args])
+            .current_dir(&home.folder)
+            .output()
+            .unwrap();
+        let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
+        assert!(
+            status(&output) == expected && said.contains("sysctl user.max_user_namespaces"),
+            "{args}: {said}"
+        );
+    }
+}

@@ -1,0 +1,84 @@
+//! Tests with installed systems: ZooKeeper and etcd. If a system is missing, its test is skipped, or fails if
+//! `ORDALIA_DEMAND_REAL` is set, as in `.ci/run`.
+
+use crate::support;
+use std::fs;
+use std::sync::{Mutex, PoisonError};
+
+use crate::support::{latest, ordalia_with, results, status, stderr_of};
+
+/// Only one of these tests runs at a time, because two systems would overload a small machine.
+static MACHINE: Mutex<()> = Mutex::new(());
+
+/// Runs a command that needs a system; `None` if the system is not installed.
+fn with_system(args: &[&str]) -> Option<(i32, String)> {
+    let _alone = MACHINE.lock().unwrap_or_else(PoisonError::into_inner);
+    let output = ordalia_with(args);
+    let said = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
+    if said.contains("not installed") {
+        support::skip(&said);
+        return None;
+    }
+    Some((status(&output), said))
+}
+
+/// Kills and pauses servers, and expects linearizable registers and successful operations of every kind.
+fn test_kills_and_pauses(system: &str) {
+    let results = results();
+    let args = ["run", system, "-t", "4s", "-r", "100", "-c", "5", "--faults", "kill,pause", "--seed", "3"];
+    let folder = results.path().to_str().unwrap();
+    let rest = ["--fault-interval", "1s", "--client-timeout", "3s", "--plain", "--results", folder];
+    let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
+    // On a slow machine the verdict may be unknown, but never invalid.
+    assert!(status == 0 || status == 2, "status {status}: {said}");
+    let history = fs::read_to_string(latest(results.path()).join("history.jsonl")).unwrap();
+    for f in ["read", "write", "cas"] {
+        let done = |line: &&str| line.contains(&format!("\"f\":\"{f}\"")) && line.contains("\"type\":\"ok\"");
+        assert!(history.lines().any(|line| done(&line)), "no {f} is ok: {said}");
+    }
+    let faults = fs::read_to_string(latest(results.path()).join("faults.jsonl")).unwrap();
+    assert!(faults.contains("\"effective\":true"), "{faults}");
+}
+
+#[test]
+fn zookeeper_survives_kills_and_pauses() {
+    test_kills_and_pauses("zookeeper");
+}
+
+#[test]
+fn etcd_survives_kills_and_pauses() {
+    test_kills_and_pauses("etcd");
+}
+
+/// The sensors with ZooKeeper as their ensemble continue under kills, pauses and partitions.
+#[test]
+fn sensors_work_with_zookeeper() {
+    let results = results();
+    let folder = results.path().to_str().unwrap();
+    let args = ["run", "sensor-barrier", "--ensemble", "zookeeper", "-t", "6s", "--seed", "3", "--plain"];
+    let rest = ["--faults", "kill,pause,partition", "--fault-interval", "2s", "--results", folder];
+    let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
+    // On a slow machine the verdict may be unknown, but never invalid.
+    assert!(status == 0 || status == 2, "status {status}: {said}");
+    assert!(said.contains("but not the links between servers"), "{said}");
+    let history = fs::read_to_string(latest(results.path()).join("history.jsonl")).unwrap();
+    for f in ["measure", "wait", "increment", "lead", "posted", "configure", "counter_read"] {
+        let done = |line: &&str| line.contains(&format!("\"f\":\"{f}\"")) && line.contains("\"type\":\"ok\"");
+        assert!(history.lines().any(|line| done(&line)), "no {f} is ok: {said}");
+    }
+}
+
+#[test]
+fn installed_systems_are_compared_with_a_target() {
+    for (system, reads) in [("zookeeper", ["sync", "local"]), ("etcd", ["linearizable", "serializable"])] {
+        let args =
+            ["bench", "coordination", "-n", "3", "--beside", system, "--clients", "2", "--rounds", "1"];
+        let args = [&args[..], &["-t", "500ms", "--json"]].concat();
+        let Some((status, said)) = with_system(&args) else { continue };
+        assert_eq!(status, 0, "{said}");
+        for kind in reads {
+            assert!(said.contains(&format!("\"subject\": \"{system}, {kind} reads\"")), "{said}");
+        }
+        assert!(!said.contains("\"ops_per_s\": 0.0"), "{said}");
+    }
+}

@@ -1,0 +1,294 @@
+//! `ordalia sim`, `mutants` and `bench --sim`.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::support::{assert_same_verdict_again, json, latest, ordalia_with, results, status, stderr_of};
+
+/// Runs `ordalia sim` with these arguments and a folder for results.
+fn sim(results: &Path, args: &[&str]) -> std::process::Output {
+    let folder = ["--results", results.to_str().unwrap()];
+    ordalia_with(&[&["sim", "raft-kv"], args, &folder].concat())
+}
+
+/// The files of a run that depend only on its settings.
+fn deterministic_files(run: &Path) -> Vec<Vec<u8>> {
+    let files =
+        ["schedule.json", "history.jsonl", "faults.jsonl", "status.jsonl", "trace.jsonl", "links.json"];
+    files.iter().map(|file| fs::read(run.join(file)).unwrap()).collect()
+}
+
+fn stored(results: &Path) -> PathBuf {
+    fs::canonicalize(latest(results)).unwrap()
+}
+
+#[test]
+fn the_same_seed_gives_the_same_run() {
+    let (first, second, third) = (results(), results(), results());
+    let seed = ["--seed", "7", "-t", "5s"];
+    let output = sim(first.path(), &seed);
+    assert_eq!(status(&output), 0);
+    let drew =
+        |output| stderr_of(output).lines().find(|line| line.starts_with("seed 7 with ")).map(str::to_owned);
+    assert!(drew(&output).is_some_and(|line| line.contains(" clients=") && line.contains(" nodes=")));
+    assert_eq!(status(&sim(second.path(), &seed)), 0);
+    let run = stored(first.path());
+    assert!(
+        deterministic_files(&run) == deterministic_files(&stored(second.path())),
+        "the same seed gave different runs"
+    );
+    assert_eq!(json(&run.join("verdict.json")), json(&stored(second.path()).join("verdict.json")));
+    let repeat = ["--repeat", run.to_str().unwrap()];
+    let repeated = sim(third.path(), &repeat);
+    assert_eq!((status(&repeated), drew(&repeated)), (0, drew(&output)));
+    assert!(
+        deterministic_files(&run) == deterministic_files(&stored(third.path())),
+        "the repeated run is different"
+    );
+    assert!(run.join("report/index.html").is_file());
+}
+
+#[test]
+fn checking_a_stored_run_again_does_not_change_its_verdict() {
+    // The first reply after the faults takes longer than 1 ms.
+    let cases: [(&[&str], i32); 3] = [
+        (&["--seed", "3", "-n", "5", "-t", "5s", "--liveness", "1ms"], 1),
+        (&["--seed", "3", "-n", "5", "-t", "5s"], 0),
+        (&["--seed", "3", "-n", "5", "-t", "5s", "--check-memory", "1KB"], 2),
+    ];
+    for (args, expected) in cases {
+        let folder = results();
+        let output = sim(folder.path(), args);
+        assert_eq!(status(&output), expected, "{args:?}: {}", String::from_utf8_lossy(&output.stdout));
+        assert_same_verdict_again(&stored(folder.path()));
+    }
+}
+
+#[test]
+fn all_commands_report_an_impossible_number_of_nodes() {
+    let folder = results();
+    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let (schedule, campaign) = (path("schedule.json"), path("campaign.toml"));
+    fs::write(&schedule, r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
+    fs::write(&campaign, "[matrix]\ntarget = \"sensor-barrier\"\nnodes = 3\nseeds = 1\n").unwrap();
+    let cases: [&[&str]; 7] = [
+        &["sim", "sensor-barrier", "-n", "1"],
+        &["sim", "sensor-barrier", "-n", "3", "--seed", "1"],
+        &["sim", "sensor-barrier", "--schedule", &schedule],
+        &["sim", "sensor-barrier", "--ensemble", "9"],
+        &["run", "sensor-barrier", "-n", "2"],
+        &["compare", "sensor-barrier", "sensor-barrier --ensemble 1", "-n", "3", "--sim"],
+        &["campaign", &campaign],
+    ];
+    for args in cases {
+        let output = ordalia_with(args);
+        assert_eq!(status(&output), 254, "{args:?}: {}", stderr_of(&output));
+        assert!(stderr_of(&output).contains("for the ensemble and one sensor"), "{}", stderr_of(&output));
+    }
+}
+
+#[test]
+fn a_planted_bug_is_found_shrunk_and_repeated() {
+    let folder = results();
+    let hunt =
+        ["--seeds", "0..40", "--bug", "quorum-of-alive", "-t", "10s", "--shrink-time", "20s", "--fail-fast"];
+    let output = sim(folder.path(), &hunt);
+    assert_eq!(status(&output), 1, "{}", stderr_of(&output));
+    let run = stored(folder.path());
+    let faults = json(&run.join("schedule.json"))["faults"].as_array().unwrap().len();
+    assert!(faults <= 6, "{}", stderr_of(&output));
+    let history = fs::read_to_string(run.join("history.jsonl")).unwrap();
+    let operations = format!(" {} operation", history.matches(r#""type":"invoke""#).count());
+    assert!(
+        stderr_of(&output).replace(',', "").contains(&operations),
+        "{operations}: {}",
+        stderr_of(&output)
+    );
+    assert!(
+        stderr_of(&output).contains("to repeat it exactly: ordalia sim --repeat"),
+        "{}",
+        stderr_of(&output)
+    );
+    assert_eq!(json(&run.join("verdict.json"))["valid"], false);
+    assert_eq!(status(&sim(results().path(), &["--repeat", run.to_str().unwrap()])), 1);
+}
+
+#[test]
+fn a_search_repeats_and_so_does_each_of_its_variations() {
+    let folder = results();
+    // Every test fails, because no reply comes within 1 ms.
+    let failing = ["--liveness", "1ms", "-t", "3s", "--shrink-time", "1ms"];
+    let search = [&failing[..], &["--search", "--seeds", "0..30", "--jobs", "1", "--json"]].concat();
+    let summary =
+        || -> serde_json::Value { serde_json::from_slice(&sim(folder.path(), &search).stdout).unwrap() };
+    let (first, second) = (summary(), summary());
+    assert!(first["states"].as_u64() > Some(100), "{first:#}");
+    for same in ["states", "messages", "failures", "variations"] {
+        assert_eq!(first[same], second[same], "{same}");
+    }
+    let variations = first["variations"].as_object().unwrap();
+    assert!(!variations.is_empty(), "{first:#}");
+    let command = variations.values().next_back().and_then(serde_json::Value::as_str).unwrap();
+    let words: Vec<&str> = command.split(' ').skip(1).collect();
+    let output = ordalia_with(&[&words[..], &["--results", folder.path().to_str().unwrap()]].concat());
+    assert_eq!(status(&output), 1, "{command}: {}", stderr_of(&output));
+    let run = stored(folder.path());
+    assert!(json(&run.join("sim.json"))["settings"]["branches"][0]["at_us"].is_u64(), "{command}");
+    assert_eq!(status(&sim(folder.path(), &["--repeat", run.to_str().unwrap()])), 1);
+    assert!(deterministic_files(&run) == deterministic_files(&stored(folder.path())), "{command}");
+}
+
+#[test]
+fn a_sweep_can_end_after_some_time() {
+    let output = sim(
+        results().path(),
+        &["--for", "1ms", "-t", "2s", "--faults", "none", "-c", "20", "-r", "300", "--json"],
+    );
+    let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!((status(&output), &summary["interrupted"]), (0, &false.into()), "{summary:#}");
+    assert_eq!(summary["seeds"][1], summary["ran"]);
+}
+
+#[test]
+fn a_failing_test_is_repeated_with_real_processes() {
+    let folder = results();
+    let local = ["--reads", "local", "--seeds", "0..20", "--fail-fast", "-n", "3", "-t", "2s"];
+    let output = sim(folder.path(), &[&local[..], &["--shrink-time", "2s", "--real", "2"]].concat());
+    assert_eq!(status(&output), 1, "{}", stderr_of(&output));
+    let runs = fs::read_dir(folder.path().join("raft-kv.register")).unwrap().count();
+    assert_eq!(runs, 2, "{}", stderr_of(&output));
+    // The number of failures depends on the machine, but it is always printed.
+    assert!(stderr_of(&output).contains("of 2 runs"), "{}", stderr_of(&output));
+}
+
+#[test]
+fn a_sweep_without_a_bug_is_valid_and_deterministic() {
+    let folder = results();
+    let output = sim(folder.path(), &["--seeds", "100..130", "-t", "6s", "--json"]);
+    let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(status(&output), 0, "{summary:#}");
+    assert_eq!((&summary["ran"], &summary["valid"]), (&30.into(), &30.into()));
+    let twice = sim(folder.path(), &["--seeds", "0..3", "-t", "3s", "--check-determinism"]);
+    assert_eq!(status(&twice), 0, "{}", stderr_of(&twice));
+}
+
+#[test]
+fn wrong_arguments_are_wrong_usage() {
+    let folder = results();
+    let schedule = folder.path().join("schedule.json");
+    fs::write(&schedule, r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
+    let schedule = schedule.to_str().unwrap();
+    for (args, words) in [
+        (&["--seeds", "5..5"][..], "empty"),
+        (&["--seeds", "9..2"], "did you mean 2..9?"),
+        (&["--seeds", "many"], "half-open range"),
+        (&["--schedule", schedule, "-n", "5"], "3 nodes"),
+        (&["--bug", "no-such"], "unknown bug"),
+        (&["--faults", "kil"], "unknown fault"),
+        (&["--seed", "1", "--seeds", "0..2"], "cannot be used with"),
+        (&["--seed", "1", "--search"], "cannot be used with"),
+        (&["--seed", "1", "--then", "2s"], "microseconds of the load and a seed"),
+        (&["--seed", "1", "-t", "5s", "--then", "5000001:2"], "expected a moment of the load of 5s"),
+    ] {
+        let output = sim(folder.path(), args);
+        assert_eq!(status(&output), 254, "{args:?}: {}", stderr_of(&output));
+        assert!(stderr_of(&output).contains(words), "{args:?}: {}", stderr_of(&output));
+    }
+    for (target, words) in [("etcd", "only runs as real processes"), ("nothing", "unknown target")] {
+        let output = ordalia_with(&["sim", target]);
+        assert!(
+            status(&output) == 254 && stderr_of(&output).contains(words),
+            "{target}: {}",
+            stderr_of(&output)
+        );
+    }
+    assert_eq!(status(&sim(folder.path(), &["--repeat", "/no/such/run"])), 254);
+}
+
+#[test]
+fn mutants_counts_the_seeds_until_a_bug_is_found() {
+    let found = ordalia_with(&[
+        "mutants",
+        "raft-kv",
+        "--bug",
+        "quorum-of-alive",
+        "-t",
+        "8s",
+        "--rounds",
+        "1",
+        "--sample",
+        "10",
+        "--json",
+    ]);
+    let table: serde_json::Value = serde_json::from_slice(&found.stdout).unwrap();
+    assert_eq!(status(&found), 0, "{table:#}");
+    assert_eq!(table[0]["bug"], "quorum-of-alive");
+    assert!(table[0]["rounds"][0]["seeds"].as_u64().is_some_and(|seeds| seeds >= 1), "{table:#}");
+    assert!(table[0]["telling"].is_array(), "{table:#}");
+    // A load of a few milliseconds cannot show this bug, so it is missed, and the command fails.
+    let missed = ordalia_with(&[
+        "mutants",
+        "raft-kv",
+        "--bug",
+        "lost-session",
+        "-t",
+        "5ms",
+        "--rounds",
+        "1",
+        "--seeds",
+        "2",
+    ]);
+    assert_eq!(status(&missed), 1, "{}", String::from_utf8_lossy(&missed.stdout));
+}
+
+#[test]
+fn bench_measures_the_simulator_with_the_same_tests_in_each_round() {
+    let bench = ["bench", "--sim", "--seeds", "0..2", "-t", "2s", "--rounds", "2", "--json"];
+    let output = ordalia_with(&bench);
+    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
+    let all: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let all = all.as_array().unwrap();
+    let of = |faults: bool, name: &str| -> Vec<u64> {
+        let rows = all.iter().filter(|row| row["faults"] == faults);
+        rows.map(|row| row[name].as_u64().unwrap()).collect()
+    };
+    for faults in [false, true] {
+        for name in ["runs", "valid", "messages", "operations", "events"] {
+            let figures = of(faults, name);
+            assert!(figures.len() >= 2 && figures[0] > 0, "{name}: {figures:?}");
+            assert!(figures.iter().all(|figure| *figure == figures[0]), "{name}: {figures:?}");
+        }
+    }
+    assert_ne!(of(false, "events")[0], of(true, "events")[0]);
+}
+
+#[test]
+fn bench_compares_a_search_with_fresh_seeds() {
+    // With this budget, each search has one test, which is always that of a fresh seed.
+    let bench = ["bench", "--search", "--events", "1", "-t", "1s", "--rounds", "1", "--json"];
+    let output = ordalia_with(&bench);
+    assert_eq!(status(&output), 0, "{}", stderr_of(&output));
+    let both: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(both["fresh"]["states"].as_u64() > Some(10), "{both:#}");
+    for count in ["states", "bugs"] {
+        assert_eq!(both["fresh"][count], both["search"][count]);
+    }
+}
+
+#[test]
+fn impossible_values_are_wrong_usage_and_no_finding() {
+    let folder = results();
+    for (words, expected) in [
+        ("sim --snapshot-every 0", "option snapshot-every: expected a whole number from 1"),
+        ("run --election-timeout-ms 1", "option election-timeout-ms: expected a whole number from 10"),
+        ("sim --value-size 1GB", "value-size: expected 1 to"),
+        ("sim --seed 1 --then 5:1 --then 2:1", "later than the one before"),
+        ("sim --seeds 0..2 --then 5:1", "cannot be used with"),
+    ] {
+        let args: Vec<&str> =
+            words.split(' ').chain(["--results", folder.path().to_str().unwrap()]).collect();
+        let output = ordalia_with(&args);
+        let text = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.code() == Some(254) && text.contains(expected), "{words}: {text}");
+    }
+}

@@ -1,0 +1,135 @@
+//! Kills during the start of a node. The nodes of this test are shell scripts that start slowly.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use ordalia_cluster::LaunchSpec;
+use ordalia_history::OpError;
+use ordalia_node::{Body, NodeId, Status};
+use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_record::{FaultRecord, TargetSettings, read_json_lines};
+use ordalia_runner::{Silent, TestSettings, run_test};
+use ordalia_schedule::{FaultKind, Kill, Schedule, Targets, TimedFault};
+use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
+use ordalia_verdict::Checker;
+use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
+use tokio::sync::watch;
+
+/// A node that responds half a second after its start.
+struct Slow {
+    folder: PathBuf,
+}
+
+impl Slow {
+    fn file(&self, address: SocketAddr) -> PathBuf {
+        self.folder.join(address.port().to_string())
+    }
+}
+
+impl Target for Slow {
+    fn settings(&self) -> TargetSettings {
+        TargetSettings { name: "slow".to_owned(), options: BTreeMap::new(), bugs: Vec::new() }
+    }
+
+    fn supports(&self) -> &[&'static str] {
+        &[]
+    }
+
+    fn supported_faults(&self) -> &[FaultKind] {
+        &[FaultKind::Kill]
+    }
+
+    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+        let file = self.file(place.listen).display().to_string();
+        let script = format!("sleep 0.5; echo $$ > '{file}'; exec sleep 60");
+        LaunchSpec {
+            program: PathBuf::from("/bin/sh"),
+            args: vec!["-c".to_owned(), script],
+            env: BTreeMap::new(),
+            working_folder: None,
+            data_folder: place.data.clone(),
+            files: BTreeMap::new(),
+            log_file: place.log.clone(),
+            ..LaunchSpec::default()
+        }
+    }
+
+    fn status(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<NodeReport, String>> {
+        let text = fs::read_to_string(self.file(address)).unwrap_or_default();
+        let pid = text.trim().parse::<u32>().map_err(|_| "it has not come up yet".to_owned());
+        let report = pid.map(|pid| NodeReport { pid: Some(pid), fsyncs: None, status: Status::default() });
+        Box::pin(async move { report })
+    }
+
+    fn client(&self, _: NodeId, _: SocketAddr, _: &str) -> Box<dyn Client> {
+        Box::new(Nobody)
+    }
+}
+
+struct Nobody;
+
+impl Client for Nobody {
+    fn call<'a>(&'a mut self, _: &'a Body, _: Duration) -> Async<'a, Reply> {
+        Box::pin(async { Reply::NotSent(OpError::with_text("refused", "nobody answers")) })
+    }
+}
+
+/// A workload with almost no operations, which only waits for the faults.
+struct Idle;
+
+impl Workload for Idle {
+    fn name(&self) -> &'static str {
+        "idle"
+    }
+    fn requires(&self) -> &'static [&'static str] {
+        &[]
+    }
+    fn load(&self) -> Box<dyn Generator> {
+        let read = Op { f: "read", key: None, value: 0.into() };
+        Box::new(generators::delay(2_000_000_000, generators::ops([read.clone(), read])))
+    }
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::ops([]))
+    }
+    fn request(&self, _: &Op) -> Body {
+        Body::of(&serde_json::json!({"type": "read"}))
+    }
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        Completion::unanswered(op, reply)
+    }
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        Vec::new()
+    }
+}
+
+fn settings(results: &Path, schedule: Schedule) -> TestSettings {
+    let plan = TestPlan {
+        mode: Mode::Real,
+        concurrency: Some(Concurrency::Total(1)),
+        rate: Some(Rate(None)),
+        time_limit: Some(Duration::from_millis(1500)),
+        direct: true,
+        seeds: 1.into(),
+        ..TestPlan::default()
+    };
+    TestSettings { plan, schedule, results: results.to_owned(), command: "test".to_owned() }
+}
+
+#[tokio::test]
+async fn a_node_that_is_killed_again_during_its_start_is_no_error() {
+    let results = tempfile::tempdir().unwrap();
+    let kill = |at_ms, for_ms| {
+        let targets = Targets::Nodes(vec![NodeId::new(1)]);
+        TimedFault::new(at_ms, for_ms, Kill { targets })
+    };
+    let settings = settings(results.path(), Schedule::new(1, None, vec![kill(50, 50), kill(250, 400)]));
+    let target = Slow { folder: results.path().to_owned() };
+    let (_sender, interrupt) = watch::channel(false);
+    let folder = run_test(&target, &Idle, &settings, &Silent, interrupt).await.unwrap();
+    let records: Vec<FaultRecord> = read_json_lines(&folder.faults(), "what a fault did").unwrap();
+    assert_eq!(records.len(), 8, "{records:?}");
+    assert!(records.iter().all(|record| record.error.is_none()), "{records:?}");
+}

@@ -1,0 +1,170 @@
+//! The verdict on a simulated run is the same from memory and from its folder, each time.
+
+// Tests may fail by panicking.
+
+use crate::toy;
+use std::collections::BTreeMap;
+use std::fs;
+use std::time::Duration;
+
+use ordalia_node::{
+    Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+};
+use ordalia_record::{RunFolder, TargetSettings, judge_folder};
+use ordalia_schedule::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
+use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_verdict::{Budget, TestVerdict, Verdict};
+use ordalia_workload::Workload;
+
+use crate::toy::{Message, Toy, Writes};
+
+/// The number of requests that a node serves before its defect shows.
+const SERVED: u64 = 100;
+
+/// A test node with a planted defect.
+#[derive(Debug)]
+struct Defective {
+    toy: Toy,
+    config: NodeConfig,
+    requests: u64,
+}
+
+impl Defective {
+    fn shows(&self, bug: &str) -> bool {
+        self.requests > SERVED && self.config.has_bug(bug)
+    }
+}
+
+impl Node for Defective {
+    type Message = Message;
+    type Record = u64;
+    type Timer = u8;
+    type Request = Body;
+    type Reply = Body;
+
+    const INFO: NodeInfo = NodeInfo { name: "defective", ..Toy::INFO };
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<u64>,
+        env: &mut Env,
+        out: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        out.set_timer(0, Duration::from_millis(10));
+        let toy = Toy::start(config, disk, env, &mut Effects::new())?;
+        Ok(Self { toy, config: config.clone(), requests: 0 })
+    }
+
+    fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request } => {
+                self.requests += 1;
+                assert!(!self.shows("panic"), "request {} is one too many", self.requests);
+                if !self.shows("wedge") {
+                    out.reply(ticket, Ok(request));
+                }
+            }
+            Input::Timer(timer) if self.shows("livelock") => out.set_timer(timer, Duration::ZERO),
+            Input::Timer(timer) => out.set_timer(timer, Duration::from_millis(10)),
+            Input::Message { .. } | Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        Toy::fault_model(options)
+    }
+
+    fn status(&self) -> Status {
+        let leader = self.shows("no-agreement").then_some(self.config.id);
+        Status { leader, ..self.toy.status() }
+    }
+}
+
+fn settings(bugs: &[&str]) -> SimSettings {
+    let bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+    SimSettings {
+        seed: 7,
+        target: TargetSettings { bugs, ..TargetSettings::default() },
+        client_timeout: Duration::from_millis(300),
+        ..SimSettings::under(Schedule::empty(3))
+    }
+}
+
+/// The verdict on a run. It must be the same from memory and from the folder, each time.
+fn verdict(settings: &SimSettings) -> TestVerdict {
+    let results = tempfile::tempdir().unwrap();
+    let folder = RunFolder::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
+    let run = simulate::<Defective>(settings, &Writes, Watch { status: true, ..Watch::default() });
+    run.store(&settings.schedule, &folder).unwrap();
+    let budget = Budget::default();
+    let unstored = run.judge(settings, &Writes, &budget).unwrap();
+    let judge = || {
+        let verdict = judge_folder(&folder, &Writes.checkers(), &budget).unwrap();
+        (verdict, fs::read(folder.verdict()).unwrap())
+    };
+    let first = judge();
+    assert_eq!(first.0, unstored, "from memory");
+    assert_eq!(judge(), first, "a second time");
+    folder.compress().unwrap();
+    assert_eq!(judge(), first, "compressed");
+    first.0
+}
+
+/// The checkers with findings, and the kinds of their findings.
+fn findings(verdict: &TestVerdict) -> Vec<(&str, Vec<&str>)> {
+    let invalid = verdict.checkers.iter().filter(|(_, judged)| judged.valid == Verdict::Invalid);
+    invalid.map(|(name, judged)| (name.as_str(), judged.kinds())).collect()
+}
+
+/// Whether every checker is valid. The verdict as a whole is unknown, because this workload has no checkers.
+fn is_valid(verdict: &TestVerdict) -> bool {
+    verdict.checkers.values().all(|judged| judged.valid == Verdict::Valid)
+}
+
+#[test]
+fn a_run_without_findings_is_valid() {
+    assert!(is_valid(&verdict(&settings(&[]))));
+    let profile = Profile { interval_ms: 300, ..Profile::parse("all,triggers").unwrap() };
+    let hostile =
+        SimSettings { schedule: generate_for(7, &toy::subject(), 3_000, &profile), ..settings(&[]) };
+    assert!(is_valid(&verdict(&hostile)));
+}
+
+#[test]
+fn a_fault_without_effect_is_named() {
+    let n2 = || Targets::Nodes(vec![NodeId::new(2)]);
+    let pause = |at_ms| TimedFault::new(at_ms, 100, Pause { targets: n2() });
+    let reasons = |at_ms| {
+        let kill = TimedFault::new(500, 1_000, Kill { targets: n2() });
+        let schedule = Schedule::new(3, None, vec![kill, pause(2_500), pause(at_ms)]);
+        verdict(&SimSettings { schedule, ..settings(&[]) }).checkers["faults"].reasons()
+    };
+    assert_eq!(reasons(2_000), [""; 0]);
+    let killed = "fault 1 (pause n2) had no effect; missing: a process in the state \"stopped\"";
+    assert_eq!(reasons(700), [killed]);
+    let late = "fault 2 (pause n2) had no effect: the load ended before it could begin";
+    assert_eq!(reasons(9_000), [late]);
+}
+
+#[test]
+fn findings_of_the_run_are_in_the_verdict_from_its_folder() {
+    let liveness = |kind| vec![("liveness", vec![kind])];
+    let late = SimSettings { liveness: Duration::ZERO, ..settings(&[]) };
+    assert_eq!(findings(&verdict(&late)), liveness("answered-late"));
+    assert_eq!(findings(&verdict(&settings(&["no-agreement"]))), liveness("not-settled"));
+    assert_eq!(findings(&verdict(&settings(&["livelock"]))), liveness("livelock"));
+    let panicked = verdict(&settings(&["panic"]));
+    let [(name, kinds)] = &findings(&panicked)[..] else { panic!("{panicked:?}") };
+    assert_eq!(*name, "run");
+    assert!(kinds.len() == 1 && kinds[0].starts_with("panic-at-"), "{kinds:?}");
+}
+
+#[test]
+fn a_cluster_that_answers_no_client_is_found_despite_short_timeouts() {
+    let wedged = verdict(&settings(&["wedge"]));
+    assert_eq!(findings(&wedged), [("liveness", vec!["not-answered"])]);
+    assert!(
+        wedged.checkers["liveness"].reasons()[0].contains("no operation was answered for 10"),
+        "{wedged:?}"
+    );
+}

@@ -1,0 +1,147 @@
+//! The first operations of each workload's load and final phase, one file per workload. The simulated system answers
+//! every request.
+//!
+//! The files are in `golden/`. `UPDATE_GOLDEN=1 cargo test -p ordalia-workloads golden` writes them again.
+
+use std::fmt::Write;
+use std::path::Path;
+
+use ordalia_history::EventType;
+use ordalia_node::{Body, ErrorCode, Refusal};
+use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, CoordinationRequest, Event, Stat};
+use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
+use ordalia_workload::{Generator, Interpreter, Poll, Reply, Workload, WorkloadSettings};
+use serde_json::json;
+
+/// The answer of a simulated system. `number` is the number of the request.
+fn answer(request: &Body, number: u64) -> Reply {
+    let stat = Stat { version: number, children_version: 0, created: 1, modified: number, owner: None };
+    let of_recipe = |request: &RecipeRequest| match request {
+        RecipeRequest::Acquire { .. } => RecipeAnswer::Acquired { token: number },
+        RecipeRequest::Release { .. } => RecipeAnswer::Released,
+        RecipeRequest::Campaign { .. } => RecipeAnswer::Elected { epoch: number },
+        RecipeRequest::Resign { .. } => RecipeAnswer::Resigned,
+        RecipeRequest::Leader { .. } => {
+            RecipeAnswer::Leads { leader: Some(Leadership { owner: "c9".into(), epoch: number }) }
+        }
+        RecipeRequest::Add { .. } => RecipeAnswer::Added { value: number as i64 },
+        RecipeRequest::Total { .. } => RecipeAnswer::TotalIs { value: number as i64 },
+        RecipeRequest::Enqueue { .. } => RecipeAnswer::Enqueued,
+        RecipeRequest::Dequeue { .. } => RecipeAnswer::Dequeued { value: json!(number) },
+        RecipeRequest::WatchLog { .. } => RecipeAnswer::Seen { versions: vec![number] },
+        RecipeRequest::Hold { .. } => RecipeAnswer::Held { session: number },
+        RecipeRequest::Holders { .. } => RecipeAnswer::Holding { owners: vec!["c0.1".into()] },
+        RecipeRequest::Join { .. } => RecipeAnswer::Joined,
+        RecipeRequest::Leave { .. } => RecipeAnswer::Left,
+        RecipeRequest::Members { key } if key.0 == "nodes" => {
+            RecipeAnswer::MembersAre { owners: vec!["n1".into()] }
+        }
+        RecipeRequest::Members { .. } => RecipeAnswer::MembersAre { owners: vec!["c0.1".into()] },
+    };
+    let of_tree = |request: &CoordinationRequest| match request {
+        CoordinationRequest::Get { path, .. } if path.ends_with("api_url") => {
+            CoordinationAnswer::Got { value: json!("http://api.sim/means"), stat }
+        }
+        CoordinationRequest::Get { .. } => CoordinationAnswer::Got { value: json!(number), stat },
+        CoordinationRequest::Sync {} => CoordinationAnswer::Synced { zxid: number },
+        CoordinationRequest::OpenSession { .. } => CoordinationAnswer::SessionOpened { session: number },
+        CoordinationRequest::CloseSession { .. } => CoordinationAnswer::SessionClosed,
+        CoordinationRequest::Create { path, .. } => {
+            CoordinationAnswer::Created { path: format!("{path}{number}"), stat }
+        }
+        CoordinationRequest::Remove { .. } | CoordinationRequest::SimpleDelete { .. } => {
+            CoordinationAnswer::Removed
+        }
+        CoordinationRequest::SimpleGet { .. } => CoordinationAnswer::Got { value: json!(number), stat },
+        CoordinationRequest::Exists { .. } => CoordinationAnswer::Existence { stat: None },
+        CoordinationRequest::Children { .. } | CoordinationRequest::SimpleList { .. } => {
+            CoordinationAnswer::Listing { names: vec![number.to_string()], stat }
+        }
+        CoordinationRequest::Unwatch { .. } => CoordinationAnswer::Unwatched,
+        CoordinationRequest::Events { .. }
+        | CoordinationRequest::Heartbeat { .. }
+        | CoordinationRequest::SimpleWatch { .. } => {
+            let (path, what, version) = ("/a".to_owned(), Change::Created, Some(0));
+            CoordinationAnswer::Alive { events: vec![Event { number, zxid: number, path, what, version }] }
+        }
+        CoordinationRequest::Multi { .. } => {
+            CoordinationAnswer::MultiDone { results: vec![CoordinationAnswer::SetDone { stat }] }
+        }
+        _ => CoordinationAnswer::SetDone { stat },
+    };
+    let refuse = |code| Reply::Refused(Refusal::new(code, ""));
+    match request.kind() {
+        // Some requests are refused, and some time out.
+        _ if number % 11 == 7 => return refuse(ErrorCode::TemporarilyUnavailable),
+        _ if number % 13 == 9 => return refuse(ErrorCode::Timeout),
+        "dequeue" if number.is_multiple_of(3) => return refuse(ErrorCode::KeyDoesNotExist),
+        _ => {}
+    }
+    Reply::Answer(match (request.kind(), request.read(), request.read()) {
+        (_, Ok(request), _) => Body::of(&of_recipe(&request)),
+        (.., Ok(request)) => Body::of(&of_tree(&request)),
+        (other, ..) => Body::of(&json!({
+            "type": format!("{other}_ok"), "value": number, "messages": [number], "echo": request.get("echo"),
+            "height": 1, "payments": [[0, 1]], "counts": [["a", 1]],
+            "owner": "n1", "hops": 1, "leader": "n1", "epoch": number,
+        })),
+    })
+}
+
+/// Runs a phase with immediate answers, and returns the requests and their outcomes as text.
+fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String {
+    let mut interpreter = Interpreter::new(2);
+    interpreter.begin(phase, 0);
+    let (mut now, mut number, mut text) = (0, 0, String::new());
+    while number < most {
+        match interpreter.poll(now) {
+            Poll::Invoke(invocation) => {
+                number += 1;
+                let request = workload.request_of(&invocation.op, invocation.process);
+                let done = workload.complete(&invocation.op, &request, answer(&request, number));
+                let sent = serde_json::to_string(&request).expect("requests are JSON");
+                let event =
+                    interpreter.complete(now, invocation.thread, done).expect("the operation is open");
+                let how = match event.kind {
+                    EventType::Ok => "ok",
+                    EventType::Fail => "fail",
+                    _ => "info",
+                };
+                let (process, f, value) = (event.process, event.f, event.value);
+                writeln!(text, "{process:>2} {f:10} {sent}\n     {how} {value}")
+                    .expect("writing to a string cannot fail");
+            }
+            Poll::Wait { until } => now = until.expect("there are no open operations"),
+            Poll::Finished => break,
+        }
+    }
+    text
+}
+
+#[test]
+fn the_operations_of_each_workload_do_not_change() {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
+    let mut changed = Vec::new();
+    for info in ordalia_workloads::ALL {
+        let settings = WorkloadSettings {
+            seed: 1,
+            threads: 2,
+            nodes: 5,
+            rate: Some(100.0),
+            ..WorkloadSettings::default()
+        };
+        let workload = (info.make)(&settings);
+        let load = play(workload.as_ref(), workload.load(), 24);
+        let final_phase = play(workload.as_ref(), workload.final_phase(24), 12);
+        let found = format!("# {}\n\n# load\n{load}\n# final phase\n{final_phase}", info.about);
+        let file = folder.join(format!("{}.txt", info.name));
+        if std::env::var_os("UPDATE_GOLDEN").is_some() {
+            std::fs::write(&file, &found).expect("a golden file");
+        }
+        let expected = std::fs::read_to_string(&file).unwrap_or_default();
+        if found != expected {
+            changed.push(format!("{}: expected\n{expected}\nfound\n{found}", file.display()));
+        }
+    }
+    assert!(changed.is_empty(), "{}", changed.join("\n"));
+}
