@@ -174,7 +174,7 @@ impl Checker for LedgerGrows {
         "ledger-grows"
     }
 
-    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
     }
 

@@ -7,9 +7,9 @@ use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Message, Recovery, Scope, Stats,
     Unit, Verdict, View, message,
 };
+use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_node::Body;
-use ordalia_verdict::text::{count, many, time};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
 use crate::Register;

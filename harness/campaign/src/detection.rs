@@ -1,6 +1,6 @@
 //! How long it took until a cell found something: for campaigns with planted bugs.
 
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::JobResult;

@@ -1,7 +1,7 @@
 //! The result of a job.
 
+use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_measure::Figures;
-use ordalia_verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 
 /// The complaint of one checker about a run.

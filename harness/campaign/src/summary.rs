@@ -3,9 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::Verdict;
 use ordalia_measure::Figures;
 use ordalia_measure::statistics::{bootstrap_median, median};
-use ordalia_verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::{Cell, Complaint, Detection, Ended, Job, JobResult, Plan, PlanRecord, Worked};

@@ -6,8 +6,8 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use ordalia_history::verdict::Verdict;
 use ordalia_plan::Mode;
-use ordalia_verdict::Verdict;
 
 use crate::journal::{Journal, Line, Past};
 use crate::{CampaignError, Cell, Job, JobExecutor, JobOutcome, JobResult, Plan, StopEarly};

@@ -13,9 +13,9 @@ use ordalia_campaign::{
     CampaignFolder, Cell, Complaint, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult, Journal,
     Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
 };
+use ordalia_history::verdict::Verdict;
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::Verdict;
 
 fn cell(name: &str, mode: Mode, seeds: std::ops::Range<u64>) -> Cell {
     let plan = TestPlan { mode, target: "t".to_owned(), seeds: seeds.into(), ..TestPlan::default() };

@@ -1,16 +1,17 @@
 //! Checkers of properties: linearizability of many models, and other consistency properties.
 //!
-//! The interface of all checkers and their verdicts are in the crate `ordalia-verdict`, and are exported here
+//! The interface of all checkers and their verdicts are in the crate `ordalia_history::verdict`, and are exported here
 //! as well. A checker knows nothing of processes, networks or targets.
 
 mod initial;
 pub mod linearizable;
 pub mod models;
 pub mod properties;
+pub mod transactions;
 
 pub use initial::{NoValue, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
-pub use ordalia_verdict::{
+pub use ordalia_history::verdict::{
     Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Figure, Findings, Gap,
     History, Inputs, Judgement, Measured, Message, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
     Verdict, View, WRITING_TXN, certificate, clients, gaps, message, recoveries, wording,

@@ -31,6 +31,7 @@ mod recorded;
 pub mod sessions;
 mod sink;
 mod source;
+pub mod verdict;
 mod zstd;
 
 pub use event::{Event, EventType, OpError};

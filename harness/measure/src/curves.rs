@@ -1,6 +1,6 @@
 //! Curves: how the figures of several sides change with one setting, such as the number of nodes.
 
-use ordalia_verdict::{Better, Figure, Unit, Verdict};
+use ordalia_history::verdict::{Better, Figure, Unit, Verdict};
 use serde::Serialize;
 
 use crate::comparison::{Entry, FIGURES, Middle, why};

@@ -1,7 +1,7 @@
 //! Unavailability and recovery after each fault and each heal.
 
 use ordalia_history::FaultWindow;
-use ordalia_verdict::{Answers, Gap, recoveries};
+use ordalia_history::verdict::{Answers, Gap, recoveries};
 use serde::{Deserialize, Serialize};
 
 /// The start or the heal of a fault.

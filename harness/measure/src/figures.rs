@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use ordalia_history::verdict::{Answers, Gap, gaps};
 use ordalia_history::{FaultWindow, Operation, Outcome};
 use ordalia_record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
-use ordalia_verdict::{Answers, Gap, gaps};
 use serde::{Deserialize, Serialize};
 
 use crate::faults::{AfterFault, after};

@@ -1,7 +1,7 @@
 //! The latency of operations.
 
+use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome};
-use ordalia_verdict::quantile;
 use serde::{Deserialize, Serialize};
 
 /// Exact quantiles by nearest rank, in microseconds.

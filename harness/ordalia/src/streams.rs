@@ -9,7 +9,7 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::mem;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
-use ordalia_verdict::text::printable;
+use ordalia_history::verdict::text::printable;
 
 /// The first error of the standard output. Nothing is written after it.
 static BROKEN: OnceLock<ErrorKind> = OnceLock::new();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_verdict::Budget;
+use ordalia_history::verdict::Budget;
 use serde::{Deserialize, Serialize};
 
 use crate::span::{self, milliseconds};

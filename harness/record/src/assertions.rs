@@ -2,9 +2,9 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
+use ordalia_history::verdict::{Message, wording};
 use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
-use ordalia_verdict::{Message, wording};
 
 use crate::judge::ASSERTIONS;
 use crate::{ConfinedPath, Finding, RecordError, RunFolder};

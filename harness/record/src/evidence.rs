@@ -13,8 +13,8 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::{Judgement, Verdict};
 use ordalia_schedule::{FaultKind, Schedule, TimedFault};
-use ordalia_verdict::{Judgement, Verdict};
 
 use crate::{FaultRecord, RunInfo};
 

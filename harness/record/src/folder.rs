@@ -5,9 +5,9 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 
+use ordalia_history::verdict::{LINEARIZATION, MINIMAL};
 use ordalia_history::{Event, jsonl};
 use ordalia_node::NodeId;
-use ordalia_verdict::{LINEARIZATION, MINIMAL};
 use serde::Serialize;
 use thiserror::Error;
 

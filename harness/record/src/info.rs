@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ordalia_history::verdict::{Budget, Finding, Message, wording};
 use ordalia_node::Assertions;
-use ordalia_verdict::{Budget, Finding, Message, wording};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::numbers::bounded;
@@ -164,7 +164,7 @@ pub struct RunInfo {
     /// What each node served after the final phase. Absent if the cluster did not recover, if the load invoked no
     /// operation, and in runs of earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub probe: Option<ordalia_verdict::Probed>,
+    pub probe: Option<ordalia_history::verdict::Probed>,
     /// The processes that ended by themselves.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deaths: Vec<NodeDeath>,
@@ -173,7 +173,7 @@ pub struct RunInfo {
     pub findings: Vec<Finding>,
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub stalls: Vec<ordalia_verdict::Interval>,
+    pub stalls: Vec<ordalia_history::verdict::Interval>,
     /// The requests that had timed out, and were sent again with more time. Only external systems get them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub retries: Vec<Retry>,
@@ -203,7 +203,7 @@ pub struct RunInfo {
     pub assertions: Assertions,
     /// The messages of the load by their purpose. Only the simulator counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub messages: Option<ordalia_verdict::MessageCounts>,
+    pub messages: Option<ordalia_history::verdict::MessageCounts>,
     /// The messages of the whole run; absent unless all of them passed through the harness.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub traffic: Option<crate::Traffic>,

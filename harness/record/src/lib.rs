@@ -60,7 +60,7 @@ pub use latest::link_latest;
 pub use lock::FolderLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
 pub use nodes::{Ending, NodeLog, Retry};
-pub use ordalia_verdict::Finding;
+pub use ordalia_history::verdict::Finding;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
 pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
 pub use trace::{Happened, TraceEvent};

@@ -1,6 +1,6 @@
 //! The messages of a run whose network is in the harness, counted as in the `:net` results of Maelstrom.
 
-use ordalia_verdict::{Figure, Unit};
+use ordalia_history::verdict::{Figure, Unit};
 use serde::{Deserialize, Serialize};
 
 /// The messages that were sent from the start of the nodes to their end, including those that were lost. A request and

@@ -1,9 +1,9 @@
 //! Formats values and operations for people.
 
-use ordalia_history::{Operation, Outcome};
-pub use ordalia_verdict::text::{
+pub use ordalia_history::verdict::text::{
     abridge, bytes, count, duration, many, one_line, percent, shorten, time, unpadded,
 };
+use ordalia_history::{Operation, Outcome};
 use serde_json::Value;
 
 /// A value as short text: strings without quotes, null as `nil`, objects as `(name: value, …)`.

@@ -146,7 +146,7 @@ impl Reporter<'_> {
     }
 
     /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
-    pub fn story(&self, run: &RunFolder, verdict: ordalia_verdict::TestVerdict) -> Option<Story> {
+    pub fn story(&self, run: &RunFolder, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
         Some(Story::of(&finding::Explanation::of(&loaded)?, self))
     }

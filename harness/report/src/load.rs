@@ -3,14 +3,14 @@
 use std::collections::{BTreeSet, HashSet};
 use std::os::unix::fs::FileExt;
 
+use ordalia_history::verdict::TestVerdict;
+use ordalia_history::verdict::Visualization;
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_record::{
     ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample,
     read_history, read_json, read_json_lines,
 };
-use ordalia_verdict::TestVerdict;
-use ordalia_verdict::Visualization;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 

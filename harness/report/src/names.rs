@@ -1,7 +1,7 @@
 //! Histories have processes. People know clients and nodes.
 
+use ordalia_history::verdict::text;
 use ordalia_history::{Operation, Process};
-use ordalia_verdict::text;
 
 /// Names who performed an operation, in the same words as findings do.
 #[derive(Clone, Copy, Default)]

@@ -1,7 +1,7 @@
 //! Latency: its start, its quantiles, and the quantiles over time.
 
+use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome};
-use ordalia_verdict::quantile;
 
 /// The start of a latency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Sections that workloads add to the page of a run.
 
 use maud::{Markup, html};
+use ordalia_history::verdict::TestVerdict;
 use ordalia_history::{FaultWindow, Operation};
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::TestVerdict;
 
 use crate::load::Loaded;
 use crate::{Plot, ReportError};

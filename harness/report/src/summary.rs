@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::{TestVerdict, WriteCounts};
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::{TestVerdict, WriteCounts};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -109,7 +109,7 @@ fn commonest_error(loaded: &Loaded) -> Option<String> {
 }
 
 /// The judgements, the worst first.
-pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &ordalia_verdict::Judgement)> {
+pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &ordalia_history::verdict::Judgement)> {
     let mut judgements: Vec<_> = verdict.checkers.iter().collect();
     judgements.sort_by_key(|(_, judgement)| std::cmp::Reverse(judgement.valid));
     judgements
@@ -183,7 +183,8 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
 
 /// The level that was demanded of transactions, and the strongest ones that hold.
 fn isolation(loaded: &Loaded) -> Option<String> {
-    let details = &loaded.verdict.as_ref()?.checkers.get(ordalia_transactions::Isolation::NAME)?.details;
+    let details =
+        &loaded.verdict.as_ref()?.checkers.get(ordalia_checker::transactions::Isolation::NAME)?.details;
     let strongest: Vec<&str> =
         details.get("strongest")?.as_array()?.iter().filter_map(Value::as_str).collect();
     let holds = if strongest.is_empty() { "no level".to_owned() } else { strongest.join(", ") };

@@ -3,7 +3,7 @@
 //! Every detail is optional: the report shows those that the checker recorded.
 
 use ordalia_history::Operation;
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 use serde_json::Value;
 
 use crate::load::{Loaded, number};

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::listed;
 use ordalia_node::NodeId;
 use ordalia_plan::span;
 use ordalia_proxy::Network;
 use ordalia_record::HealInfo;
-use ordalia_verdict::text::many;
-use ordalia_verdict::wording::listed;
 use tokio::time::sleep;
 
 use crate::RunError;

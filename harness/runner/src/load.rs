@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_history::Event;
-use ordalia_verdict::Probed;
+use ordalia_history::verdict::Probed;
 use ordalia_workload::{Generator, Interpreter, Invocation, Poll, Probe, Routing, Workload};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};

@@ -3,9 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
+use ordalia_history::verdict::Verdict;
 use ordalia_node::NodeId;
 use ordalia_schedule::{Injection, Schedule};
-use ordalia_verdict::Verdict;
 
 use crate::{NodeState, Orders};
 

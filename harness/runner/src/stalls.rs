@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use ordalia_verdict::Interval;
+use ordalia_history::verdict::Interval;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 

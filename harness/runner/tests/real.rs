@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use ordalia_history::verdict::{Checker, History};
 use ordalia_history::{Operation, Outcome, jsonl};
 use ordalia_host::{HostError, HostSettings};
 use ordalia_node::{
@@ -20,7 +21,6 @@ use ordalia_record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSetti
 use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
 use ordalia_schedule::{Kill, Schedule, Targets, TimedFault};
 use ordalia_target::Target;
-use ordalia_verdict::{Checker, History};
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use tokio::sync::watch;
 

@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::{Probed, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
-use ordalia_verdict::{Probed, operation_kind};
 
 use crate::{Completion, Context, Generator, Next, Op, Probe, Thread};
 

@@ -9,9 +9,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::{Attempts, Probed, ProbedNode, operation_kind};
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::{ErrorCode, Group, NodeId};
-use ordalia_verdict::{Attempts, Probed, ProbedNode, operation_kind};
 
 use crate::{Context, Generator, Next, Op, SuspendedLoad, Thread, Workload};
 
@@ -70,7 +70,7 @@ pub struct Probe<'w> {
 
 impl<'w> Probe<'w> {
     /// A probe of the nodes that take clients, except those that cannot run. It requires the kinds of operation that the
-    /// load has invoked and a checker [requires](ordalia_verdict::Checker::requires). `None` if the load has invoked
+    /// load has invoked and a checker [requires](ordalia_history::verdict::Checker::requires). `None` if the load has invoked
     /// nothing, or if the workload has no checkers.
     pub fn new(
         workload: &'w dyn Workload,

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use ordalia_history::verdict::{Checker, CheckerInfo};
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_node::{Body, ErrorCode, Refusal};
-use ordalia_verdict::{Checker, CheckerInfo};
 use serde::de::DeserializeOwned;
 
 use crate::{Generator, LoadShape, Op, generators};

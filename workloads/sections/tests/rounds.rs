@@ -6,10 +6,10 @@ mod synthetic;
 
 use std::fs;
 
+use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType};
 use ordalia_record::{RunFolder, write_json};
 use ordalia_report::Reporter;
-use ordalia_verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
 use synthetic::HistoryBuilder;

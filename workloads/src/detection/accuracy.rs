@@ -11,7 +11,7 @@ use ordalia_checker::{
     Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, View, message, wording,
 };
 use ordalia_history::FaultWindow;
-use ordalia_verdict::text::time;
+use ordalia_history::verdict::text::time;
 
 use super::queries::{Query, monitored, queries};
 use crate::properties::outages::Outages;
@@ -23,7 +23,7 @@ impl Checker for Accuracy {
         "accuracy"
     }
 
-    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
     }
 

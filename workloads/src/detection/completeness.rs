@@ -13,7 +13,7 @@ use ordalia_checker::{
     Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, Unit, View, message, wording,
 };
 use ordalia_history::FaultWindow;
-use ordalia_verdict::text::{duration, time};
+use ordalia_history::verdict::text::{duration, time};
 
 use super::queries::{Query, monitored, queries};
 use crate::properties::outages::Outages;
@@ -28,7 +28,7 @@ impl Checker for Completeness {
         "completeness"
     }
 
-    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
     }
 

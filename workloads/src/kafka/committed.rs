@@ -10,8 +10,8 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, expected, found, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::{Message, message};
 use serde::Deserialize;
 
 use super::{COMMIT, LIST, Messages, Offsets};

@@ -11,5 +11,5 @@ pub(crate) fn mean<T: Into<f64>>(values: impl IntoIterator<Item = T>) -> f64 {
 pub(crate) fn quantile_ms(times_ns: impl IntoIterator<Item = u64>, q: f64) -> f64 {
     let mut times_ns: Vec<u64> = times_ns.into_iter().collect();
     times_ns.sort_unstable();
-    ordalia_verdict::quantile(&times_ns, q).map_or(f64::NAN, |ns| ns as f64 / 1e6)
+    ordalia_history::verdict::quantile(&times_ns, q).map_or(f64::NAN, |ns| ns as f64 / 1e6)
 }

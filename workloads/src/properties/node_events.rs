@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{actor, at, events, node};
 use ordalia_checker::{Message, message};
+pub(super) use ordalia_history::verdict::text::time as seconds;
 use ordalia_history::{FaultWindow, Operation, Outcome, Value};
-pub(super) use ordalia_verdict::text::time as seconds;
 use serde::Serialize;
 
 /// The round and the sensor of a finding, as far as they are known. The plot of the rounds marks them.

@@ -45,7 +45,7 @@ impl Checker for Progress {
         "progress"
     }
 
-    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
     }
 

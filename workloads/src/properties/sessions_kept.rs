@@ -43,7 +43,7 @@ impl Checker for SessionsKept {
         "sessions-kept"
     }
 
-    fn is_about_time(&self, finding: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, finding: &ordalia_history::verdict::Finding) -> bool {
         finding.kind == "lost"
     }
 

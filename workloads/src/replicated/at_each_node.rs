@@ -20,7 +20,7 @@ impl Checker for AtEachNode {
         self.0.name()
     }
 
-    fn is_about_time(&self, finding: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, finding: &ordalia_history::verdict::Finding) -> bool {
         finding.kind == "lost"
     }
 

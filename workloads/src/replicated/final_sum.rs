@@ -23,7 +23,7 @@ impl Checker for FinalSum {
         "final-sum"
     }
 
-    fn is_about_time(&self, _: &ordalia_verdict::Finding) -> bool {
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
     }
 

@@ -8,8 +8,8 @@
 use std::collections::HashMap;
 
 use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::quantile;
 
 /// The name of each metric, its title, and its quantile.
 const METRICS: [(&str, &str, f64); 4] = [

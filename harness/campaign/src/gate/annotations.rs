@@ -3,7 +3,7 @@
 //! Each is a line `::error title=TITLE::MESSAGE`. `%`, carriage return and line feed are escaped as in URLs. In
 //! titles, colon and comma are escaped too (GitHub, *Workflow commands for GitHub Actions*).
 
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 
 use crate::gate::compare::{Concern, GateReport};
 use crate::gate::words::{Words, short};

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use ordalia_history::verdict::Verdict;
 use ordalia_record::{ConfinedPath, RecordError, read_json, write_json};
-use ordalia_verdict::Verdict;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::Verdict;
 use ordalia_plan::Mode;
-use ordalia_verdict::Verdict;
 
 use crate::gate::figure::Figure;
 use crate::gate::noise::BySeed;

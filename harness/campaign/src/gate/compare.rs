@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::{Finding, Summary};
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 
 use crate::gate::baseline::{Baseline, CellBaseline, KnownFinding};
 use crate::gate::cell_runs::CellRuns;

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use crate::{
     Cell, Complaint, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary, Worked,
 };
+use ordalia_history::verdict::Verdict;
 use ordalia_measure::Figures;
 use ordalia_plan::{Mode, TestPlan};
-use ordalia_verdict::Verdict;
 
 use crate::gate::baseline::{Baseline, VERSION};
 use crate::gate::compare::Concern;

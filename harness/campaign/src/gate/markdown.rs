@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use ordalia_verdict::Verdict;
-use ordalia_verdict::text::{count, many};
+use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::{count, many};
 
 use crate::gate::compare::{Concern, GateReport};
 use crate::gate::words::{Words, short};

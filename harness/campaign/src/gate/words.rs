@@ -1,6 +1,6 @@
 //! The text of concerns.
 
-use ordalia_verdict::text::{many, shorten};
+use ordalia_history::verdict::text::{many, shorten};
 
 use crate::gate::compare::Concern;
 use crate::gate::figure::Figure;
@@ -20,7 +20,7 @@ impl Words {
         match concern {
             Concern::NewFinding { finding, runs, .. } => {
                 let what = match finding.verdict {
-                    ordalia_verdict::Verdict::Invalid => "found a violation",
+                    ordalia_history::verdict::Verdict::Invalid => "found a violation",
                     _ => "could not decide",
                 };
                 let first = &finding.first;

@@ -1,8 +1,8 @@
 //! Explains in words why a history is not linearizable.
 
+use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, of_key, span, wrong};
+use ordalia_history::verdict::{Finding, Message, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::wording::{actor, at_event, events, expected, found, of_key, span, wrong};
-use ordalia_verdict::{Finding, Message, Verdict, message};
 use serde_json::json;
 
 use super::overwritten::{Overwritten, overwritten};

@@ -47,11 +47,11 @@ pub use decision_procedures::{
 };
 pub use frontier::Frontier;
 pub use model::{Dependency, Model, Parsed};
-pub use ordalia_verdict::{
+pub use ordalia_history::verdict::{
     Core, Examination, Failure, KeyExamination, KeyVisualization, LinearizabilityChecker, Progress, Shrunk,
     Unsupported, Visualization,
 };
-use ordalia_verdict::{EvidenceFile, examine_with_evidence};
+use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 pub use portfolio::Auto;
 pub use procedure::{Decision, DecisionProcedure};
 pub use reachable::Reachable;

@@ -3,8 +3,8 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Value};
-use ordalia_verdict::Message;
 
 use super::{Call, DecisionProcedure, Reachable, Unsupported, ValueId, Values};
 

@@ -59,7 +59,7 @@ impl Values {
     pub fn text(&self, id: ValueId) -> String {
         match self.value(id) {
             Value::Null => "nil".to_owned(),
-            value => ordalia_verdict::text::unpadded(&value.to_string()),
+            value => ordalia_history::verdict::text::unpadded(&value.to_string()),
         }
     }
 }

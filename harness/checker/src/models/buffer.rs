@@ -9,9 +9,9 @@ use std::fmt::Debug;
 use std::hash::Hash;
 use std::marker::PhantomData;
 
+use ordalia_history::verdict::wording::at_event;
+use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::wording::at_event;
-use ordalia_verdict::{Message, message};
 
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief};

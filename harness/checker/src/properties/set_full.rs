@@ -20,8 +20,8 @@
 
 use std::collections::HashMap;
 
+use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::quantile;
 use serde::Serialize;
 
 use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};

@@ -15,5 +15,6 @@ mod properties;
 mod reachable;
 mod settings;
 mod support;
+mod transactions;
 mod versions;
 mod zones;

@@ -1,7 +1,7 @@
 //! Checks whether runs can be compared.
 
+use ordalia_history::verdict::text::many;
 use ordalia_record::RunInfo;
-use ordalia_verdict::text::many;
 use thiserror::Error;
 
 use super::{Conditions, Entry};

@@ -6,16 +6,16 @@
 mod alike;
 mod table;
 
+use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_record::{RunInfo, TargetSettings};
 use ordalia_schedule::Schedule;
-use ordalia_verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::Figures;
 use crate::statistics::{Difference, median};
 
 pub use alike::Unlike;
-pub use ordalia_verdict::{Better, Unit};
+pub use ordalia_history::verdict::{Better, Unit};
 pub use table::{FIGURES, FigureInfo};
 
 /// The version of `compare.json`.

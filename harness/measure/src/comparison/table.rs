@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_verdict::{Better, Figure};
+use ordalia_history::verdict::{Better, Figure};
 
 use super::{Entry, Middle, Row, Unit};
 use crate::faults::Mark;

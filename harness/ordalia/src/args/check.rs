@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia_checker::Budget;
+use ordalia_checker::transactions::Level;
 use ordalia_plan::{bytes, span};
-use ordalia_transactions::Level;
 
 use super::{DisplayArgs, ImportArgs};
 

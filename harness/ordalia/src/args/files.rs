@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use ordalia_transactions::Level;
+use ordalia_checker::transactions::Level;
 
 use super::{BudgetArgs, ImportArgs};
 

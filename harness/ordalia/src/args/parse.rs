@@ -5,9 +5,9 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use ordalia_history::verdict::text::printable;
 use ordalia_node::NodeInfo;
 use ordalia_plan::TestPlan;
-use ordalia_verdict::text::printable;
 
 use super::examples::with_examples;
 use super::{Cli, Command};

@@ -10,8 +10,8 @@ use ordalia_campaign::{
     CampaignError, CampaignFolder, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
     Watcher, Work, read_plan,
 };
+use ordalia_history::verdict::text::many;
 use ordalia_record::FolderLock;
-use ordalia_verdict::text::many;
 use tokio::sync::watch;
 
 use crate::Catalog;

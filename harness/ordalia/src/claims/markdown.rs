@@ -1,6 +1,6 @@
 //! The claims and their results as a document.
 
-use ordalia_verdict::text::{one_line, shorten};
+use ordalia_history::verdict::text::{one_line, shorten};
 
 use super::testing::{SEEDS_BEYOND, TIME_LIMIT};
 use super::{Example, Row};

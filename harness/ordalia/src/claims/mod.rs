@@ -7,10 +7,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Claim;
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_record::{ConfinedPath, read_json, write_json};
-use ordalia_verdict::text::{count, many};
 use serde::{Deserialize, Serialize};
 
 use crate::Catalog;

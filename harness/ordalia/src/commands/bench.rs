@@ -13,13 +13,13 @@ use std::time::Duration;
 
 use anyhow::Context;
 use ordalia_history::pair;
+use ordalia_history::verdict::text::many;
 use ordalia_measure::{quantiles, statistics};
 use ordalia_plan::{Concurrency, Rate, TestPlan};
 use ordalia_record::{RunFolder, RunInfo, read_history, read_json};
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_schedule::Schedule;
 use ordalia_target::Target;
-use ordalia_verdict::text::many;
 use ordalia_workload::{Workload, WorkloadSettings};
 use serde::Serialize;
 use tokio::sync::watch;

@@ -3,10 +3,10 @@
 use std::io::Write;
 
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{many, one_line};
 use ordalia_measure::comparison::{Comparison, Row, Unit};
 use ordalia_measure::curves::Curves;
 use ordalia_measure::statistics::Difference;
-use ordalia_verdict::text::{many, one_line};
 
 use crate::Catalog;
 use crate::args::CompareArgs;

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_history::edn::Keys;
+use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Format, Import, Recorded, Setting, Sink, edn, jsonl};
-use ordalia_verdict::text::many;
 
 use crate::args::{ConvertArgs, Written};
 use crate::exit::{Failure, Outcome};

@@ -2,9 +2,9 @@
 
 use std::io::Write;
 
+use ordalia_checker::transactions::Level;
 use ordalia_plan::unknown;
 use ordalia_schedule::FaultKind;
-use ordalia_transactions::Level;
 
 use crate::Catalog;
 use crate::commands::list;

@@ -3,8 +3,8 @@
 use std::io::Write;
 
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{count, many};
 use ordalia_plan::Mode;
-use ordalia_verdict::text::{count, many};
 
 use crate::Catalog;
 use crate::args::MutantsArgs;

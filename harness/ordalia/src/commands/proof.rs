@@ -10,8 +10,8 @@ use ordalia_checker::certificate::Refusal;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Shrunk};
 use ordalia_checker::{Budget, Certificate, History, Verdict};
 use ordalia_history::edn::Keys;
+use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Value, edn, jsonl};
-use ordalia_verdict::text::many;
 
 use crate::streams::note;
 

@@ -1,9 +1,9 @@
 //! `ordalia run`: one test with real processes.
 
+use ordalia_history::verdict::Verdict;
 use ordalia_plan::{Command, TestPlan};
 use ordalia_record::read_json;
 use ordalia_schedule::Schedule;
-use ordalia_verdict::Verdict;
 use tokio::sync::watch;
 
 use crate::Catalog;

@@ -1,7 +1,7 @@
 //! Tables as plain text.
 
 use comfy_table::{CellAlignment, ContentArrangement, Table, presets};
-use ordalia_verdict::text::one_line;
+use ordalia_history::verdict::text::one_line;
 
 /// A table without lines, with two spaces between columns. The columns in `numbers` are aligned to the right.
 pub fn table<R>(rows: impl IntoIterator<Item = R>, numbers: &[usize]) -> String

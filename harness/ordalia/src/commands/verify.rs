@@ -11,11 +11,11 @@ use std::io::Write;
 
 use anyhow::{Context, anyhow};
 use ordalia_checker::certificate::{Fingerprint, Proved, Refusal};
+use ordalia_checker::transactions::{Level, Order, Transactions};
 use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
+use ordalia_history::verdict::text::{many, shorten};
 use ordalia_record::read_text;
-use ordalia_transactions::{Level, Order, Transactions};
-use ordalia_verdict::text::{many, shorten};
 
 use super::check::input::{self, Input};
 use super::check::ties::untie;
@@ -29,8 +29,8 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
     let named = || args.certificate.display().to_string();
     let initial = args.initial.as_deref().map(check::initial).transpose()?;
     let text = read_text(&args.certificate)?;
-    let has_level =
-        args.level.is_some() || serde_json::from_str::<ordalia_transactions::Certificate>(&text).is_ok();
+    let has_level = args.level.is_some()
+        || serde_json::from_str::<ordalia_checker::transactions::Certificate>(&text).is_ok();
     let as_transactions = args.model.as_deref().map_or(has_level, transactions::is_model);
     if args.level.is_some() && !as_transactions {
         return Err(Failure::usage("--level has no effect: it needs the model list-append or rw-register"));
@@ -97,7 +97,7 @@ fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> Hi
 }
 
 fn of_transactions(text: &str, history: &Transactions, level: Level) -> anyhow::Result<Verdict> {
-    let certificate: ordalia_transactions::Certificate =
+    let certificate: ordalia_checker::transactions::Certificate =
         serde_json::from_str(text).context("expected a certificate for transactions")?;
     let verdict = certificate.verify(history, level).map_err(anyhow::Error::msg)?;
     let does = if verdict == Verdict::Valid { "satisfies" } else { "violates" };

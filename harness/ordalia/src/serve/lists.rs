@@ -1,9 +1,9 @@
 //! The lists of runs, campaigns and comparisons. Only the files of the rows on one page are read.
 
 use maud::{Markup, html};
+use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::text::{many, shorten};
 use ordalia_record::{ConfinedPath, FolderLock, TargetSettings, folders, read_json};
-use ordalia_verdict::Verdict;
-use ordalia_verdict::text::{many, shorten};
 use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};

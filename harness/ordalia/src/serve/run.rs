@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, html};
 use ordalia_history::FaultPhase;
+use ordalia_history::verdict::text::{shorten, time};
+use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
 use ordalia_report::Story;
-use ordalia_verdict::text::{shorten, time};
-use ordalia_verdict::{TestVerdict, Verdict};
 use serde::de::DeserializeOwned;
 
 use super::layout::{encoded, frame, pill, table};

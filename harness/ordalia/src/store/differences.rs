@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use ordalia_checker::TestVerdict;
+use ordalia_history::verdict::text::one_line;
 use ordalia_measure::figures_of;
 use ordalia_record::{RunFolder, read_json};
-use ordalia_verdict::text::one_line;
 use serde::Serialize;
 use serde_json::{Map, Value};
 

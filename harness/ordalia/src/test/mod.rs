@@ -14,9 +14,9 @@ mod shrinking;
 mod simulated;
 mod stored;
 
+use ordalia_history::verdict::text::{bytes, many};
 use ordalia_plan::{TestPlan, span, unknown};
 use ordalia_schedule::{Profile, ProfileError, Schedule, Subject, generate_for};
-use ordalia_verdict::text::{bytes, many};
 
 use crate::exit::Failure;
 

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::time::Duration;
 
+use ordalia_history::verdict::text::{count, many};
 use ordalia_plan::span;
 use ordalia_runner::{Progress, Remote};
 use ordalia_schedule::FaultKind;
-use ordalia_verdict::text::{count, many};
 
 /// More readings and events than any terminal shows.
 const KEPT: usize = 500;

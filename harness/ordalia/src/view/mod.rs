@@ -12,9 +12,9 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use ordalia_history::verdict::Verdict;
 use ordalia_runner::{Observer, Orders, Progress, Remote};
 use ordalia_schedule::Schedule;
-use ordalia_verdict::Verdict;
 
 use crate::streams::{lock, note};
 use board::Board;

@@ -1,9 +1,9 @@
 //! `answers`: every answer of an external system has the form that its other answers have.
 
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{of_key, wrong};
+use ordalia_history::verdict::{History, Judgement, Message, Verdict, message};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::text::many;
-use ordalia_verdict::wording::{of_key, wrong};
-use ordalia_verdict::{History, Judgement, Message, Verdict, message};
 
 use crate::{Fits, MALFORMED_ANSWER};
 

@@ -2,10 +2,10 @@
 
 use std::collections::HashMap;
 
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{describe, listed, of_key, span};
+use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
 use ordalia_history::{Operation, Value};
-use ordalia_verdict::text::many;
-use ordalia_verdict::wording::{describe, listed, of_key, span};
-use ordalia_verdict::{History, Judgement, Verdict, message, objects_read};
 
 use super::LIVENESS;
 use super::probe::judge_probe;

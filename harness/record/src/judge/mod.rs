@@ -15,9 +15,9 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use ordalia_history::fault_windows;
+use ordalia_history::verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 use ordalia_schedule::Schedule;
-use ordalia_verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
 
 use crate::{FaultRecord, RunInfo, judge_faults};
 

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::{Operation, Outcome};
-use ordalia_verdict::text::{many, one_line, shorten};
-use ordalia_verdict::wording::{at, describe, listed, node, span};
-use ordalia_verdict::{
+use ordalia_history::verdict::text::{many, one_line, shorten};
+use ordalia_history::verdict::wording::{at, describe, listed, node, span};
+use ordalia_history::verdict::{
     Attempts, History, Judgement, Message, Probed, ProbedNode, Verdict, message, operation_kind,
 };
+use ordalia_history::{Operation, Outcome};
 
 /// The most characters of an error that are quoted.
 const ERROR_LENGTH: usize = 120;

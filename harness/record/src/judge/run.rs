@@ -1,7 +1,7 @@
 //! Whether the run itself went as planned.
 
-use ordalia_verdict::wording::{at, listed, node};
-use ordalia_verdict::{Judgement, Verdict, message};
+use ordalia_history::verdict::wording::{at, listed, node};
+use ordalia_history::verdict::{Judgement, Verdict, message};
 
 use crate::{NodeLog, RunInfo};
 

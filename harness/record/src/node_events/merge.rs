@@ -207,7 +207,7 @@ fn kills(folder: &RunFolder, node: NodeId) -> Result<Vec<u64>, RecordError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ordalia_verdict::History;
+    use ordalia_history::verdict::History;
     use std::fs::{self, File};
     use std::io::Write;
 

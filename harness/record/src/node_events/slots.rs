@@ -167,7 +167,7 @@ fn event(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ordalia_verdict::History;
+    use ordalia_history::verdict::History;
 
     const N1: Actor = Actor::Node(NodeId::new(1));
     const N2: Actor = Actor::Node(NodeId::new(2));

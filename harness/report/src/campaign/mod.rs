@@ -6,8 +6,8 @@ mod grid;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_campaign::{Summary, Totals};
+use ordalia_history::verdict::Verdict;
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::Verdict;
 
 use crate::page::{SCRIPT, STYLE};
 use crate::{ReportError, format, palette};

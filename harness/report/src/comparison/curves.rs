@@ -1,10 +1,10 @@
 //! The page of a comparison over the values of a setting: a plot and a table for each figure.
 
 use maud::{Markup, PreEscaped, html};
+use ordalia_history::verdict::{Better, Verdict};
 use ordalia_measure::comparison::Middle;
 use ordalia_measure::curves::{Curve, CurveRun, Curves, Line};
 use ordalia_record::ConfinedPath;
-use ordalia_verdict::{Better, Verdict};
 
 use super::page::{command, document};
 use super::table::swatch;

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use ordalia_history::verdict::Verdict;
 use ordalia_measure::comparison::{ComparedRun, Comparison, Side, Unit};
-use ordalia_verdict::Verdict;
 
 use super::recoveries;
 use super::table::{swatch, table};

@@ -12,10 +12,10 @@ pub(crate) mod timeline;
 
 use std::collections::BTreeSet;
 
+use ordalia_checker::transactions::Isolation;
+use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, Verdict};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::NodeId;
-use ordalia_transactions::Isolation;
-use ordalia_verdict::{Failure, Finding, Interval, Judgement, Verdict};
 
 use crate::load::Loaded;
 use crate::{Reporter, format, violation};

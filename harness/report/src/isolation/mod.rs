@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_transactions::{Arrow, Example, Shown};
-use ordalia_verdict::{Judgement, Verdict};
+use ordalia_checker::transactions::{Arrow, Example, Shown};
+use ordalia_history::verdict::{Judgement, Verdict};
 use serde::Deserialize;
 
 use crate::names::Names;

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
+use ordalia_history::verdict::KeyVisualization;
 use ordalia_history::{FaultWindow, Outcome, Process, Value};
-use ordalia_verdict::KeyVisualization;
 use serde::Serialize;
 
 use super::LinearizationPage;

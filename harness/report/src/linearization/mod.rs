@@ -11,8 +11,8 @@ mod page;
 mod rows;
 mod selection;
 
+use ordalia_history::verdict::{Finding, Visualization};
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_verdict::{Finding, Visualization};
 
 use crate::format;
 use crate::names::Names;

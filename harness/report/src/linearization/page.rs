@@ -2,8 +2,8 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_history::Operation;
-use ordalia_verdict::KeyVisualization;
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::KeyVisualization;
+use ordalia_history::verdict::Verdict;
 
 use super::LinearizationPage;
 use super::data::Data;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use ordalia_history::Operation;
-use ordalia_verdict::{KeyVisualization, Visualization};
+use ordalia_history::verdict::{KeyVisualization, Visualization};
 
 /// The most operations drawn.
 pub(super) const MAX_DRAWN: usize = 110_000;

@@ -1,7 +1,7 @@
 //! The details of a judgement: labels in words, and values with their units.
 
 use maud::{Markup, html};
-use ordalia_verdict::Judgement;
+use ordalia_history::verdict::Judgement;
 use serde_json::{Map, Value};
 
 use crate::format;

@@ -13,7 +13,7 @@ mod verdict;
 mod violation;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_transactions::Isolation;
+use ordalia_checker::transactions::Isolation;
 
 use crate::finding::{self, Explanation};
 use crate::format;

@@ -1,7 +1,7 @@
 //! The verdict, and the judgement of each checker.
 
 use maud::{Markup, html};
-use ordalia_verdict::{Judgement, Verdict};
+use ordalia_history::verdict::{Judgement, Verdict};
 use serde_json::Value;
 
 use super::details;

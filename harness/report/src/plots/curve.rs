@@ -1,6 +1,6 @@
 //! A plot of lines whose horizontal axis is not the time.
 
-use ordalia_verdict::Unit;
+use ordalia_history::verdict::Unit;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, SMALL};

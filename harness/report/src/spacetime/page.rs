@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 
 use super::data::extent;
 use super::diagram::Diagram;

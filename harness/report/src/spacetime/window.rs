@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use ordalia_verdict::Verdict;
+use ordalia_history::verdict::Verdict;
 
 use crate::load::Loaded;
 

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use crate::packed::data;
 use ordalia_checker::linearizability_checker;
+use ordalia_history::verdict::{Budget, History, KeyVisualization, Verdict, Visualization};
 use ordalia_history::{Operation, Outcome, fault_windows};
 use ordalia_report::LinearizationPage;
-use ordalia_verdict::{Budget, History, KeyVisualization, Verdict, Visualization};
 use serde_json::{Value, json};
 
 /// A history in which one process writes and another reads, in turns. The last read is stale.

@@ -5,8 +5,8 @@ use std::sync::{Mutex, PoisonError};
 
 use futures_util::future::join_all;
 use ordalia_cluster::ClusterError;
+use ordalia_history::verdict::text::many;
 use ordalia_node::NodeId;
-use ordalia_verdict::text::many;
 use serde::Serialize;
 use serde_json::json;
 

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::{Budget, Judgement, TestVerdict, Verdict};
 use ordalia_node::Node;
-use ordalia_verdict::{Budget, Judgement, TestVerdict, Verdict};
 use ordalia_workload::WorkloadInfo;
 use serde::Deserialize;
 

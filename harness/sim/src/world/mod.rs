@@ -13,12 +13,12 @@ mod stepping;
 pub(crate) mod testing;
 
 use ordalia_history::Event;
+use ordalia_history::verdict::MessageCounts;
 use ordalia_node::{
     Assertions, Effect, Group, HttpCallError, Input, Node, NodeConfig, NodeId, Refusal, Ticket, Trigger,
 };
 use ordalia_record::{FaultRecord, NodeDeath, StatusSample};
 use ordalia_schedule::ClusterView;
-use ordalia_verdict::MessageCounts;
 use ordalia_workload::{Reply, Thread, Workload};
 
 use crate::network::Network;

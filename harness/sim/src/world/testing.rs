@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use ordalia_history::verdict::Checker;
 use ordalia_node::{Body, HttpCallError, Input, Node, NodeId, Recovered, Status, Ticket};
-use ordalia_verdict::Checker;
 use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 
 use super::World;

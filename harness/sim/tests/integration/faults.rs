@@ -6,13 +6,13 @@ use crate::toy;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_node::NodeId;
 use ordalia_schedule::{
     Clock, Crash, CutMode, Disk, DiskFault, Fault, Hold, Kill, Link, Partition, PartitionShape, Pause,
     Profile, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
 };
 use ordalia_sim::{Happened, SimRun, SimSettings, Watch, simulate};
-use ordalia_verdict::{Budget, Verdict};
 
 use crate::toy::{Toy, Writes};
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::toy::Writes;
+use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_node::{
     Body, Cluster, Effects, Env, Group, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeId, NodeInfo,
     Recovered, StartError, Status,
@@ -12,7 +13,6 @@ use ordalia_node::{
 use ordalia_record::TargetSettings;
 use ordalia_schedule::{Kill, Schedule, Targets, TimedFault};
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
-use ordalia_verdict::{Budget, Verdict};
 
 /// A node that counts its ticks on disk.
 #[derive(Debug)]

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashSet};
 
+use ordalia_history::verdict::objects_read;
 use ordalia_history::{Event, EventType, Process, Value};
-use ordalia_verdict::objects_read;
 
 use crate::{Context, Generator, Next, Op, Thread, Workload};
 
@@ -123,9 +123,9 @@ impl Generator for FinalPhase<'_> {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::verdict::Checker;
     use ordalia_history::{OpError, Value};
     use ordalia_node::Body;
-    use ordalia_verdict::Checker;
 
     use super::super::source::ops;
     use super::super::testing::{Step, op, play_with, values};

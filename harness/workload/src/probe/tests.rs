@@ -1,6 +1,6 @@
 use ordalia_history::Value;
+use ordalia_history::verdict::{Checker, Stats};
 use ordalia_node::Body;
-use ordalia_verdict::{Checker, Stats};
 
 use super::*;
 use crate::{Completion, Interpreter, Poll, Reply, generators};

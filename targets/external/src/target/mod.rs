@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use ordalia_checker::transactions::Level;
 use ordalia_cluster::LaunchSpec;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
 use ordalia_record::{Finding, TargetSettings, Traffic};
@@ -15,7 +16,6 @@ use ordalia_schedule::FaultKind;
 use ordalia_target::{
     Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
 };
-use ordalia_transactions::Level;
 
 use crate::clients::{CLIENT_LOG, Caller, EqualValues, Spellings, etcd, nats};
 use crate::deployment::{Deployment, Member};

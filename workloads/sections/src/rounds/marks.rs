@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_verdict::{TestVerdict, Verdict};
+use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde_json::Value;
 
 /// The most findings of a checker that are marked.
@@ -59,7 +59,7 @@ impl Marks {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_verdict::Judgement;
+    use ordalia_history::verdict::Judgement;
     use serde_json::json;
 
     use super::*;
@@ -68,7 +68,7 @@ mod tests {
     fn only_the_details_of_invalid_judgements_are_marked() {
         let judgement = |valid, details: Value| {
             let mut judgement = Judgement::new(valid);
-            judgement.add(ordalia_verdict::Finding::new(valid, "early_pass", "round 99: n9 passed"));
+            judgement.add(ordalia_history::verdict::Finding::new(valid, "early_pass", "round 99: n9 passed"));
             judgement.details = details.as_object().cloned().unwrap_or_default();
             judgement
         };

@@ -24,8 +24,8 @@ mod report;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::{EvidenceFile, examine_with_evidence};
 use serde_json::json;
 
 use super::registry::{ModelError, ModelInfo};

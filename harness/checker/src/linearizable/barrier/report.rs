@@ -1,7 +1,7 @@
 //! The verdict on barriers.
 
+use ordalia_history::verdict::Finding;
 use ordalia_history::{Operation, Value};
-use ordalia_verdict::Finding;
 use serde_json::json;
 
 use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
@@ -184,7 +184,7 @@ impl Report<'_> {
                     KIND,
                     format!(
                         "also not linearizable: {}",
-                        ordalia_verdict::text::many(others.len(), "other key")
+                        ordalia_history::verdict::text::many(others.len(), "other key")
                     ),
                 );
             }

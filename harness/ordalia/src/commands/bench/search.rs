@@ -7,9 +7,9 @@ use std::io::Write;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
+use ordalia_history::verdict::text::{count, many};
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_sim::{Go, sweep};
-use ordalia_verdict::text::{count, many};
 use serde::Serialize;
 use serde_json::json;
 

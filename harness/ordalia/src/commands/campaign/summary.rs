@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia_campaign::{CampaignFolder, CellSummary, Detection, Finding, Summary, Totals};
-use ordalia_verdict::text::many;
+use ordalia_history::verdict::text::many;
 
 use crate::commands::table::table;
 use crate::streams::stdout;

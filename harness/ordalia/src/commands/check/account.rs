@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use ordalia_history::verdict::text::{abridge, count, many, one_line};
 use ordalia_history::{Dropped, NumberedBy, Operation, Outcome, Recorded};
-use ordalia_verdict::text::{abridge, count, many, one_line};
 use serde::Serialize;
 use serde_json::Value;
 

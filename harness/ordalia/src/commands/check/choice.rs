@@ -1,9 +1,9 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
+use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType, Operation, Value};
-use ordalia_transactions::Isolation;
 
 use super::transactions::is_model;
 use crate::args::CheckArgs;

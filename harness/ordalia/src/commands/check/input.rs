@@ -4,10 +4,10 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use ordalia_checker::History;
+use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
+use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Streamed, Value, too_large};
 use ordalia_record::type_processes;
-use ordalia_transactions::{Assumptions, Builder, Transactions};
-use ordalia_verdict::text::{many, value};
 
 use super::flags;
 use crate::exit::Failure;

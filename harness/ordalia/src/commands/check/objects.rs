@@ -5,8 +5,8 @@ use std::time::Instant;
 
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
 use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
+use ordalia_history::verdict::message;
 use ordalia_history::{Dropped, Process, Recorded, Value};
-use ordalia_verdict::message;
 
 use super::renumber::renumber;
 use super::ties::{Untied, untie};

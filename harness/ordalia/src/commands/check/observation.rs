@@ -1,8 +1,8 @@
 //! A history passes only if it shows something: a system that refuses or forgets all writes breaks few models.
 
 use ordalia_checker::{History, TestVerdict, Verdict};
+use ordalia_history::verdict::text::{count, many};
 use ordalia_history::{Operation, Outcome, Value};
-use ordalia_verdict::text::{count, many};
 
 /// With fewer updates a history is an example, such as one failed write and one read, and is judged as it is.
 const MANY_UPDATES: usize = 10;

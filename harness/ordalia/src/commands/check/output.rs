@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_verdict::text::{abridge, many, one_line};
+use ordalia_history::verdict::text::{abridge, many, one_line};
 use serde_json::{Map, Value};
 
 use super::flags::has_proofs;
@@ -250,7 +250,10 @@ mod tests {
     fn judgement(valid: Verdict, reasons: &[&str], details: Value) -> Judgement {
         let Value::Object(details) = details else { unreachable!("written as an object") };
         Judgement {
-            findings: reasons.iter().map(|reason| ordalia_verdict::Finding::new(valid, "", reason)).collect(),
+            findings: reasons
+                .iter()
+                .map(|reason| ordalia_history::verdict::Finding::new(valid, "", reason))
+                .collect(),
             details,
             ..Judgement::new(valid)
         }

@@ -1,8 +1,8 @@
 //! Names the events in a verdict as the file does. Checkers know them only by their position after sorting.
 
 use ordalia_checker::Judgement;
+use ordalia_history::verdict::Part;
 use ordalia_history::{Numbering, Value};
-use ordalia_verdict::Part;
 
 /// Replaces the indices of events in the findings, and in the details of linearizability.
 pub fn renumber(judgement: &mut Judgement, numbering: &Numbering) {

@@ -4,10 +4,10 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
+use ordalia_checker::transactions::{Analysis, Example, Isolation, Level, Order, Transactions};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::text::{abridge, count, many};
 use ordalia_history::{EventType, Format, Recorded, Value};
-use ordalia_transactions::{Analysis, Example, Isolation, Level, Order, Transactions};
-use ordalia_verdict::text::{abridge, count, many};
 use serde::Deserialize;
 
 use super::renumber::renumber;

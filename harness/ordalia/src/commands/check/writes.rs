@@ -6,8 +6,8 @@ use std::path::Path;
 
 use anyhow::anyhow;
 use ordalia_checker::History;
+use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{Operation, Outcome, Recorded, Value};
-use ordalia_verdict::text::{many, value};
 
 use super::input::notice;
 use crate::exit::Failure;

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
 use ordalia_campaign::{CellSummary, Job, Plan, Summary};
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::many;
 use ordalia_plan::Mode;
-use ordalia_verdict::text::many;
 
 use super::machine::machine;
 use crate::Catalog;

@@ -7,8 +7,8 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::{bytes, many};
 use ordalia_record::RunFolder;
-use ordalia_verdict::text::{bytes, many};
 
 use crate::args::GcArgs;
 use crate::exit::{Failure, Outcome};

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia_checker::Verdict;
-use ordalia_verdict::text::{count, many};
+use ordalia_history::verdict::text::{count, many};
 
 use crate::args::{ListResultsArgs, VerdictFilter};
 use crate::commands::table::table;

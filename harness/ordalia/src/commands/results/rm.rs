@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::bytes;
 use ordalia_record::FolderLock;
-use ordalia_verdict::text::bytes;
 
 use crate::args::RmArgs;
 use crate::exit::{Failure, Outcome};

@@ -9,9 +9,9 @@ use std::io::Write;
 
 use ordalia_campaign::complaints;
 use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::many;
 use ordalia_record::RunFolder;
 use ordalia_runner::Silent;
-use ordalia_verdict::text::many;
 use tokio::sync::watch;
 
 use crate::Catalog;

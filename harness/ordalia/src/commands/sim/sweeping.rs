@@ -6,12 +6,12 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
 use ordalia_plan::span;
 use ordalia_record::read_json;
 use ordalia_report::Story;
 use ordalia_sim::{ShrinkEnd, Shrunk};
-use ordalia_verdict::text::{count, many};
 
 use super::{record, repeat};
 use crate::Catalog;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::Operation;
-use ordalia_verdict::text::many;
-use ordalia_verdict::wording::{listed, node, span};
-use ordalia_verdict::{Finding, History, Interval, Message, Verdict, message};
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{listed, node, span};
+use ordalia_history::verdict::{Finding, History, Interval, Message, Verdict, message};
 
 use crate::{CLIENT_ENDED, Retry, RunInfo};
 

@@ -9,8 +9,8 @@ mod cause;
 mod tests;
 
 use ordalia_history::Operation;
-use ordalia_verdict::wording::span;
-use ordalia_verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
+use ordalia_history::verdict::wording::span;
+use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
 
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::run::NETWORK_NOT_HEALED;

@@ -1,7 +1,7 @@
 use ordalia_history::Event;
+use ordalia_history::verdict::wording::{at, node};
+use ordalia_history::verdict::{Budget, History, Message, Scope, View};
 use ordalia_schedule::Schedule;
-use ordalia_verdict::wording::{at, node};
-use ordalia_verdict::{Budget, History, Message, Scope, View};
 use serde_json::json;
 
 use super::*;
@@ -94,7 +94,7 @@ fn a_stall_explains_only_what_happened_during_it() {
 
 #[test]
 fn a_stall_explains_the_failures_of_the_probe() {
-    let probe = Some(ordalia_verdict::Probed { took_ns: 5_000 * MS, ..Default::default() });
+    let probe = Some(ordalia_history::verdict::Probed { took_ns: 5_000 * MS, ..Default::default() });
     let info = RunInfo { probe, ..info(10_100, &[(20_200, 25_000)]) };
     assert_eq!(kind_after(&info, (LIVENESS, "node-not-recovered")), "controller-stalled");
 }

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
 
+use ordalia_history::verdict::{Judgement, TestVerdict, Verdict};
 use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
 };
@@ -13,7 +14,6 @@ use ordalia_record::{
     FaultRecord, HealInfo, LinkTotals, NodeDeath, Phase, RunFolder, RunInfo, StatusSample, TargetSettings,
     write_json,
 };
-use ordalia_verdict::{Judgement, TestVerdict, Verdict};
 use serde_json::{Value, json};
 
 const MS: u64 = 1_000_000;

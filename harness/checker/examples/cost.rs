@@ -1,0 +1,76 @@
+//! The cost of checking a strict serializable history, by its size. It prints a row of a table, or writes the history.
+//!
+//! ```sh
+//! cargo run --release -p ordalia-checker --example cost -- append|w TRANSACTIONS [FILE.jsonl]
+//! ```
+
+#![allow(clippy::print_stdout)]
+
+use std::error::Error;
+use std::time::Instant;
+
+use ordalia_checker::transactions::{Analysis, Builder, Level};
+use ordalia_history::verdict::Budget;
+use ordalia_history::{Event, EventType, Process, Sink, Value, jsonl};
+use rand::{RngExt, SeedableRng};
+use serde_json::json;
+
+/// As in Elle's generator: 1 to 4 operations on 10 keys with 32 writes each. There are 10 processes.
+fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
+    let mut rng = rand_chacha::ChaCha8Rng::seed_from_u64(1);
+    let (mut keys, mut open): (Vec<(u64, u64)>, _) = ((0..10).map(|key| (key, 0)).collect(), vec![None; 10]);
+    (0..2 * count as u64).map(move |index| {
+        let (process, length) = (rng.random_range(0..10), rng.random_range(1..=4));
+        let op = |_| {
+            let (key, written) = &mut keys[rng.random_range(0..10)];
+            (*key, *written) = if *written == 32 { (*key + 10, 0) } else { (*key, *written) };
+            match rng.random_bool(0.5) {
+                true if verb == "w" => json!(["r", key, written.checked_sub(1)]),
+                true => json!(["r", key, (0..*written).collect::<Value>()]),
+                false => json!([verb, key, std::mem::replace(written, *written + 1)]),
+            }
+        };
+        let (kind, value) = match open[process].take() {
+            Some(ops) => (EventType::Ok, Value::Array(ops)),
+            None => {
+                let ops: &Vec<Value> = open[process].insert((0..length).map(op).collect());
+                (
+                    EventType::Invoke,
+                    ops.iter()
+                        .map(|op| if op[0] == "r" { json!(["r", op[1], null]) } else { op.clone() })
+                        .collect(),
+                )
+            }
+        };
+        Event {
+            index,
+            time: index * 1000,
+            process: Process::Client(process as u64),
+            kind,
+            f: "txn".into(),
+            key: None,
+            value,
+            error: None,
+            node: None,
+            intended: None,
+        }
+    })
+}
+
+fn main() -> Result<(), Box<dyn Error>> {
+    let args: Vec<String> = std::env::args().skip(1).collect();
+    let [verb, count, file @ ..] = &args[..] else { return Err("expected append or w, and a number".into()) };
+    let (mut events, mut builder) = (events(verb, count.parse()?), Builder::default());
+    if let [file] = file {
+        let mut sink = Sink::create(file.as_ref())?;
+        events.try_for_each(|event| jsonl::write_event(&mut sink, &event))?;
+        return Ok(sink.finish()?);
+    }
+    events.try_for_each(|event| builder.push(event))?;
+    let (history, begun) = (builder.finish(), Instant::now());
+    let verdict = Analysis::of(&history, Level::STRICT, &Budget::default()).judgement().valid;
+    let (took, status) = (begun.elapsed(), std::fs::read_to_string("/proc/self/status")?);
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or_default().trim();
+    println!("| {} | {count} | {verdict} | {took:.2?} | {peak} |", history.model());
+    Ok(())
+}

@@ -1,0 +1,276 @@
+//! An anomaly for people: a sentence, its transactions, and the reason of each edge.
+
+use ordalia_history::verdict::{Message, wording};
+use ordalia_history::{Process, fault_windows};
+use serde::{Deserialize, Serialize};
+
+use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step, Subject};
+use crate::transactions::graph::Kind;
+use crate::transactions::history::{Access, Op};
+use crate::transactions::search::Chain;
+use crate::transactions::{Analysis, Id, NONE};
+
+/// The most edges in a sentence, and steps under an edge.
+const SAID: usize = 8;
+/// The most transactions that a finding cites.
+const CITED: usize = 100;
+
+/// One case of an anomaly.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Example {
+    /// What has happened.
+    pub sentence: String,
+    /// The weakest level that forbids it.
+    pub violates: String,
+    /// Its transactions; for a cycle, in its order.
+    pub transactions: Vec<Shown>,
+    /// The edge from each transaction to the next, and from the last to the first. Empty if it is no cycle.
+    pub cycle: Vec<Arrow>,
+    /// The faults between the first invocation and the last completion.
+    pub faults: Vec<String>,
+}
+
+/// A transaction.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Shown {
+    /// `T` and the number of its completion in the file.
+    pub name: String,
+    /// The process that performed it.
+    pub process: Process,
+    /// The node that served it, if that is known.
+    pub node: Option<String>,
+    /// `committed`, `aborted` or `outcome unknown`.
+    pub outcome: String,
+    /// The times of its invocation and its completion in nanoseconds, if the history has times.
+    pub times: Option<[u64; 2]>,
+    /// Its micro-operations, each with whether it forces an edge.
+    pub operations: Vec<(String, bool)>,
+}
+
+/// An edge of a cycle.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Arrow {
+    /// `ww`, `wr`, `rw`, `process` or `realtime`.
+    pub kind: String,
+    /// Why its first transaction comes before the second.
+    pub because: String,
+    /// How the order of the versions is known.
+    pub reasons: Vec<String>,
+}
+
+impl Analysis<'_> {
+    /// The versions of both transactions that force an edge.
+    pub(crate) fn versions(&self, proof: &Proof, edge: Edge) -> (Id, Id) {
+        let of_step = |step: &Step| (Chain::from(&self.facts, step.earlier).last, step.later);
+        edge.step
+            .and_then(|step| proof.steps.get(&step))
+            .map(of_step)
+            .or_else(|| self.facts.reason(edge))
+            .unwrap_or((NONE, NONE))
+    }
+
+    pub(crate) fn explain(&self, finding: &Finding) -> Example {
+        let history = self.facts.history;
+        let (sentence, mut txns, cycle, versions) = match &finding.evidence {
+            Evidence::Direct(case) | Evidence::Visibility(case) => {
+                (case.sentence.clone(), case.txns.clone(), Vec::new(), Vec::new())
+            }
+            Evidence::Cycle(proof) => {
+                // The earliest transaction first, as in a story.
+                let mut edges = proof.cycle.clone();
+                edges.rotate_left((0..proof.cycle.len()).min_by_key(|at| proof.cycle[*at].from).unwrap_or(0));
+                let arrow = |edge: &Edge| Arrow {
+                    kind: format!("{:?}", edge.kind).to_lowercase(),
+                    because: self.because(proof, *edge),
+                    reasons: self.reasons(proof, *edge),
+                };
+                let forcing = edges.iter().flat_map(|edge| {
+                    [edge.from, edge.to].into_iter().zip(<[Id; 2]>::from(self.versions(proof, *edge)))
+                });
+                let sentence =
+                    format!("{}. So each comes before the next, in a circle", self.circle(proof, &edges));
+                (
+                    sentence,
+                    edges.iter().map(|edge| edge.from).collect(),
+                    edges.iter().map(arrow).collect(),
+                    forcing.collect(),
+                )
+            }
+        };
+        if cycle.is_empty() {
+            txns = txns
+                .into_iter()
+                .filter(|txn| *txn != NONE)
+                .collect::<std::collections::BTreeSet<_>>()
+                .into_iter()
+                .collect();
+        }
+        let times = || txns.iter().flat_map(|txn| history.txn(*txn).times);
+        let faults = fault_windows(&history.nemesis).into_iter().filter(|fault| {
+            Some(fault.start_ns) <= times().max() && fault.end_ns.is_none_or(|end| Some(end) >= times().min())
+        });
+        let versions: foldhash::HashSet<(Id, Id)> = versions.into_iter().collect();
+        let transactions =
+            txns.iter().map(|txn| self.shown(*txn, |version| versions.contains(&(*txn, version)))).collect();
+        Example {
+            sentence,
+            violates: finding.level.to_string(),
+            transactions,
+            cycle,
+            faults: faults.map(|fault| fault.label).collect(),
+        }
+    }
+
+    /// The facts of an anomaly, without words: its transactions with the wrong one first, its key, and the wrong value.
+    pub(crate) fn cite(&self, finding: &Finding) -> Message {
+        let history = self.facts.history;
+        let (Subject { wrong, key, found }, txns) = match &finding.evidence {
+            Evidence::Direct(case) | Evidence::Visibility(case) => (case.subject, case.txns.clone()),
+            Evidence::Cycle(proof) => {
+                (self.subject(proof), proof.cycle.iter().map(|edge| edge.from).collect())
+            }
+        };
+        let key = (key != NONE).then(|| wording::of_key(Some(&history.key_value(key))));
+        let found = (found != NONE).then(|| wording::found(&history.value(found)));
+        let mut message = Message::default().with(key.into_iter().chain(found));
+        let facts = &mut message.facts;
+        facts.wrong = (wrong != NONE).then(|| history.txn(wrong).events[0].into());
+        let others = txns.into_iter().filter(|txn| *txn != wrong);
+        for txn in [wrong].into_iter().chain(others).filter(|txn| *txn != NONE).take(CITED) {
+            let txn = history.txn(txn);
+            let invocation = txn.events[0].into();
+            facts.operations.extend((!facts.operations.contains(&invocation)).then_some(invocation));
+            history.nodes[usize::from(txn.node)].iter().for_each(|node| facts.add_node(node));
+            txn.times.into_iter().for_each(|ns| facts.add_time(ns));
+        }
+        message
+    }
+
+    /// A cycle is about a key if all its dependencies are on that one. If it has only one anti-dependency, the transaction that
+    /// has missed a write is the wrong one, and the key is that of the write.
+    fn subject(&self, proof: &Proof) -> Subject {
+        let key_of = |edge: &Edge| {
+            Some(self.versions(proof, *edge).1)
+                .filter(|version| *version != NONE)
+                .map(|version| self.facts.history.key_of(version))
+        };
+        let mut missed = proof.cycle.iter().filter(|edge| edge.kind == Kind::Rw);
+        if let (Some(edge), None) = (missed.next(), missed.next()) {
+            return Subject { wrong: edge.from, ..Subject::key(key_of(edge).unwrap_or(NONE)) };
+        }
+        let mut keys = proof.cycle.iter().filter_map(key_of);
+        Subject::key(keys.next().filter(|first| keys.all(|key| key == *first)).unwrap_or(NONE))
+    }
+
+    fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> Shown {
+        let (history, txn) = (self.facts.history, self.facts.history.txn(id));
+        let operation = |op: &Op| match (history.key_name(op.key), history.result(op)) {
+            (key, value) if op.kind != Access::Write => format!("read {key} → {value}"),
+            (key, value) if history.is_list(op.key) => format!("append {value} to {key}"),
+            (key, value) => format!("write {value} to {key}"),
+        };
+
+        let outcome = ["committed", "aborted", "outcome unknown"][txn.outcome as usize];
+        Shown {
+            name: history.name(id),
+            process: history.processes[txn.process as usize],
+            node: history.nodes[usize::from(txn.node)].as_ref().map(ToString::to_string),
+            outcome: outcome.to_owned(),
+            times: Some(txn.times).filter(|times| *times != txn.events.map(u64::from)),
+            operations: history.ops.get(id).iter().map(|op| (operation(op), matters(op.version))).collect(),
+        }
+    }
+
+    fn circle(&self, proof: &Proof, cycle: &[Edge]) -> String {
+        let mut parts: Vec<String> = cycle.iter().take(SAID).map(|edge| self.because(proof, *edge)).collect();
+        parts.extend((cycle.len() > SAID).then(|| format!("and {} more", cycle.len() - SAID)));
+        parts.join("; ")
+    }
+
+    fn because(&self, proof: &Proof, edge: Edge) -> String {
+        let (history, (earlier, later)) = (self.facts.history, self.versions(proof, edge));
+        let (from, to) = (history.name(edge.from), history.name(edge.to));
+        if later == NONE {
+            return format!(
+                "{from} ended before {to} began{}",
+                if edge.kind == Kind::Process { " in the same process" } else { "" }
+            );
+        }
+        let (key, wrote) = (
+            history.key_of(later),
+            if history.is_list(history.key_of(later)) { "appended" } else { "wrote" },
+        );
+        let (key, earlier, later) = (history.key_name(key), history.text(earlier), history.text(later));
+        match edge.kind {
+            Kind::Wr => format!("{from} {wrote} {later} to key {key}, and {to} read it"),
+            Kind::Ww => format!("{from} {wrote} {earlier} to key {key} before {to} {wrote} {later}"),
+            _ if wrote == "wrote" => {
+                format!("{from} read {earlier} in key {key}, which {to} overwrote with {later}")
+            }
+            _ => format!("{from} read key {key} without the {later} that {to} appended"),
+        }
+    }
+
+    fn reasons(&self, proof: &Proof, edge: Edge) -> Vec<String> {
+        let (history, (earlier, later)) = (self.facts.history, self.versions(proof, edge));
+        if let Some(step) = edge.step {
+            return self.steps(proof, step);
+        }
+        if earlier == later || history.is_initial(earlier) {
+            return Vec::new();
+        }
+        let (key, (first, second)) =
+            (history.key(history.key_of(later)), (history.text(earlier), history.text(later)));
+        vec![match key.longest.get(..=self.facts.known(later).position as usize) {
+            _ if key.longest.is_empty() => {
+                format!("{} read {first} before it wrote {second}", history.name(edge.to))
+            }
+            Some(list) => format!(
+                "{} read {first} before {second}: {}",
+                history.name(key.witness),
+                history.list_text(list)
+            ),
+            None => format!(
+                "{} read {}, without {second}; a list only grows",
+                history.name(key.witness),
+                history.list_text(&key.longest)
+            ),
+        }]
+    }
+
+    /// A sentence for a step, and for those under it.
+    fn steps(&self, proof: &Proof, last: Id) -> Vec<String> {
+        let (history, mut needed, mut sentences) =
+            (self.facts.history, std::collections::BTreeSet::from([last]), Vec::new());
+        while let Some(Step { earlier, later, otherwise }) =
+            needed.pop_last().and_then(|step| proof.steps.get(&step))
+        {
+            if sentences.len() >= SAID {
+                sentences.push("--certificate writes the remaining steps".to_owned());
+                break;
+            }
+            needed.extend(otherwise.iter().filter_map(|edge| edge.step));
+            let chain = |first| match Chain::from(&self.facts, first).last {
+                last if last == first => history.text(first),
+                last => format!("{} with its updates up to {}", history.text(first), history.text(last)),
+            };
+            let order = format!(
+                "in key {}, {} comes before {}",
+                history.key_name(history.key_of(*later)),
+                chain(*earlier),
+                chain(*later)
+            );
+            if !otherwise.is_empty() {
+                sentences.push(format!(
+                    "{order}. Otherwise there is this cycle: {}",
+                    self.circle(proof, otherwise)
+                ));
+            } else if history.is_initial(*earlier) {
+                sentences.push(format!(
+                    "{order}, because no write may come between the read and the write of an update"
+                ));
+            }
+        }
+        sentences
+    }
+}

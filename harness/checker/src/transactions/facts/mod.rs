@@ -1,0 +1,281 @@
+//! What a history shows for certain: who has committed, who has read and written which version, and some of their order.
+
+mod lists;
+mod replay;
+
+use ordalia_history::verdict::text::{count, many};
+use ordalia_history::{Outcome, Value};
+
+use crate::transactions::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
+use crate::transactions::graph::Kind;
+use crate::transactions::groups::Groups;
+use crate::transactions::history::Access;
+use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
+
+/// With fewer transactions that write, a history is an example such as write skew, in which no read has to see a write.
+const MANY_WRITERS: usize = 10;
+
+/// A key and a version of it.
+pub(crate) type Item = (Id, Id);
+
+pub(crate) struct Facts<'h> {
+    pub history: &'h Transactions,
+    /// Ok, or with an unknown outcome and a write that was read. All others can be taken for aborted.
+    pub is_committed: Vec<bool>,
+    /// For each transaction, what it has read of others, in its order; and its last write of each key, sorted.
+    pub reads: Groups<Item>,
+    pub writes: Groups<Item>,
+    pub versions: Vec<Known>,
+    /// For each key, whether its lists contradict each other. Their order then gives no edges, which would be artefacts.
+    pub is_disordered: Vec<bool>,
+    pub findings: Vec<Finding>,
+}
+
+/// What is known of a version. `NONE` stands for nothing.
+#[derive(Clone, Copy)]
+pub(crate) struct Known {
+    /// Its place in the longest list.
+    pub position: u32,
+    /// The version that its writer had read before.
+    pub parent: Id,
+    /// The first final version that has it as parent.
+    pub child: Id,
+    /// The next write of its writer to the same key.
+    pub overwritten_by: Id,
+}
+
+impl<'h> Facts<'h> {
+    pub fn of(history: &'h Transactions) -> Self {
+        let mut facts = Self {
+            history,
+            is_committed: history.txns.iter().map(|txn| txn.outcome == Outcome::Ok).collect(),
+            reads: Groups::new(),
+            writes: Groups::new(),
+            versions: vec![
+                Known { position: NONE, parent: NONE, child: NONE, overwritten_by: NONE };
+                history.versions.len()
+            ],
+            is_disordered: vec![false; history.keys.len()],
+            findings: Vec::new(),
+        };
+        facts.observe_all();
+        facts.place_elements();
+        facts.replay();
+        facts.check_versions();
+        facts
+    }
+
+    pub fn known(&self, version: Id) -> &Known {
+        &self.versions[version as usize]
+    }
+
+    /// The writer of a version, if it has committed.
+    pub fn installer(&self, version: Id) -> Option<Id> {
+        Some(self.history.writer(version))
+            .filter(|writer| self.is_committed.get(*writer as usize) == Some(&true))
+    }
+
+    /// Whether a key is a list whose reads agree.
+    pub fn is_ordered_list(&self, key: Id) -> bool {
+        self.history.is_list(key) && !self.is_disordered[key as usize] && self.history.key(key).flaw.is_none()
+    }
+
+    /// Why the history shows nothing, if many transactions tried to write and no other one read any of their writes.
+    pub fn unobserved(&self) -> Option<String> {
+        let history = self.history;
+        let is_of_other = |txn: Id, version: &Id| ![txn, NONE].contains(&history.writer(*version));
+        if history.ops.pairs().any(|(txn, op)| history.seen(&op).iter().any(|seen| is_of_other(txn, seen))) {
+            return None;
+        }
+        let writes = history.ops.pairs().filter(|(_, op)| op.kind == Access::Write);
+        let mut writers: Vec<Id> = writes.map(|(txn, _)| txn).collect();
+        writers.dedup();
+        let committed = writers.iter().filter(|txn| self.is_committed[**txn as usize]).count();
+        (writers.len() >= MANY_WRITERS).then(|| {
+            let (committed, all) = (count(committed as u64), many(writers.len(), "writing transaction"));
+            format!("nothing was observed: {committed} of {all} committed, and no other transaction read their writes")
+        })
+    }
+
+    /// For each version, the transactions that have read it.
+    pub fn readers(&self) -> Groups<Id> {
+        Groups::of(self.versions.len(), self.reads.pairs().map(|(txn, (_, version))| (version, txn)))
+    }
+
+    /// For each key, the versions whose place nothing shows: appends that nobody has read, and writes without a read.
+    pub fn unplaced(&self) -> Groups<Id> {
+        let is_open = |(key, version): &Item| match self.history.is_list(*key) {
+            true => self.known(*version).position == NONE && self.is_ordered_list(*key),
+            false => self.known(*version).parent == NONE,
+        };
+        let open: Vec<Item> = self.writes.pairs().map(|(_, item)| item).filter(is_open).collect();
+        Groups::of(self.history.keys.len(), open.iter().copied())
+    }
+
+    fn report(
+        &mut self,
+        name: &str,
+        base: Base,
+        subject: Subject,
+        txns: &[Id],
+        sentence: impl FnOnce(&Transactions) -> String,
+    ) {
+        let level = Level(base, Order::Any);
+        if self.findings.iter().filter(|found| found.level == level && found.name == name).count() < EXAMPLES
+        {
+            self.findings.push(Finding {
+                name: name.to_owned(),
+                level,
+                evidence: Evidence::Direct(Case {
+                    sentence: sentence(self.history),
+                    txns: txns.to_vec(),
+                    subject,
+                }),
+            });
+        }
+    }
+
+    /// Checks where each value that was read comes from. Of the prefixes of a list, the longest one is enough.
+    fn observe_all(&mut self) {
+        let history = self.history;
+        for key in history.keys.iter().filter(|key| key.flaw.is_none()) {
+            self.observe(key.witness, &key.longest);
+        }
+        for (txn, op) in history.ops.pairs() {
+            if matches!(op.kind, Access::Read | Access::Fork(_)) && history.key(op.key).flaw.is_none() {
+                self.observe(txn, history.seen(&op));
+            }
+        }
+    }
+
+    fn observe(&mut self, reader: Id, seen: &[Id]) {
+        let (history, mut aborted) = (self.history, None);
+        for &version in seen {
+            let (writer, key) = (history.writer(version), history.key_of(version));
+            let read = || {
+                format!(
+                    "{} read {} in key {}",
+                    history.name(reader),
+                    history.text(version),
+                    history.key_name(key)
+                )
+            };
+            let subject = Subject::read(history, reader, version);
+            match history.outcome_of(version) {
+                None => self.report("garbage-read", Base::ReadUncommitted, subject, &[reader], |_| {
+                    let initial = history.key(key).initial;
+                    match history.value(version) {
+                        Value::Null => format!(
+                            "{}, which holds {} at first, and nobody wrote nil",
+                            read(),
+                            history.text(initial)
+                        ),
+                        _ => format!("{}, which nobody wrote", read()),
+                    }
+                }),
+                Some(Outcome::Fail) => {
+                    aborted = Some(version);
+                    self.report("G1a", Base::ReadCommitted, subject, &[writer, reader], |h| {
+                        format!("{}, but its writer {} was aborted", read(), h.name(writer))
+                    });
+                }
+                Some(Outcome::Info) => self.is_committed[writer as usize] = true,
+                Some(Outcome::Ok) => {
+                    let Some(dirty) = aborted.take() else { continue };
+                    self.report(
+                        "dirty-update",
+                        Base::ReadCommitted,
+                        Subject::read(history, reader, dirty),
+                        &[history.writer(dirty), writer, reader],
+                        |h| {
+                            format!(
+                                "{}, which {} committed on top of {} of the aborted {}",
+                                read(),
+                                h.name(writer),
+                                h.text(dirty),
+                                h.name(h.writer(dirty))
+                            )
+                        },
+                    );
+                }
+            }
+        }
+    }
+
+    /// The anomalies that need all transactions to be replayed.
+    fn check_versions(&mut self) {
+        let is_intermediate = |(_, (_, version)): &(Id, Item)| self.known(*version).overwritten_by != NONE;
+        for (reader, (key, version)) in
+            self.reads.pairs().filter(is_intermediate).take(EXAMPLES).collect::<Vec<_>>()
+        {
+            let (writer, next) = (self.history.writer(version), self.known(version).overwritten_by);
+            let subject = Subject::read(self.history, reader, version);
+            self.report("G1b", Base::ReadCommitted, subject, &[writer, reader], |h| {
+                let (key, writer) = (h.key_name(key), h.name(writer));
+                format!(
+                    "{} read key {key} when {writer} had written {}, but not yet {}",
+                    h.name(reader),
+                    h.text(version),
+                    h.text(next)
+                )
+            });
+        }
+        let mut walked = vec![NONE; self.versions.len()];
+        for start in 0..walked.len() as Id {
+            let mut at = start;
+            while at != NONE && walked[at as usize] == NONE {
+                (walked[at as usize], at) = (start, self.known(at).parent);
+            }
+            if at != NONE && walked[at as usize] == start {
+                let circle = std::iter::successors(Some(at), |version| {
+                    Some(self.known(*version).parent).filter(|parent| *parent != at)
+                });
+                let (versions, writers): (Vec<Id>, Vec<Id>) =
+                    circle.map(|version| (version, self.history.writer(version))).unzip();
+                self.report("cyclic-versions", Base::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
+                    format!(
+                        "in key {}, each of {} was written after its writer had read the next, in a circle",
+                        h.key_name(h.key_of(at)),
+                        h.list_text(&versions)
+                    )
+                });
+            }
+        }
+    }
+
+    /// Whether the history shows that one version of a key comes before another.
+    fn shows_order(&self, earlier: Id, later: Id) -> bool {
+        let key = self.history.key_of(earlier);
+        match self.history.is_list(key) {
+            _ if key != self.history.key_of(later) => false,
+            _ if self.history.is_initial(earlier) => true,
+            true => self.is_ordered_list(key) && self.known(earlier).position < self.known(later).position,
+            false => self.known(later).parent == earlier,
+        }
+    }
+
+    /// The versions of both transactions that force an edge; `NONE` for the order of processes and of time. `None` if the
+    /// history does not show the edge. It does not use the graph, so it can verify it.
+    pub fn reason(&self, Edge { from, kind, to, .. }: Edge) -> Option<(Id, Id)> {
+        let history = self.history;
+        let written =
+            |txn| history.ops.get(txn).iter().filter(|op| op.kind == Access::Write).map(|op| op.version);
+        let read = |txn| self.reads.get(txn).iter().map(|item| item.1);
+        let overwritten =
+            |earlier| Some((earlier, written(to).find(|later| self.shows_order(earlier, *later))?));
+        let if_ordered =
+            |holds: bool| (holds && history.txn(from).outcome == Outcome::Ok).then_some((NONE, NONE));
+        match kind {
+            Kind::Wr => {
+                read(to).find(|version| history.writer(*version) == from).map(|version| (version, version))
+            }
+            Kind::Ww => written(from)
+                .filter(|version| self.is_ordered_list(history.key_of(*version)))
+                .find_map(overwritten),
+            Kind::Rw => read(from).find_map(overwritten),
+            Kind::Process => if_ordered(from < to && history.txn(from).process == history.txn(to).process),
+            Kind::Realtime => if_ordered(from < history.txn(to).after),
+            Kind::Onward => None,
+        }
+    }
+}

@@ -1,0 +1,135 @@
+//! Replays each transaction alone: it must see its own writes, and the same state of the others in all reads.
+
+use super::Facts;
+use crate::transactions::finding::Subject;
+use crate::transactions::history::{Access, Op};
+use crate::transactions::{Base, Id, NONE};
+
+/// What the current transaction has done to a key.
+#[derive(Clone, Copy)]
+struct Touched {
+    txn: Id,
+    /// The version of another that it read first.
+    read: Id,
+    /// The same if it read that before its first write.
+    parent: Id,
+    first_write: Id,
+    last_write: Id,
+    writes: usize,
+}
+
+const UNTOUCHED: Touched =
+    Touched { txn: NONE, read: NONE, parent: NONE, first_write: NONE, last_write: NONE, writes: 0 };
+
+impl Facts<'_> {
+    pub(super) fn replay(&mut self) {
+        let history = self.history;
+        let mut keys = vec![UNTOUCHED; history.keys.len()];
+        for txn in 0..history.count() {
+            let ops = if self.is_committed[txn as usize] { history.ops.get(txn) } else { &[] };
+            let ops = ops.iter().filter(|op| history.key(op.key).flaw.is_none());
+            for op in ops.clone() {
+                let touched = &mut keys[op.key as usize];
+                if touched.txn != txn {
+                    *touched = Touched { txn, ..UNTOUCHED };
+                }
+                if op.kind == Access::Write { self.write(op, touched) } else { self.read(op, touched) }
+            }
+            for op in
+                ops.filter(|op| op.kind == Access::Write && keys[op.key as usize].last_write == op.version)
+            {
+                self.install(op, &keys[op.key as usize]);
+            }
+            self.reads.close();
+            self.writes.close().sort_unstable();
+        }
+    }
+
+    fn write(&mut self, op: &Op, touched: &mut Touched) {
+        if touched.writes == 0 {
+            (touched.first_write, touched.parent) = (op.version, touched.read);
+        } else {
+            self.versions[touched.last_write as usize].overwritten_by = op.version;
+            self.check_own_order(op.key, touched.last_write, op.version);
+        }
+        (touched.last_write, touched.writes) = (op.version, touched.writes + 1);
+    }
+
+    fn read(&mut self, op: &Op, touched: &mut Touched) {
+        let (history, txn) = (self.history, touched.txn);
+        let read = || {
+            format!("{} read {} in key {}", history.name(txn), history.result(op), history.key_name(op.key))
+        };
+        let subject = Subject::read(history, txn, op.version);
+        let version = match self.before_own_writes(op, touched) {
+            Ok(Some(version)) => version,
+            Ok(None) => return,
+            Err(own) => {
+                let txns = [history.writer(op.version), txn];
+                // In Adya's model a transaction sees its own writes at every level.
+                return self.report("internal", Base::ReadUncommitted, subject, &txns, |h| {
+                    format!("{}, right after it had written {}", read(), h.text(own))
+                });
+            }
+        };
+        if history.writer(version) == txn {
+            // The transaction depends on itself, which is the shortest case of G1c.
+            return self.report("future-read", Base::ReadCommitted, subject, &[txn], |h| {
+                format!("{}, before it wrote {} itself", read(), h.text(version))
+            });
+        }
+        let first = touched.read;
+        if first == NONE {
+            touched.read = version;
+        } else if first != version {
+            self.report(
+                "internal",
+                Base::ReadAtomic,
+                subject,
+                &[history.writer(first), history.writer(version), txn],
+                |h| {
+                    format!(
+                        "{}, but in its earlier read the last write of the others was {}",
+                        read(),
+                        h.text(first)
+                    )
+                },
+            );
+        }
+        self.reads.push((op.key, version));
+    }
+
+    /// The version that a read shows under the transaction's own writes, if any. The error is a write that it does not show.
+    fn before_own_writes(&self, op: &Op, touched: &Touched) -> Result<Option<Id>, Id> {
+        if touched.writes == 0 {
+            return Ok(Some(op.version));
+        }
+        if !self.history.is_list(op.key) {
+            return if op.version == touched.last_write { Ok(None) } else { Err(touched.last_write) };
+        }
+        let seen = self.history.seen(op);
+        let (others, end) = seen.split_at(seen.len().saturating_sub(touched.writes));
+        let own = std::iter::successors(Some(touched.first_write), |version| {
+            Some(self.known(*version).overwritten_by).filter(|next| *next != NONE)
+        });
+        match own.eq(end.iter().copied()) {
+            true => Ok(Some(*others.last().unwrap_or(&self.history.key(op.key).initial))),
+            false => Err(touched.last_write),
+        }
+    }
+
+    fn install(&mut self, op: &Op, &Touched { txn, parent, .. }: &Touched) {
+        self.writes.push((op.key, op.version));
+        self.versions[op.version as usize].parent = parent;
+        let Some(known) = self.versions.get_mut(parent as usize) else { return };
+        if known.child == NONE {
+            known.child = op.version;
+            return;
+        }
+        let rival = self.history.writer(known.child);
+        self.report("lost-update", Base::SnapshotIsolation, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
+            let (key, value) = (h.key_name(op.key), h.text(parent));
+            format!("{} and {} both read key {key} when its last write was {value}, and both wrote it; neither saw the other's update", h.name(rival), h.name(txn))
+        });
+    }
+}

@@ -1,0 +1,144 @@
+//! Anomalies, and the proofs of those that are cycles.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::transactions::graph::Kind;
+use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
+
+/// The examples that are kept of each anomaly and level.
+pub(crate) const EXAMPLES: usize = 3;
+
+pub(crate) struct Finding {
+    pub name: String,
+    /// The weakest level that it violates.
+    pub level: Level,
+    pub evidence: Evidence,
+}
+
+pub(crate) enum Evidence {
+    /// One pass over the transactions shows it.
+    Direct(Case),
+    Cycle(Proof),
+    /// A read misses a write that is visible to it.
+    Visibility(Case),
+}
+
+/// A sentence about some transactions.
+pub(crate) struct Case {
+    pub sentence: String,
+    pub txns: Vec<Id>,
+    pub subject: Subject,
+}
+
+/// What an anomaly is about. `NONE` stands for nothing.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject {
+    /// The transaction whose result is wrong.
+    pub wrong: Id,
+    pub key: Id,
+    /// The version that it should not have read.
+    pub found: Id,
+}
+
+impl Subject {
+    /// A transaction has read this version.
+    pub fn read(history: &Transactions, reader: Id, version: Id) -> Self {
+        Self { wrong: reader, key: history.key_of(version), found: version }
+    }
+
+    /// Several transactions contradict each other on this key, and the history does not show which one is wrong.
+    pub fn key(key: Id) -> Self {
+        Self { wrong: NONE, key, found: NONE }
+    }
+}
+
+/// `from` must come before `to`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Edge {
+    pub from: Id,
+    pub kind: Kind,
+    pub to: Id,
+    /// The step that gives the order of its versions, if no read shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub step: Option<Id>,
+}
+
+/// A statement that one [chain](crate::transactions::search::Chain) of versions comes before another. Each is named by its first version.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Step {
+    pub earlier: Id,
+    pub later: Id,
+    /// The cycle that the opposite would give. Without one it is an assumption, unless `earlier` is the initial version.
+    pub otherwise: Vec<Edge>,
+}
+
+/// A cycle, and the steps that it rests on. Steps refer only to lower ones.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Proof {
+    pub cycle: Vec<Edge>,
+    pub steps: BTreeMap<Id, Step>,
+}
+
+/// Adya's cycles, by their anti-dependencies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Shape {
+    G0,
+    G1c,
+    Single,
+    Nonadjacent,
+    G2,
+}
+
+impl Shape {
+    fn of(cycle: &[Edge]) -> Self {
+        let is_rw = |edge: &&Edge| edge.kind == Kind::Rw;
+        match cycle.iter().filter(is_rw).count() {
+            0 if cycle.iter().any(|edge| edge.kind == Kind::Wr) => Shape::G1c,
+            0 => Shape::G0,
+            1 => Shape::Single,
+            _ if cycle
+                .iter()
+                .zip(cycle.iter().cycle().skip(1))
+                .any(|(one, next)| is_rw(&one) && is_rw(&next)) =>
+            {
+                Shape::G2
+            }
+            _ => Shape::Nonadjacent,
+        }
+    }
+
+    /// The weakest level that forbids it.
+    pub fn base(self) -> Base {
+        match self {
+            Shape::G0 => Base::ReadUncommitted,
+            Shape::G1c => Base::ReadCommitted,
+            Shape::Single | Shape::Nonadjacent => Base::SnapshotIsolation,
+            Shape::G2 => Base::Serializable,
+        }
+    }
+}
+
+impl Proof {
+    pub fn cycles(&self) -> impl Iterator<Item = &[Edge]> {
+        self.steps.values().map(|step| step.otherwise.as_slice()).chain([self.cycle.as_slice()])
+    }
+
+    /// The mildest of its cycles: whatever the order of the versions is, there is one at least as bad.
+    pub fn class(&self) -> (Shape, Order) {
+        let order = self.cycles().flatten().map(|edge| edge.kind.order()).max().unwrap_or(Order::Any);
+        // Chains rest on the rule that no write comes between a read and a write of one transaction, which would be G-single.
+        let least = if self.steps.is_empty() { Shape::G0 } else { Shape::Single };
+        (self.cycles().map(Shape::of).fold(least, Shape::max), order)
+    }
+}
+
+impl From<Proof> for Finding {
+    fn from(proof: Proof) -> Self {
+        let (shape, order) = proof.class();
+        let name = ["G0", "G1c", "G-single", "G-nonadjacent", "G2-item"][shape as usize].to_owned()
+            + ["", "-process", "-realtime"][order as usize];
+        Self { name, level: Level(shape.base(), order), evidence: Evidence::Cycle(proof) }
+    }
+}

@@ -1,0 +1,155 @@
+//! Finds short cycles of each shape.
+//!
+//! Whether there is a G0, a G1c or a G-single is decided exactly, and so is each level. A milder shape beside a worse one is
+//! reported if it turns up; to decide that is NP-complete.
+
+use super::{Graph, Hop, Kind, Paths, View};
+use crate::transactions::finding::{EXAMPLES, Edge, Proof, Shape};
+use crate::transactions::{Base, Id, Level, NONE, Order};
+
+/// The edges that may be looked at to find a shorter cycle than the first one, and the most cycles that are tried.
+const WORK: u64 = 2_000_000;
+const TRIES: usize = 2_000;
+
+/// The view of one level, with its components.
+struct Tangle<'g> {
+    view: View<'g>,
+    components: Vec<Id>,
+}
+
+impl<'g> Tangle<'g> {
+    fn new(graph: &'g Graph, level: Level, is_inside: impl Fn(Id) -> bool) -> Self {
+        let view = View::new(graph, level);
+        Self { view, components: view.components(is_inside) }
+    }
+
+    fn of(&self, vertex: Id) -> Id {
+        self.components[vertex as usize]
+    }
+
+    /// The edges of a vertex that are on a cycle.
+    fn inner(&self, vertex: Id) -> impl Iterator<Item = Hop> {
+        self.view.hops(vertex).filter(move |hop| self.of(hop.to) == self.of(vertex))
+    }
+
+    /// All such edges of one kind, between nodes.
+    fn edges(&self, kind: Kind) -> impl Iterator<Item = (Id, Id)> {
+        let of = move |from| {
+            self.inner(from)
+                .filter(move |hop| hop.kind == kind)
+                .map(move |hop| (self.view.node(from), self.view.node(hop.to)))
+        };
+        (0..self.view.vertices()).filter(|vertex| self.of(*vertex) != NONE).flat_map(of)
+    }
+
+    /// The shortest cycles through some of these edges. With `is_single`, they have no further anti-dependency.
+    fn through(&self, kind: Kind, edges: impl Iterator<Item = (Id, Id)>, is_single: bool) -> Vec<Proof> {
+        let (mut paths, mut found) = (None, Vec::new());
+        for (from, first) in edges.take(TRIES).map(|(from, to)| self.view.hop(from, kind, to)) {
+            let paths = paths.get_or_insert_with(|| Paths::new(self.view.vertices()));
+            let hops = paths.find(first, from, |vertex| {
+                self.inner(vertex).filter(|hop| !is_single || hop.kind != Kind::Rw)
+            });
+            found.extend(
+                hops.map(|hops| Proof { cycle: simple(self.view.cycle(from, hops)), ..Proof::default() }),
+            );
+            if paths.work > WORK {
+                break;
+            }
+        }
+        found
+    }
+
+    /// Those of the edges whose target reaches their source in this view, or enough of them. One pass in topological order
+    /// answers that for 128 edges.
+    fn closed(&self, edges: impl Iterator<Item = (Id, Id)>) -> Vec<(Id, Id)> {
+        let mut edges: Vec<_> = edges.filter(|(from, to)| self.of(*to) >= self.of(*from)).collect();
+        edges.sort_unstable_by_key(|(_, to)| std::cmp::Reverse(self.of(*to)));
+        let inside = (0..self.view.vertices()).filter(|vertex| self.of(*vertex) != NONE);
+        let count = inside.clone().count();
+        let members =
+            crate::transactions::groups::Groups::of(count, inside.map(|vertex| (self.of(vertex), vertex)));
+        let (mut reached, mut closed) = (vec![0_u128; count], Vec::new());
+        for batch in edges.chunks(128) {
+            let span = batch.iter().map(|(from, _)| self.of(*from)).min().unwrap_or(0)..=self.of(batch[0].1);
+            span.clone().for_each(|component| reached[component as usize] = 0);
+            batch.iter().enumerate().for_each(|(bit, (_, to))| reached[self.of(*to) as usize] |= 1 << bit);
+            for component in span.rev() {
+                let bits = reached[component as usize];
+                let next = members
+                    .get(component)
+                    .iter()
+                    .filter(|_| bits != 0)
+                    .flat_map(|vertex| self.view.hops(*vertex));
+                next.map(|hop| self.of(hop.to))
+                    .filter(|next| *next != NONE)
+                    .for_each(|next| reached[next as usize] |= bits);
+            }
+            closed.extend(
+                batch
+                    .iter()
+                    .enumerate()
+                    .filter(|(bit, (from, _))| reached[self.of(*from) as usize] & 1 << bit != 0)
+                    .map(|(_, edge)| *edge),
+            );
+            if closed.len() >= TRIES {
+                break;
+            }
+        }
+        closed
+    }
+}
+
+/// A walk may pass the commit of a transaction and later its start. The part between them is a cycle too.
+fn simple(edges: Vec<Edge>) -> Vec<Edge> {
+    let mut places = foldhash::HashMap::default();
+    let repeated = edges.iter().enumerate().find_map(|(at, edge)| Some(places.insert(edge.to, at)? + 1..=at));
+    repeated.map(|part| edges[part].to_vec()).unwrap_or(edges)
+}
+
+/// A few cycles of each class. One with processes or real time is left out if there is one as bad without them.
+pub(crate) fn cycles(graph: &Graph) -> Vec<Proof> {
+    let all = Tangle::new(graph, Level::STRICT, |_| true);
+    if all.components.iter().max().is_none_or(|last| last + 1 == all.view.vertices()) {
+        return Vec::new();
+    }
+    let is_inside: Vec<bool> =
+        (0..all.view.vertices()).map(|node| all.inner(node).next().is_some()).collect();
+    let mut found: Vec<Proof> = Vec::new();
+    for order in [Order::Any, Order::Session, Order::RealTime] {
+        let worst = found.iter().map(|proof| proof.class().0).min();
+        let tangle = |base| Tangle::new(graph, Level(base, order), |node| is_inside[node as usize]);
+        let mut new = of_order(tangle, worst);
+        new.retain(|proof| worst.is_none_or(|worst| proof.class().0 < worst));
+        new.sort_by_cached_key(|proof| {
+            (proof.class(), proof.cycle.len(), proof.cycle.iter().map(|edge| edge.from).max())
+        });
+        new.dedup_by(|one, other| {
+            one.class() == other.class()
+                && one.cycle.iter().all(|edge| other.cycle.iter().any(|known| known.from == edge.from))
+        });
+        found.extend(
+            new.chunk_by(|one, other| one.class() == other.class())
+                .flat_map(|class| class.iter().take(EXAMPLES).cloned()),
+        );
+    }
+    found
+}
+
+/// Cycles of all shapes that are worse than a known one.
+fn of_order<'g>(tangle: impl Fn(Base) -> Tangle<'g>, known: Option<Shape>) -> Vec<Proof> {
+    let (writes, dependencies) = (tangle(Base::ReadUncommitted), tangle(Base::ReadCommitted));
+    let mut found = writes.through(Kind::Ww, writes.edges(Kind::Ww), false);
+    found.extend(dependencies.through(Kind::Wr, dependencies.edges(Kind::Wr), false));
+    if known.is_some_and(|known| known <= Shape::Single) {
+        return found;
+    }
+    let (snapshots, all) = (tangle(Base::SnapshotIsolation), tangle(Base::Serializable));
+    found.extend(all.through(Kind::Rw, dependencies.closed(snapshots.edges(Kind::Rw)).into_iter(), true));
+    found.extend(snapshots.through(Kind::Rw, snapshots.edges(Kind::Rw), false));
+    let needs_adjacent = |(from, to): &(Id, Id)| {
+        snapshots.of(snapshots.view.start(*from)) != snapshots.of(snapshots.view.commit(*to))
+    };
+    found.extend(all.through(Kind::Rw, all.edges(Kind::Rw).filter(needs_adjacent), false));
+    found
+}

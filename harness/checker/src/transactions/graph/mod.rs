@@ -1,0 +1,169 @@
+//! The direct serialization graph: which transaction must come before which.
+//!
+//! Edges from many to many pass a *junction*, so the graph stays linear. One edge takes four bytes. Its reason is not
+//! stored; [`Facts::reason`] finds it for the few edges that are shown.
+
+mod cycles;
+mod view;
+
+use ordalia_history::Outcome;
+use serde::{Deserialize, Serialize};
+
+use crate::transactions::facts::Facts;
+use crate::transactions::groups::Groups;
+use crate::transactions::{Id, NONE, Order};
+pub(crate) use cycles::cycles;
+pub(crate) use view::{Hop, Paths, View};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Kind {
+    /// The second overwrote the first.
+    Ww,
+    /// The second read from the first.
+    Wr,
+    /// The first did not see a write of the second: an anti-dependency.
+    Rw,
+    Process,
+    Realtime,
+    /// The rest of an edge, after a junction.
+    Onward,
+}
+
+const KINDS: [Kind; 8] =
+    [Kind::Ww, Kind::Wr, Kind::Rw, Kind::Process, Kind::Realtime, Kind::Onward, Kind::Onward, Kind::Onward];
+
+impl Kind {
+    pub fn order(self) -> Order {
+        match self {
+            Kind::Process => Order::Session,
+            Kind::Realtime => Order::RealTime,
+            _ => Order::Any,
+        }
+    }
+}
+
+/// The transactions, and after them the junctions.
+pub(crate) struct Graph {
+    txns: Id,
+    edges: Groups<u32>,
+}
+
+/// A graph in the making.
+pub(crate) struct Edges<'a> {
+    facts: &'a Facts<'a>,
+    nodes: Id,
+    all: Vec<(Id, u32)>,
+}
+
+impl<'a> Edges<'a> {
+    /// All edges but anti-dependencies and real time.
+    pub fn dependencies(facts: &'a Facts<'a>, unplaced: &Groups<Id>) -> Self {
+        let history = facts.history;
+        let mut edges = Self { facts, nodes: history.count(), all: Vec::new() };
+        for key in (0..history.keys.len() as Id).filter(|key| facts.is_ordered_list(*key)) {
+            let mut last = NONE;
+            for writer in history.key(key).longest.iter().filter_map(|version| facts.installer(*version)) {
+                edges.add(std::mem::replace(&mut last, writer), Kind::Ww, writer);
+            }
+            unplaced.get(key).iter().for_each(|version| edges.add(last, Kind::Ww, history.writer(*version)));
+        }
+        facts.reads.pairs().for_each(|(reader, (_, version))| {
+            edges.add(facts.installer(version).unwrap_or(NONE), Kind::Wr, reader)
+        });
+        (0..history.count())
+            .filter(|txn| facts.is_committed[*txn as usize])
+            .for_each(|txn| edges.add(history.txn(txn).previous, Kind::Process, txn));
+        edges
+    }
+
+    pub fn add(&mut self, from: Id, kind: Kind, to: Id) {
+        if from != to && from != NONE {
+            self.all.push((from, to << 3 | kind as u32));
+        }
+    }
+
+    fn junction(&mut self) -> Id {
+        self.nodes += 1;
+        self.nodes - 1
+    }
+
+    pub fn add_anti_dependencies(&mut self, unplaced: &Groups<Id>, readers: &Groups<Id>) {
+        let (facts, history) = (self.facts, self.facts.history);
+        for (id, key) in (0..).zip(&history.keys) {
+            let mut last = key.initial;
+            for version in key
+                .longest
+                .iter()
+                .filter(|version| facts.is_ordered_list(id) && facts.installer(**version).is_some())
+            {
+                self.miss(readers.get(std::mem::replace(&mut last, *version)), &[*version]);
+            }
+            self.miss(readers.get(last), unplaced.get(id));
+        }
+        let of_registers = facts.writes.pairs().filter(|(_, (key, _))| !history.is_list(*key));
+        let pairs = of_registers
+            .map(|(_, (_, version))| (facts.known(version).parent, version))
+            .filter(|(parent, _)| *parent != NONE);
+        let children = Groups::of(facts.versions.len(), pairs);
+        (0..children.count()).for_each(|parent| self.miss(readers.get(parent), children.get(parent)));
+    }
+
+    /// These readers have not seen these versions, which are in the order of their writers.
+    fn miss(&mut self, readers: &[Id], versions: &[Id]) {
+        let history = self.facts.history;
+        let writers = versions.iter().map(|version| history.writer(*version));
+        let junction = (versions.len() > 1 && readers.len() > 1).then(|| self.junction());
+        junction
+            .into_iter()
+            .for_each(|junction| writers.clone().for_each(|writer| self.add(junction, Kind::Onward, writer)));
+        let mut reach = versions.len();
+        for &reader in readers {
+            // Through the junction, a writer would follow itself.
+            let writes_too =
+                || versions.binary_search_by_key(&reader, |version| history.writer(*version)).is_ok();
+            if let Some(junction) = junction.filter(|_| !writes_too()) {
+                self.add(reader, Kind::Rw, junction);
+            } else {
+                // A second such writer is a lost update, which rules out all levels that these edges could.
+                writers
+                    .clone()
+                    .take(std::mem::replace(&mut reach, 8))
+                    .for_each(|writer| self.add(reader, Kind::Rw, writer));
+            }
+        }
+    }
+
+    /// A row of junctions, one for each moment at which a transaction began.
+    pub fn add_real_time(&mut self) {
+        let (facts, history) = (self.facts, self.facts.history);
+        let mut moments = vec![NONE; history.txns.len() + 1];
+        for (id, txn) in
+            (0..).zip(&history.txns).filter(|(id, txn)| txn.after > 0 && facts.is_committed[*id as usize])
+        {
+            if moments[txn.after as usize] == NONE {
+                moments[txn.after as usize] = self.junction();
+            }
+            self.add(moments[txn.after as usize], Kind::Onward, id);
+        }
+        let mut next = None;
+        for txn in (0..history.count()).rev() {
+            let moment = moments[txn as usize + 1];
+            if moment != NONE
+                && let Some(later) = next.replace(moment)
+            {
+                self.add(moment, Kind::Onward, later);
+            }
+            if let Some(next) = next.filter(|_| history.txn(txn).outcome == Outcome::Ok) {
+                self.add(txn, Kind::Realtime, next);
+            }
+        }
+    }
+
+    pub fn graph(&self) -> Graph {
+        Graph {
+            txns: self.facts.history.count(),
+            edges: Groups::of(self.nodes as usize, self.all.iter().copied()),
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! The part of the graph that must be acyclic at one level, and the algorithms on it. None of them recurses.
+//!
+//! For snapshot isolation each transaction is two vertices, its start and its commit. A dependency leads from a commit to a
+//! start, and an anti-dependency from a start to a commit. So no path has two anti-dependencies in a row.
+
+use std::cmp::Reverse;
+use std::collections::{BinaryHeap, VecDeque};
+
+use super::{Graph, KINDS, Kind};
+use crate::transactions::finding::Edge;
+use crate::transactions::{Base, Id, Level, NONE};
+
+#[derive(Clone, Copy)]
+pub(crate) struct View<'g> {
+    graph: &'g Graph,
+    /// A bit for each kind of edge.
+    kinds: u8,
+    /// 1 if transactions are two vertices.
+    shift: u32,
+}
+
+/// An edge between vertices, without its source.
+#[derive(Clone, Copy)]
+pub(crate) struct Hop {
+    pub to: Id,
+    pub kind: Kind,
+    pub step: Id,
+}
+
+impl<'g> View<'g> {
+    pub fn new(graph: &'g Graph, Level(base, order): Level) -> Self {
+        let counts = |kind: &&Kind| match kind {
+            Kind::Wr => base >= Base::ReadCommitted,
+            Kind::Rw => base >= Base::SnapshotIsolation,
+            other => other.order() <= order,
+        };
+        let kinds = KINDS.iter().filter(counts).fold(0, |kinds, kind| kinds | 1 << *kind as u8);
+        Self { graph, kinds, shift: (base == Base::SnapshotIsolation).into() }
+    }
+
+    pub fn vertices(self) -> Id {
+        self.graph.edges.count() << self.shift
+    }
+
+    pub fn start(self, node: Id) -> Id {
+        node << self.shift
+    }
+
+    pub fn commit(self, node: Id) -> Id {
+        node << self.shift | self.shift
+    }
+
+    pub fn node(self, vertex: Id) -> Id {
+        vertex >> self.shift
+    }
+
+    /// `None` for a junction.
+    pub fn txn(self, vertex: Id) -> Option<Id> {
+        Some(self.node(vertex)).filter(|node| *node < self.graph.txns)
+    }
+
+    /// The source of an edge between nodes, and the rest of it.
+    pub fn hop(self, from: Id, kind: Kind, to: Id) -> (Id, Hop) {
+        let (from, to) = if kind == Kind::Rw {
+            (self.start(from), self.commit(to))
+        } else {
+            (self.commit(from), self.start(to))
+        };
+        (from, Hop { to, kind, step: NONE })
+    }
+
+    /// The first edge of a vertex from a place on. It moves the place behind it.
+    fn next(self, vertex: Id, place: &mut u32) -> Option<Hop> {
+        let (node, onward) = (self.node(vertex), |to| Hop { to, kind: Kind::Onward, step: NONE });
+        let edges = self.graph.edges.get(node);
+        while let Some(edge) = edges.get(*place as usize) {
+            *place += 1;
+            match self.hop(node, KINDS[*edge as usize & 7], edge >> 3) {
+                (_, hop) if hop.kind == Kind::Onward => return Some(onward(hop.to | vertex & self.shift)),
+                (from, hop) if from == vertex && self.kinds & 1 << hop.kind as u8 != 0 => return Some(hop),
+                _ => {}
+            }
+        }
+        *place += 1;
+        (*place as usize == edges.len() + 1 && vertex != self.commit(node) && node < self.graph.txns)
+            .then(|| onward(vertex + 1))
+    }
+
+    pub fn hops(self, vertex: Id) -> impl Iterator<Item = Hop> {
+        let mut place = 0;
+        std::iter::from_fn(move || self.next(vertex, &mut place))
+    }
+
+    fn in_degrees(self) -> Vec<u32> {
+        let mut degrees = vec![0; self.vertices() as usize];
+        (0..self.vertices())
+            .for_each(|vertex| self.hops(vertex).for_each(|hop| degrees[hop.to as usize] += 1));
+        degrees
+    }
+
+    /// The vertices in a topological order (Kahn 1962), low ranks first. `None` if there is a cycle.
+    pub fn sorted(self, rank: impl Fn(Id) -> u32) -> Option<Vec<Id>> {
+        let (mut degrees, ranked) =
+            (self.in_degrees(), |vertex| Reverse(u64::from(rank(vertex)) << 32 | u64::from(vertex)));
+        let mut free: BinaryHeap<_> =
+            (0..self.vertices()).filter(|vertex| degrees[*vertex as usize] == 0).map(ranked).collect();
+        let mut sorted = Vec::with_capacity(degrees.len());
+        while let Some(Reverse(next)) = free.pop() {
+            sorted.push(next as Id);
+            for hop in self.hops(next as Id) {
+                degrees[hop.to as usize] -= 1;
+                if degrees[hop.to as usize] == 0 {
+                    free.push(ranked(hop.to));
+                }
+            }
+        }
+        (sorted.len() == degrees.len()).then_some(sorted)
+    }
+
+    /// The strongly connected component of each vertex of some nodes (Tarjan 1972). Edges lead to lower numbers.
+    pub fn components(self, is_inside: impl Fn(Id) -> bool) -> Vec<Id> {
+        let (mut components, mut count) = (vec![NONE; self.vertices() as usize], 0);
+        // The lowest place on the stack that a vertex reaches.
+        let (mut low, mut stack, mut calls) = (components.clone(), Vec::new(), Vec::new());
+        for root in (0..self.vertices()).rev().filter(|root| is_inside(self.node(*root))) {
+            let mut entered = Some(root).filter(|root| low[*root as usize] == NONE);
+            loop {
+                if let Some(vertex) = entered.take() {
+                    low[vertex as usize] = stack.len() as Id;
+                    stack.push(vertex);
+                    calls.push((vertex, 0));
+                }
+                let Some((vertex, place)) = calls.last_mut() else { break };
+                let vertex = *vertex as usize;
+                match self.next(vertex as Id, place) {
+                    Some(hop) if components[hop.to as usize] != NONE || !is_inside(self.node(hop.to)) => {}
+                    // This edge is looked at again after the call.
+                    Some(hop) if low[hop.to as usize] == NONE => {
+                        (entered, *place) = (Some(hop.to), *place - 1)
+                    }
+                    Some(hop) => low[vertex] = low[vertex].min(low[hop.to as usize]),
+                    None => {
+                        calls.pop();
+                        if stack[low[vertex] as usize] as usize == vertex {
+                            stack
+                                .drain(low[vertex] as usize..)
+                                .for_each(|member| components[member as usize] = count);
+                            count += 1;
+                        }
+                    }
+                }
+            }
+        }
+        components
+    }
+
+    /// The edges between transactions of a closed walk that begins at a transaction.
+    pub fn cycle(self, from: Id, hops: impl IntoIterator<Item = Hop>) -> Vec<Edge> {
+        let mut edges: Vec<Edge> = Vec::new();
+        for Hop { to, kind, step } in hops {
+            match edges.last_mut() {
+                Some(last)
+                    if kind == Kind::Onward
+                        || kind == last.kind && matches!(kind, Kind::Process | Kind::Realtime) =>
+                {
+                    last.to = self.node(to)
+                }
+                last => {
+                    let from = last.map_or(self.node(from), |last| last.to);
+                    edges.push(Edge {
+                        from,
+                        kind,
+                        to: self.node(to),
+                        step: Some(step).filter(|step| *step != NONE),
+                    });
+                }
+            }
+        }
+        edges
+    }
+}
+
+/// Breadth-first searches that share their memory.
+pub(crate) struct Paths {
+    came_by: Vec<Option<(Id, Hop)>>,
+    /// The vertices of the last search.
+    pub reached: Vec<Id>,
+    /// The edges that all searches have looked at.
+    pub work: u64,
+}
+
+impl Paths {
+    pub fn new(vertices: Id) -> Self {
+        Self { came_by: vec![None; vertices as usize], reached: Vec::new(), work: 0 }
+    }
+
+    pub fn has_reached(&self, vertex: Id) -> bool {
+        self.came_by[vertex as usize].is_some()
+    }
+
+    /// A path with the fewest transactions that begins with a hop, and ends at the goal.
+    pub fn find<I: Iterator<Item = Hop>>(
+        &mut self,
+        first: Hop,
+        goal: Id,
+        hops: impl Fn(Id) -> I,
+    ) -> Option<Vec<Hop>> {
+        self.reached.drain(..).for_each(|vertex| self.came_by[vertex as usize] = None);
+        let mut queue = VecDeque::from([(NONE, first)]);
+        while let Some((from, hop)) = queue.pop_front() {
+            self.work += 1;
+            if self.has_reached(hop.to) {
+                continue;
+            }
+            self.came_by[hop.to as usize] = Some((from, hop));
+            self.reached.push(hop.to);
+            if hop.to == goal {
+                let back = std::iter::successors(Some((from, hop)), |(from, _)| {
+                    *self.came_by.get(*from as usize)?
+                });
+                return Some(back.map(|(_, hop)| hop).collect::<Vec<_>>().into_iter().rev().collect());
+            }
+            for next in hops(hop.to) {
+                let is_free =
+                    next.kind == Kind::Onward || next.kind == Kind::Process && hop.kind == Kind::Process;
+                if is_free { queue.push_front((hop.to, next)) } else { queue.push_back((hop.to, next)) }
+            }
+        }
+        None
+    }
+}

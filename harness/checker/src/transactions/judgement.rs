@@ -1,0 +1,121 @@
+//! An analysis as the judgement of a checker.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::{Budget, Checker, Judgement, Message, Scope, Verdict, View, message, wording};
+
+use crate::transactions::history::Access;
+use crate::transactions::{Analysis, Builder, Example, Level, Order};
+
+/// The keys without a verdict that are named.
+const NAMED: usize = 5;
+
+/// The checker of an isolation level.
+#[derive(Clone, Copy, Debug)]
+pub struct Isolation(pub Level);
+
+impl Isolation {
+    /// Its name in verdicts.
+    pub const NAME: &str = "isolation";
+}
+
+impl Checker for Isolation {
+    fn name(&self) -> &str {
+        Self::NAME
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        Builder::of(seen.events).map_or_else(
+            |(event, why)| {
+                let mut judgement = Judgement::new(Verdict::Unknown);
+                judgement.unknown("unsupported", message!("{}: {why}", wording::event(event)));
+                judgement
+            },
+            |history| Analysis::of(&history, self.0, budget).judgement(),
+        )
+    }
+}
+
+impl Analysis<'_> {
+    /// Why no level can be said to hold, even if no anomaly was found.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let history = self.facts.history;
+        let mut doubts: Vec<String> = history.flaws().take(NAMED).collect();
+        doubts.extend(
+            history
+                .flaws()
+                .count()
+                .checked_sub(NAMED + 1)
+                .map(|more| format!("the same for {}", many(more + 1, "further key"))),
+        );
+        if history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
+            doubts.push("nothing was observed: no committed transaction has a read".to_owned());
+        } else {
+            doubts.extend(self.facts.unobserved());
+        }
+        doubts
+    }
+
+    /// The verdict on its level. The details have `anomalies`, a list of [`Example`]s for each name; the levels under `holds`,
+    /// `violated` and `undecided`; the `strongest` ones that hold, and the `weakest` ones that do not.
+    pub fn judgement(&self) -> Judgement {
+        let (history, mut judgement, doubts) =
+            (self.facts.history, Judgement::new(Verdict::Valid), self.doubts());
+        let mut anomalies: BTreeMap<&str, Vec<Example>> = BTreeMap::new();
+        for finding in self.findings() {
+            let example = self.explain(finding);
+            if self.level.implies(finding.level) && !judgement.kinds().contains(&finding.name.as_str()) {
+                let message = Message::from(format!("{}: {}", finding.name, example.sentence));
+                judgement.broken(&finding.name, message.with([self.cite(finding)]));
+            }
+            anomalies.entry(&finding.name).or_default().push(example);
+        }
+        let gave_up = self.gave_up.filter(|_| self.verdict(self.level) == Verdict::Unknown);
+        doubts.iter().map(String::as_str).chain(gave_up).for_each(|why| judgement.unknown("undecided", why));
+        let lacks_sessions = |level: Level| level.1 == Order::Session && !history.has_sessions;
+        if lacks_sessions(self.level) {
+            judgement.unknown(
+                "no-sessions",
+                format!("the transactions have no sessions, so {} cannot be judged", self.level),
+            );
+        }
+        let verdict = |level| {
+            let is_proved = doubts.is_empty() && !lacks_sessions(level);
+            self.verdict(level).max(if is_proved { Verdict::Valid } else { Verdict::Unknown })
+        };
+        let with = |wanted| Level::ALL.into_iter().filter(move |(_, level)| verdict(*level) == wanted);
+        for (name, wanted) in
+            [("holds", Verdict::Valid), ("violated", Verdict::Invalid), ("undecided", Verdict::Unknown)]
+        {
+            judgement.detail(name, with(wanted).map(|(name, _)| name).collect::<Vec<_>>());
+        }
+        let is_strongest = |(name, level): &(&str, Level)| {
+            with(Verdict::Valid)
+                .find(|(_, other)| other.implies(*level))
+                .is_some_and(|first| first.0 == *name)
+        };
+        judgement.detail(
+            "strongest",
+            with(Verdict::Valid).filter(is_strongest).map(|(name, _)| name).collect::<Vec<_>>(),
+        );
+        let is_weakest = |(_, level): &(&str, Level)| {
+            with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
+        };
+        judgement.detail(
+            "weakest",
+            with(Verdict::Invalid).filter(is_weakest).map(|(name, _)| name).collect::<Vec<_>>(),
+        );
+        judgement.detail("anomalies", anomalies);
+        judgement.detail("level", self.level.to_string());
+        judgement.detail("model", history.model());
+        judgement.detail("transactions", history.count());
+        judgement.detail("committed", self.facts.is_committed.iter().filter(|is| **is).count());
+        judgement.detail("searched", self.has_searched);
+        judgement
+    }
+}

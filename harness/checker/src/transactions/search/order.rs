@@ -1,0 +1,62 @@
+//! A topological order that follows a growing graph (Marchetti-Spaccamela, Nanni and Rohnert 1996).
+
+use crate::transactions::Id;
+use crate::transactions::finding::Edge;
+use crate::transactions::graph::{Hop, Paths, View};
+
+pub(super) struct Sorted<'g> {
+    pub view: View<'g>,
+    pub vertices: Vec<Id>,
+    pub places: Vec<u32>,
+    /// The edges that steps have added. To remove one keeps the order valid.
+    pub added: Vec<Vec<Hop>>,
+    pub paths: Paths,
+}
+
+impl<'g> Sorted<'g> {
+    pub fn new(view: View<'g>, vertices: Vec<Id>) -> Self {
+        let mut places = vec![0; vertices.len()];
+        (0..).zip(&vertices).for_each(|(place, vertex)| places[*vertex as usize] = place);
+        Self {
+            view,
+            added: vec![Vec::new(); places.len()],
+            paths: Paths::new(view.vertices()),
+            vertices,
+            places,
+        }
+    }
+
+    pub fn is_forward(&self, (from, hop): (Id, Hop)) -> bool {
+        self.places[from as usize] < self.places[hop.to as usize]
+    }
+
+    /// The cycle that an edge would close. Only the vertices between its ends can be on it.
+    pub fn cycle(&mut self, (from, first): (Id, Hop)) -> Option<Vec<Edge>> {
+        if self.is_forward((from, first)) {
+            return None;
+        }
+        let Self { view, places, added, paths, .. } = self;
+        let is_between = |hop: &Hop| places[hop.to as usize] <= places[from as usize];
+        let hops = paths.find(first, from, |vertex| {
+            view.hops(vertex).chain(added[vertex as usize].iter().copied()).filter(is_between)
+        })?;
+        Some(view.cycle(from, hops))
+    }
+
+    /// Adds an edge, and returns the vertices that had to move; or the cycle that it would close.
+    pub fn add(&mut self, (from, hop): (Id, Hop)) -> Result<Vec<Id>, Vec<Edge>> {
+        self.cycle((from, hop)).map_or(Ok(()), Err)?;
+        self.added[from as usize].push(hop);
+        if self.is_forward((from, hop)) {
+            return Ok(Vec::new());
+        }
+        let between = self.places[hop.to as usize] as usize..=self.places[from as usize] as usize;
+        let (moved, stayed): (Vec<Id>, Vec<Id>) =
+            self.vertices[between.clone()].iter().partition(|vertex| self.paths.has_reached(**vertex));
+        self.paths.work += stayed.len() as u64 / 4;
+        for (place, vertex) in between.zip(stayed.iter().chain(&moved)) {
+            (self.vertices[place], self.places[*vertex as usize]) = (*vertex, place as u32);
+        }
+        Ok(moved)
+    }
+}

@@ -1,0 +1,319 @@
+//! The levels between read committed and snapshot isolation.
+//!
+//! They share one rule. If a transaction reads a version, and another writer of that key is *visible* to the read, then the
+//! other one must have committed first. The level holds if these edges and the dependencies have no cycle. The levels differ in
+//! what is visible. The first two take O(n^1.5) steps for n operations, and causal O(n·k) for k sessions.
+
+use crate::transactions::facts::Facts;
+use crate::transactions::finding::{Case, Evidence, Finding, Subject};
+use crate::transactions::graph::{Edges, Graph, Hop, Kind, Paths, View};
+use crate::transactions::groups::Groups;
+use crate::transactions::{Base, Id, Level, NONE, Order};
+
+/// A reader has read a version, although another writer of its key is visible to it.
+#[derive(Clone, Copy)]
+struct Sight {
+    reader: Id,
+    version: Id,
+    other: Id,
+}
+
+type Visit<'a> = &'a mut dyn FnMut(Sight);
+
+pub(crate) struct Visibility<'a> {
+    facts: &'a Facts<'a>,
+    level: Level,
+    clocks: Option<Clocks>,
+}
+
+impl<'a> Visibility<'a> {
+    /// The error says why the level cannot be decided within so many bytes.
+    pub fn new(facts: &'a Facts<'a>, level: Level, bytes: u64) -> Result<Self, &'static str> {
+        Ok(Self {
+            facts,
+            level,
+            clocks: (level.0 == Base::Causal).then(|| Clocks::of(facts, bytes)).transpose()?,
+        })
+    }
+
+    /// The graph that must be acyclic, or why it is not.
+    pub fn check(&self, unplaced: &Groups<Id>) -> Result<Graph, Finding> {
+        let (history, mut edges, mut of_nothing) =
+            (self.facts.history, Edges::dependencies(self.facts, unplaced), None);
+        self.sights(&mut |sight| match history.writer(sight.version) {
+            NONE => of_nothing = of_nothing.or(Some(sight)),
+            writer => edges.add(sight.other, Kind::Ww, writer),
+        });
+        let graph = edges.graph();
+        let view = View::new(&graph, self.level);
+        if let Some(sight) = of_nothing {
+            return Err(self.finding(view, &[sight], Vec::new()));
+        }
+        let components = view.components(|_| true);
+        if components.iter().max().is_none_or(|last| last + 1 == view.vertices()) {
+            return Ok(graph);
+        }
+        Err(self.cycle(view, &components))
+    }
+
+    fn cycle(&self, view: View<'_>, components: &[Id]) -> Finding {
+        let (writer, of) =
+            (|sight: &Sight| self.facts.history.writer(sight.version), |txn: Id| components[txn as usize]);
+        let mut inner = Vec::new();
+        self.sights(&mut |sight| {
+            inner.extend(
+                Some(sight)
+                    .filter(|_| sight.other != writer(&sight) && of(sight.other) == of(writer(&sight))),
+            )
+        });
+        // A read of an older version than that of the visible writer is the likely culprit.
+        inner.sort_by_key(|sight| sight.other < writer(sight));
+        let mut paths = Paths::new(view.vertices());
+        let through = |sight: &Sight| {
+            let hops = |txn| view.hops(txn).filter(move |hop| of(hop.to) == of(txn));
+            Some(view.cycle(
+                sight.other,
+                paths.find(view.hop(sight.other, Kind::Ww, writer(sight)).1, sight.other, hops)?,
+            ))
+        };
+        let cycle = inner.iter().take(20).filter_map(through).min_by_key(Vec::len).unwrap_or_default();
+        let inferred = cycle.iter().filter(|edge| self.facts.reason(**edge).is_none());
+        let sights: Vec<Sight> = inferred
+            .filter_map(|edge| {
+                inner.iter().find(|sight| (sight.other, writer(sight)) == (edge.from, edge.to))
+            })
+            .copied()
+            .collect();
+        self.finding(view, &sights, cycle.iter().map(|edge| edge.from).collect())
+    }
+
+    fn finding(&self, view: View<'_>, sights: &[Sight], mut txns: Vec<Id>) -> Finding {
+        let history = self.facts.history;
+        let circle: Vec<String> = txns.iter().chain(txns.first()).map(|txn| history.name(*txn)).collect();
+        let (mut paths, mut sentences) = (Paths::new(view.vertices()), Vec::new());
+        for &Sight { reader, version, other } in sights.iter().take(8) {
+            let path = paths.find(Hop { to: other, kind: Kind::Wr, step: NONE }, reader, |txn| {
+                view.hops(txn).filter(|hop| hop.kind != Kind::Ww)
+            });
+            txns.extend(view.cycle(other, path.unwrap_or_default()).iter().map(|edge| edge.to));
+            let (key, value) = (history.key_name(history.key_of(version)), history.text(version));
+            let (reader, other) = (history.name(reader), history.name(other));
+            sentences.push(format!("{other} wrote key {key} and is visible to {reader}, but the last write that {reader} read there is {value}"));
+        }
+        sentences.extend(
+            (!circle.is_empty())
+                .then(|| format!("so each of {} must commit before the next", circle.join(", "))),
+        );
+        let name = match self.level {
+            Level(Base::Causal, _) => "causality-violation",
+            Level(Base::ReadAtomic, Order::Any) => "fractured-read",
+            Level(Base::ReadAtomic, _) => "fractured-read-process",
+            Level(_, Order::Any) => "non-monotonic-read",
+            Level(..) => "non-monotonic-read-process",
+        };
+        let read = |sight: &Sight| Subject::read(history, sight.reader, sight.version);
+        let subject = sights.first().map_or(Subject::key(NONE), read);
+        Finding {
+            name: name.to_owned(),
+            level: self.level,
+            evidence: Evidence::Visibility(Case { sentence: sentences.join("; "), txns, subject }),
+        }
+    }
+
+    /// Enough sights that all others follow from them.
+    fn sights(&self, visit: Visit<'_>) {
+        if let Some(clocks) = &self.clocks {
+            return clocks.sights(self.facts, visit);
+        }
+        self.of_writers(visit);
+        if self.level == Level(Base::ReadAtomic, Order::Session) {
+            self.of_sessions(visit);
+        }
+    }
+
+    /// Those that a transaction has read from are visible to it.
+    fn of_writers(&self, visit: Visit<'_>) {
+        let (facts, history) = (self.facts, self.facts.history);
+        let (mut last_reader, mut by_key) = (vec![NONE; history.txns.len()], Vec::new());
+        for reader in (0..history.count()).filter(|reader| facts.reads.get(*reader).len() > 1) {
+            by_key.clear();
+            by_key.extend(
+                (0_u32..).zip(facts.reads.get(reader)).map(|(at, (key, version))| (*key, at, *version)),
+            );
+            by_key.sort_unstable();
+            for pair in by_key.windows(2).filter(|pair| pair[0].0 == pair[1].0 && pair[0].2 != pair[1].2) {
+                facts
+                    .installer(pair[0].2)
+                    .into_iter()
+                    .for_each(|other| visit(Sight { reader, version: pair[1].2, other }));
+            }
+            for (at, other) in (0..)
+                .zip(facts.reads.get(reader))
+                .map(|(at, item)| (at, history.writer(item.1)))
+                .filter(|(_, other)| *other != NONE)
+            {
+                let (writes, since) =
+                    (facts.writes.get(other), if self.level.0 == Base::ReadAtomic { 0 } else { at });
+                if writes.len() < 2 || std::mem::replace(&mut last_reader[other as usize], reader) == reader {
+                    continue;
+                }
+                let look = |key: Id| {
+                    let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
+                    first
+                        .filter(|read| read.0 == key)
+                        .into_iter()
+                        .for_each(|read| visit(Sight { reader, version: read.2, other }));
+                };
+                // To go through the shorter list gives the bound.
+                match writes.len() <= by_key.len() {
+                    true => writes.iter().map(|item| item.0).for_each(look),
+                    false => by_key
+                        .iter()
+                        .map(|read| read.0)
+                        .filter(|key| writes.binary_search_by_key(key, |item| item.0).is_ok())
+                        .for_each(look),
+                }
+            }
+        }
+    }
+
+    /// So are the earlier transactions of its session.
+    fn of_sessions(&self, visit: Visit<'_>) {
+        let mut last = foldhash::HashMap::default();
+        for (reader, txn) in
+            (0..).zip(&self.facts.history.txns).filter(|(_, txn)| txn.outcome == ordalia_history::Outcome::Ok)
+        {
+            for &(key, version) in self.facts.reads.get(reader) {
+                last.get(&(txn.process, key))
+                    .into_iter()
+                    .for_each(|&other| visit(Sight { reader, version, other }));
+            }
+            last.extend(self.facts.writes.get(reader).iter().map(|(key, _)| ((txn.process, *key), reader)));
+        }
+    }
+}
+
+/// Vector clocks. For each transaction and session: all of that session below this number are in its causal past.
+struct Clocks {
+    sessions: Vec<Id>,
+    width: usize,
+    all: Vec<Id>,
+}
+
+impl Clocks {
+    fn of(facts: &Facts<'_>, bytes: u64) -> Result<Self, &'static str> {
+        let (history, mut tips, mut sessions) = (facts.history, Vec::new(), Vec::new());
+        for (id, txn) in (0..).zip(&history.txns) {
+            // Nothing follows a transaction with an unknown outcome, so its process goes on in a new session.
+            let session = sessions
+                .get(txn.previous as usize)
+                .copied()
+                .filter(|session: &Id| tips[*session as usize] == txn.previous);
+            sessions.push(session.unwrap_or(tips.len() as Id));
+            match session {
+                _ if !facts.is_committed[id as usize] => {}
+                Some(session) => tips[session as usize] = id,
+                None => tips.push(id),
+            }
+        }
+        let width = tips.len();
+        if (4 * width * sessions.len()) as u64 > bytes {
+            return Err("the vector clocks of so many sessions need more memory");
+        }
+        let mut clocks = Self { all: vec![0; width * sessions.len()], sessions, width };
+        clocks.fill(facts).then_some(clocks).ok_or("transactions read from each other in a circle")
+    }
+
+    /// Computes the clocks of parents first. False if there is a cycle.
+    fn fill(&mut self, facts: &Facts<'_>) -> bool {
+        let history = facts.history;
+        let parents = |txn| {
+            facts
+                .reads
+                .get(txn)
+                .iter()
+                .map(|item| history.writer(item.1))
+                .chain([history.txn(txn).previous])
+                .filter(|txn| *txn != NONE)
+        };
+        let (mut is_done, mut is_open) = (vec![false; self.sessions.len()], vec![false; self.sessions.len()]);
+        let (mut clock, mut stack) = (
+            vec![0; self.width],
+            (0..history.count()).rev().filter(|txn| facts.is_committed[*txn as usize]).collect::<Vec<_>>(),
+        );
+        while let Some(&txn) = stack.last() {
+            let height = stack.len();
+            if !std::mem::replace(&mut is_open[txn as usize], true) {
+                stack.extend(parents(txn).filter(|parent| !is_done[*parent as usize]));
+                if stack[height..].iter().any(|parent| is_open[*parent as usize]) {
+                    return false;
+                }
+                continue;
+            }
+            stack.pop();
+            if !std::mem::replace(&mut is_done[txn as usize], true) {
+                clock.fill(0);
+                for parent in parents(txn).rev() {
+                    let session = self.sessions[parent as usize] as usize;
+                    if clock[session] <= parent {
+                        clock
+                            .iter_mut()
+                            .zip(self.get(parent))
+                            .for_each(|(own, theirs)| *own = (*own).max(*theirs));
+                        clock[session] = parent + 1;
+                    }
+                }
+                self.all[txn as usize * self.width..][..self.width].copy_from_slice(&clock);
+            }
+        }
+        true
+    }
+
+    fn get(&self, txn: Id) -> &[Id] {
+        &self.all[txn as usize * self.width..][..self.width]
+    }
+
+    /// Of each session, the last writer in the causal past of the reader, unless it is in that of the version's writer too.
+    fn sights(&self, facts: &Facts<'_>, visit: Visit<'_>) {
+        let keys = facts.history.keys.len();
+        let writers = Groups::of(
+            keys,
+            facts.writes.pairs().map(|(txn, (key, _))| (key, (self.sessions[txn as usize], txn))),
+        );
+        let (reads, nothing) = (
+            Groups::of(keys, facts.reads.pairs().map(|(txn, (key, version))| (key, (txn, version)))),
+            vec![0; self.width],
+        );
+        for key in 0..keys as Id {
+            let mut writers = writers.get(key).to_vec();
+            writers.sort_unstable();
+            let mut by_session: Vec<_> = writers
+                .chunk_by(|one, other| one.0 == other.0)
+                .map(|writers| (writers[0].0 as usize, writers, 0))
+                .collect();
+            for &(reader, version) in reads.get(key) {
+                let (past, known) = (
+                    self.get(reader),
+                    facts.installer(version).map_or(nothing.as_slice(), |writer| self.get(writer)),
+                );
+                for (session, writers, visible) in
+                    by_session.iter_mut().filter(|(session, ..)| past[*session] > known[*session])
+                {
+                    *visible = gallop(writers, *visible, past[*session]);
+                    let last = writers[..*visible].last().filter(|(_, other)| *other >= known[*session]);
+                    last.into_iter().for_each(|&(_, other)| visit(Sight { reader, version, other }));
+                }
+            }
+        }
+    }
+}
+
+/// The number of writers below a bound. It is usually near that of the last read.
+fn gallop(writers: &[(Id, Id)], near: usize, bound: Id) -> usize {
+    let (low, high) = (near.saturating_sub(4), writers.len().min(near + 4));
+    match writers[low..high].iter().filter(|writer| writer.1 < bound).count() {
+        0 => writers[..low].partition_point(|writer| writer.1 < bound),
+        below if low + below == high => high + writers[high..].partition_point(|writer| writer.1 < bound),
+        below => low + below,
+    }
+}

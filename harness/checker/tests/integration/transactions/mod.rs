@@ -1,0 +1,3 @@
+//! Tests of the module `transactions`.
+
+mod differential;

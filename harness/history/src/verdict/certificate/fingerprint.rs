@@ -1,0 +1,51 @@
+//! Identifies a history.
+
+use std::fmt::{self, Write};
+
+use crate::Operation;
+use serde::{Deserialize, Serialize};
+
+/// The number of operations, and a checksum of their requests and answers in order. Times and error messages
+/// are not included, so that it does not depend on the file format.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Fingerprint {
+    /// The number of operations.
+    pub operations: u64,
+    /// CRC-32 (as in Ethernet and gzip), as eight hexadecimal digits.
+    pub crc32: String,
+}
+
+impl Fingerprint {
+    /// The fingerprint of a history.
+    pub fn of(operations: &[Operation]) -> Self {
+        let mut checksum = Checksum(crc32fast::Hasher::new());
+        for operation in operations {
+            let kind = operation.error.as_ref().map(|error| &error.kind);
+            let key = operation.key.as_ref();
+            // Writing to a checksum cannot fail.
+            let _ = writeln!(
+                checksum,
+                "{} {:?} {} {} {} {:?} {kind:?} {} {:?}",
+                operation.process,
+                operation.f,
+                key.map_or_else(|| "-".to_owned(), ToString::to_string),
+                operation.input,
+                operation.output,
+                operation.outcome,
+                operation.invoke_index,
+                operation.complete_index,
+            );
+        }
+        Self { operations: operations.len() as u64, crc32: format!("{:08x}", checksum.0.finalize()) }
+    }
+}
+
+struct Checksum(crc32fast::Hasher);
+
+impl fmt::Write for Checksum {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        self.0.update(text.as_bytes());
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! The interface of all checkers, and the combined verdict of a test.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::Value;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::verdict::{EvidenceFile, Figure, History, Judgement, Measured, Scope, Verdict, View};
+
+/// The limits of a check. If they are reached, the verdict is unknown, with the reason.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    /// Wall-clock time for the whole check.
+    pub time: Duration,
+    /// Working memory for the whole check in bytes, without the history.
+    pub memory_bytes: u64,
+}
+
+impl Default for Budget {
+    /// One minute and 1 GiB.
+    fn default() -> Self {
+        Self { time: Duration::from_secs(60), memory_bytes: 1 << 30 }
+    }
+}
+
+/// What a checker uses besides the operations of a history. `ordalia check` refuses the flags for everything else.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Inputs {
+    /// The value that it assumes for objects before their first update; `None` if it needs none.
+    pub initial: Option<Value>,
+    /// Whether a [`Budget`] limits it.
+    pub budget: bool,
+    /// Whether it judges the order within each process, so that the processes must be the real sessions.
+    pub sessions: bool,
+}
+
+/// A checker of one property.
+pub trait Checker: Send + Sync {
+    /// Its name in `verdict.json`.
+    fn name(&self) -> &str;
+
+    /// Whose operations the checker sees.
+    fn scope(&self) -> Scope;
+
+    /// What it uses besides the operations.
+    fn inputs(&self) -> Inputs {
+        Inputs::default()
+    }
+
+    /// Checks the operations that it sees, within the budget.
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement;
+
+    /// Checks a history within the budget.
+    fn check(&self, history: &History, budget: &Budget) -> Judgement {
+        self.judge(&history.view(self.scope()), budget).of_property(self.name())
+    }
+
+    /// Whether one of its findings says only that the nodes missed a deadline. Such a finding is withdrawn if the harness
+    /// itself held them up.
+    fn is_about_time(&self, _finding: &crate::verdict::Finding) -> bool {
+        false
+    }
+
+    /// Whether operations of this name must succeed again at the end of a run, if the load invokes them.
+    fn requires(&self, f: &str) -> bool {
+        let _ = f;
+        false
+    }
+
+    /// The figures that it measures in a run. They do not affect the verdict.
+    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+        let _ = run;
+        Vec::new()
+    }
+
+    /// Judges a history, and hands over the files that show what the judgement rests on. They are kept in the run's folder,
+    /// where a section of the report finds them.
+    fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
+        (self.check(history, budget), Vec::new())
+    }
+}
+
+/// A checker by its name, for the command line and for lists.
+#[derive(Clone, Copy, Debug)]
+pub struct CheckerInfo {
+    /// The name of its checker.
+    pub name: &'static str,
+    /// What it demands, in a line.
+    pub about: &'static str,
+    /// Makes it with the usual settings, for objects that hold that value at first, where that matters; null for what
+    /// such objects mostly do.
+    pub make: fn(&Value) -> Box<dyn Checker>,
+}
+
+/// What all checkers of a test concluded: `verdict.json`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct TestVerdict {
+    /// The worst verdict of all checkers.
+    pub valid: Verdict,
+    /// The judgement of each checker, by its name.
+    pub checkers: BTreeMap<String, Judgement>,
+    /// What the checkers have measured.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub figures: Vec<Figure>,
+}
+
+impl TestVerdict {
+    /// Runs all checkers, one after the other, and combines their judgements. Without any checker the verdict
+    /// is unknown.
+    pub fn reach(checkers: &[Box<dyn Checker>], history: &History, budget: &Budget) -> Self {
+        let judge = |checker: &dyn Checker| (checker.name().to_owned(), checker.check(history, budget));
+        Self::compose(checkers.iter().map(|checker| judge(checker.as_ref())).collect())
+    }
+
+    /// Combines judgements.
+    pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
+        let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
+        let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.of_property(&name));
+        Self { valid, checkers: checkers.into_iter().map(named).collect(), figures: Vec::new() }
+    }
+
+    /// Adds a judgement to the others.
+    pub fn add(&mut self, name: &str, judgement: Judgement) {
+        self.valid = self.valid.max(judgement.valid);
+        self.checkers.insert(name.to_owned(), judgement.of_property(name));
+    }
+
+    /// The JSON Schema of `verdict.json`, made from these types.
+    pub fn schema() -> Value {
+        schemars::generate::SchemaSettings::default()
+            .for_serialize()
+            .into_generator()
+            .into_root_schema_for::<Self>()
+            .into()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_published_schema_is_that_of_the_types() {
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/verdict.schema.json");
+        let schema = format!("{:#}\n", TestVerdict::schema());
+        if std::env::var_os("UPDATE_GOLDEN").is_some() {
+            std::fs::write(path, &schema).unwrap();
+        }
+        assert!(std::fs::read_to_string(path).unwrap() == schema, "UPDATE_GOLDEN=1 writes it again");
+    }
+}

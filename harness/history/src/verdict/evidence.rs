@@ -1,0 +1,69 @@
+//! Files in which a checker shows what its judgement rests on.
+
+use std::sync::Arc;
+
+use crate::jsonl;
+
+use crate::verdict::{Budget, Examination, History, Judgement, LinearizabilityChecker, Verdict};
+
+/// What a picture of a history that is not linearizable needs beside the history: a [`Visualization`](crate::verdict::Visualization).
+pub const LINEARIZATION: &str = "linearization.json";
+
+/// The few operations that a failure comes down to, as a history of their own.
+pub const MINIMAL: &str = "minimal.jsonl";
+
+/// A file in the folder of a run, for a person or for a section of the report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EvidenceFile {
+    /// Its name there.
+    pub name: &'static str,
+    /// What it holds. `None` where there is nothing to show: then one of an earlier verdict is removed.
+    pub content: Option<Vec<u8>>,
+}
+
+/// The longest history whose keys are all kept for a picture; of longer ones the failing keys are.
+const MAX_DEPICTED: usize = 200_000;
+
+/// Judges by an linearizability_checker, with [`LINEARIZATION`] and [`MINIMAL`] of a history that fails.
+pub fn examine_with_evidence(
+    linearizability_checker: &dyn LinearizabilityChecker,
+    history: &History,
+    budget: &Budget,
+) -> (Judgement, Vec<EvidenceFile>) {
+    let found = linearizability_checker.examine(history, budget, &Arc::default());
+    let (visualization, minimal) = match found.judgement.valid {
+        Verdict::Invalid => show(linearizability_checker, history, &found, budget),
+        _ => (None, None),
+    };
+    let files = [(LINEARIZATION, visualization), (MINIMAL, minimal)];
+    (found.judgement, files.map(|(name, content)| EvidenceFile { name, content }).into())
+}
+
+/// The picture, and the minimal history where failures of this kind are cut down.
+fn show(
+    linearizability_checker: &dyn LinearizabilityChecker,
+    history: &History,
+    found: &Examination,
+    budget: &Budget,
+) -> (Option<Vec<u8>>, Option<Vec<u8>>) {
+    let mut visualization = linearizability_checker.visualize(history, found);
+    let failure = found.first_failure(history);
+    let shrunk = failure.and_then(|key| linearizability_checker.shrink(history, key, budget));
+    if let Some(shrunk) = &shrunk {
+        visualization.mark(shrunk);
+    }
+    if history.operations.len() > MAX_DEPICTED {
+        visualization.keep_failures();
+    }
+    let minimal = shrunk.and_then(|shrunk| {
+        let mut lines = Vec::new();
+        let mut events = shrunk.shown().events(&history.operations).into_iter();
+        events.try_for_each(|event| jsonl::write_event(&mut lines, &event)).ok()?;
+        Some(lines)
+    });
+    let visualization = serde_json::to_vec(&visualization).ok().map(|mut line| {
+        line.push(b'\n');
+        line
+    });
+    (visualization, minimal)
+}

@@ -1,0 +1,133 @@
+//! The detailed result of a linearizability check, for proofs and pictures.
+
+use std::sync::Arc;
+
+use crate::{Operation, Value};
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::verdict::certificate::{Certificate, Proved, Refusal};
+use crate::verdict::{
+    Budget, Checker, Finding, History, Judgement, Progress, Shrunk, Verdict, Visualization, message, wording,
+};
+
+/// A judgement with the detailed result for each key.
+#[derive(Clone, Debug)]
+pub struct Examination {
+    /// The judgement.
+    pub judgement: Judgement,
+    /// The result for each key, in the order of their first operations.
+    pub keys: Vec<KeyExamination>,
+}
+
+impl Examination {
+    /// The key that failed first in time.
+    pub fn first_failure(&self, history: &History) -> Option<&KeyExamination> {
+        let failed =
+            |key: &&KeyExamination| key.stuck.and_then(|at| history.operations.get(at)?.complete_index);
+        self.keys.iter().filter(|key| key.stuck.is_some()).min_by_key(failed)
+    }
+}
+
+/// The result for one key. Operations are named by their position in [`History::operations`].
+#[derive(Clone, Debug)]
+pub struct KeyExamination {
+    /// The key; `None` if the test has a single object.
+    pub key: Option<Value>,
+    /// Whether the key's history is linearizable.
+    pub verdict: Verdict,
+    /// The algorithm that decided.
+    pub algorithm: &'static str,
+    /// If valid, a legal order of all operations that took effect; if invalid, a longest legal order up to
+    /// the failure; if unknown, empty.
+    pub order: Vec<usize>,
+    /// If invalid, the operation that cannot be placed.
+    pub stuck: Option<usize>,
+    /// If invalid, the explanation; only for the first keys that failed.
+    pub failure: Option<Failure>,
+}
+
+/// Explains why the history of a key is not linearizable.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Failure {
+    /// The failure as a finding. It is empty in the files of earlier versions.
+    #[serde(default)]
+    pub finding: Finding,
+    /// The operation that cannot be placed, as text.
+    pub shown: String,
+    /// The possible states of the object at this point.
+    pub states: Vec<String>,
+    /// The results that would have been legal.
+    pub legal: Vec<String>,
+    /// The position of the operation that produced the first of these states.
+    pub setter: Option<usize>,
+    /// The time window that shows the failure, in nanoseconds.
+    pub window_ns: (u64, u64),
+}
+
+impl Failure {
+    /// The kind of a finding that has no simple reason, such as a stale read has. Only a minimal history explains it.
+    pub const UNEXPLAINED: &str = "not-linearizable";
+}
+
+/// A checker that also gives detailed results, smaller failing histories, and certificates.
+pub trait LinearizabilityChecker: Checker {
+    /// Checks a history, and returns the detailed result.
+    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination;
+
+    /// Shrinks the failure of one key to the operations that matter. `None` if the key did not fail, or this
+    /// checker cannot shrink failures.
+    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
+        let _ = (history, found, budget);
+        None
+    }
+
+    /// Verifies a certificate against the history and the model alone. The caller must make sure that the
+    /// certificate names this model.
+    ///
+    /// # Errors
+    /// The certificate is not a proof, for the given reason.
+    fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
+        let _ = (history, certificate);
+        Err(Refusal::Uncertified(self.name().to_owned()))
+    }
+
+    /// Checks whether the model supports the history.
+    ///
+    /// # Errors
+    /// The first operation that it does not support.
+    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
+        let _ = operations;
+        Ok(())
+    }
+
+    /// The result with the texts of the model, for a picture. Without a model there are no texts.
+    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
+        let _ = history;
+        Visualization::without_words(examination)
+    }
+}
+
+/// A recorded operation that a model does not support.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+#[error("event {event}: the model {model} expected {expected}, found {found}")]
+pub struct Unsupported {
+    /// The index of the event.
+    pub event: u64,
+    /// The model's name.
+    pub model: &'static str,
+    /// What the model expected.
+    pub expected: String,
+    /// What the history contains.
+    pub found: String,
+}
+
+impl Unsupported {
+    /// The reason why the history cannot be judged with this model.
+    pub fn finding(&self) -> Finding {
+        let Self { event, model, expected, found } = self;
+        let message =
+            message!("{}: the model {model} expected {expected}, found {found}", wording::event(*event));
+        Finding::new(Verdict::Unknown, "unsupported", message)
+    }
+}

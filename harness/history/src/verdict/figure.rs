@@ -1,0 +1,81 @@
+//! Figures that only some workloads have, such as the time until a crash is detected.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::verdict::{History, Unit};
+
+/// Which way is better.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Better {
+    /// Higher values are better.
+    Higher,
+    /// Lower values are better.
+    Lower,
+    /// Neither is better in itself.
+    Neither,
+}
+
+/// A figure that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Figure {
+    /// Its name in files and on the command line: `detection_ms`.
+    pub name: String,
+    /// Its title for people.
+    pub title: String,
+    /// Its unit.
+    pub unit: Unit,
+    /// Which way is better.
+    pub better: Better,
+    /// Its value. A figure that is not finite, such as the mean of nothing, is left out of the verdict.
+    pub value: f64,
+}
+
+impl Figure {
+    /// A figure that should be low.
+    pub fn cost(name: &str, title: &str, unit: Unit, value: f64) -> Self {
+        Self { name: name.to_owned(), title: title.to_owned(), unit, better: Better::Lower, value }
+    }
+
+    /// A figure that should be high.
+    pub fn quality(name: &str, title: &str, unit: Unit, value: f64) -> Self {
+        Self { better: Better::Higher, ..Self::cost(name, title, unit, value) }
+    }
+}
+
+/// The messages that nodes sent during the load, by their purpose. Those to crashed nodes count too.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MessageCounts {
+    /// For requests of clients.
+    pub operation: u64,
+    /// For elections.
+    pub election: u64,
+    /// For heartbeats and repair.
+    pub maintenance: u64,
+}
+
+/// A run, for [`Checker::figures`](crate::verdict::Checker::figures).
+#[derive(Clone, Copy, Debug)]
+pub struct Measured<'a> {
+    /// Its history.
+    pub history: &'a History,
+    /// The number of its nodes.
+    pub nodes: u16,
+    /// The length of its load, in nanoseconds.
+    pub load_ns: u64,
+    /// Its messages. Only the simulator counts them.
+    pub messages: Option<MessageCounts>,
+}
+
+impl Measured<'_> {
+    /// The operations with this name that were invoked during the load.
+    pub fn load<'a>(&'a self, f: &'a str) -> impl Iterator<Item = &'a crate::Operation> {
+        self.history.operations.iter().filter(move |one| one.f == f && one.invoked_ns < self.load_ns)
+    }
+
+    /// Some of the messages, divided by a number. Not finite if they were not counted.
+    pub fn messages_per(&self, number: usize, some: fn(&MessageCounts) -> u64) -> f64 {
+        self.messages.map_or(f64::NAN, |counts| some(&counts) as f64 / number as f64)
+    }
+}

@@ -1,0 +1,151 @@
+//! The findings of a checker, counted by kind and shortened.
+
+use serde::Serialize;
+use serde_json::{Map, Value};
+
+use crate::verdict::{Finding, Judgement, Message, Verdict};
+
+/// The most findings of one kind that are described.
+const MAX_DESCRIBED: usize = 5;
+
+/// The most places that are listed. With more of them, the picture would mark everything.
+const PLACES: usize = 100;
+
+/// Findings of one kind.
+#[derive(Debug)]
+struct Kind {
+    name: &'static str,
+    verdict: Verdict,
+    described: Vec<Finding>,
+    count: usize,
+}
+
+/// The findings of one check. A kind is counted in the detail `NAME_count`.
+#[derive(Debug)]
+pub struct Findings {
+    kinds: Vec<Kind>,
+    /// Where the property is broken, each place once; the detail `places`.
+    places: Vec<Value>,
+    judgement: Judgement,
+}
+
+impl Findings {
+    /// Starts without findings. `kinds` are the violations that are always counted.
+    pub fn of(kinds: &[&'static str]) -> Self {
+        let kind =
+            |name: &&'static str| Kind { name, verdict: Verdict::Invalid, described: Vec::new(), count: 0 };
+        let kinds = kinds.iter().map(kind).collect();
+        Self { kinds, places: Vec::new(), judgement: Judgement::new(Verdict::Valid) }
+    }
+
+    /// Adds a violation.
+    pub fn broken<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
+        self.add(Verdict::Invalid, kind, || message().into());
+    }
+
+    /// Adds a violation and its places: JSON objects of the checker's own form, which a section of the report can mark. An
+    /// empty object is ignored.
+    pub fn broken_at<M: Into<Message>>(
+        &mut self,
+        kind: &'static str,
+        places: &[impl Serialize],
+        message: impl FnOnce() -> M,
+    ) {
+        for place in places.iter().filter_map(|place| serde_json::to_value(place).ok()) {
+            let is_known = self.places.contains(&place) || place.as_object().is_none_or(Map::is_empty);
+            if self.places.len() < PLACES && !is_known {
+                self.places.push(place);
+            }
+        }
+        self.broken(kind, message);
+    }
+
+    /// Adds a reason why the verdict is unknown.
+    pub fn unknown<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
+        self.add(Verdict::Unknown, kind, || message().into());
+    }
+
+    fn add(&mut self, verdict: Verdict, name: &'static str, message: impl FnOnce() -> Message) {
+        let known = self.kinds.iter().position(|kind| kind.name == name);
+        let at = known.unwrap_or(self.kinds.len());
+        if known.is_none() {
+            self.kinds.push(Kind { name, verdict, described: Vec::new(), count: 0 });
+        }
+        let kind = &mut self.kinds[at];
+        kind.count += 1;
+        kind.verdict = kind.verdict.max(verdict);
+        if kind.described.len() < MAX_DESCRIBED {
+            kind.described.push(Finding::new(verdict, name, message()));
+        }
+    }
+
+    /// Adds something that was counted or measured.
+    pub fn detail(&mut self, name: &str, value: impl Serialize) {
+        self.judgement.detail(name, value);
+    }
+
+    /// The number of findings of a kind.
+    pub fn count(&self, name: &str) -> usize {
+        self.kinds.iter().find(|kind| kind.name == name).map_or(0, |kind| kind.count)
+    }
+
+    /// The judgement: violations first, then reasons for an unknown verdict.
+    pub fn conclude(mut self) -> Judgement {
+        if !self.places.is_empty() {
+            self.judgement.detail("places", &self.places);
+        }
+        self.kinds.sort_by_key(|kind| std::cmp::Reverse(kind.verdict));
+        for mut kind in self.kinds {
+            self.judgement.detail(&format!("{}_count", kind.name), kind.count);
+            let omitted = kind.count - kind.described.len();
+            kind.described.last_mut().into_iter().for_each(|last| last.omitted = omitted);
+            kind.described.into_iter().for_each(|finding| self.judgement.add(finding));
+        }
+        self.judgement
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn all_findings_are_counted_and_the_first_ones_are_described() {
+        let mut findings = Findings::of(&["lost"]);
+        findings.unknown("unread", || "nothing was read".to_owned());
+        (0..9).for_each(|at| findings.broken("lost", || format!("{at} was lost")));
+        assert_eq!(findings.count("lost"), 9);
+        let judgement = findings.conclude();
+        assert_eq!(judgement.valid, Verdict::Invalid);
+        assert_eq!(judgement.reasons().len(), MAX_DESCRIBED + 2);
+        assert_eq!(judgement.reasons()[MAX_DESCRIBED], "4 more of this kind: lost");
+        assert_eq!(judgement.details["lost_count"], 9);
+        let mut late = Findings::of(&[]);
+        late.unknown("unread", || "nothing was read".to_owned());
+        late.broken("torn", || "half was read".to_owned());
+        assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
+        assert_eq!(Findings::of(&["lost"]).conclude().details["lost_count"], 0);
+    }
+
+    #[test]
+    fn places_are_listed_once_and_limited() {
+        let mut findings = Findings::of(&["late"]);
+        let late =
+            |findings: &mut Findings, place| findings.broken_at("late", &[place], || "late".to_owned());
+        for _ in 0..2 {
+            late(&mut findings, json!({"key": 3, "node": "n4"}));
+        }
+        late(&mut findings, json!({"node": "n4"}));
+        late(&mut findings, json!({}));
+        let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
+        let mut many = Findings::of(&["late"]);
+        (0..1_000).for_each(|key| late(&mut many, json!({"key": key})));
+        assert_eq!(findings.conclude().details["places"], sentences);
+        assert_eq!(many.conclude().details["places"].as_array().map(Vec::len), Some(PLACES));
+        let mut unknown = Findings::of(&["late"]);
+        unknown.unknown("unread", || "nothing was read".to_owned());
+        assert!(!unknown.conclude().details.contains_key("places"));
+    }
+}

@@ -1,0 +1,81 @@
+//! The facts of a finding: what a report needs to draw it.
+
+use crate::{Operation, Value};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// A span of time, in nanoseconds since the start of the load. Both ends belong to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Interval {
+    /// The time of the earliest event that the finding rests on.
+    pub start_ns: u64,
+    /// The time at which the finding is evident.
+    pub end_ns: u64,
+}
+
+/// The operations, nodes, key, times and values that show a finding.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Facts {
+    /// The operations that show it, each by the index of its invocation in the history. The most important ones are first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub operations: Vec<u64>,
+    /// The one of these operations whose result is wrong. Absent if no single operation is wrong.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wrong: Option<u64>,
+    /// The names of the nodes that it is about, or that served its operations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub nodes: Vec<String>,
+    /// The key of the object. Absent if the test has a single object, or the finding is about several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<Value>,
+    /// When it happened. Absent if it has no time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interval: Option<Interval>,
+    /// The values that would have been right. Long and deep values are cut.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub expected: Vec<Value>,
+    /// The wrong values that were observed. Long and deep values are cut.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub found: Vec<Value>,
+}
+
+impl Facts {
+    /// Adds an operation, with its node and its times.
+    pub fn add_operation(&mut self, operation: &Operation) {
+        add_once(&mut self.operations, operation.invoke_index);
+        operation.node.iter().for_each(|node| self.add_node(node));
+        self.add_time(operation.invoked_ns);
+        operation.completed_ns.into_iter().for_each(|ns| self.add_time(ns));
+    }
+
+    /// Adds a node by its name, unless it is there already.
+    pub fn add_node(&mut self, name: &str) {
+        add_once(&mut self.nodes, name.to_owned());
+    }
+
+    /// Widens the interval so that it contains a time, in nanoseconds since the start of the load.
+    pub fn add_time(&mut self, ns: u64) {
+        let known = self.interval.unwrap_or(Interval { start_ns: ns, end_ns: ns });
+        self.interval = Some(Interval { start_ns: known.start_ns.min(ns), end_ns: known.end_ns.max(ns) });
+    }
+
+    /// Adds other facts. Where only one is possible, as for the wrong operation, the first is kept.
+    pub fn merge(&mut self, other: Self) {
+        other.operations.into_iter().for_each(|index| add_once(&mut self.operations, index));
+        other.nodes.into_iter().for_each(|node| add_once(&mut self.nodes, node));
+        other.expected.into_iter().for_each(|value| add_once(&mut self.expected, value));
+        other.found.into_iter().for_each(|value| add_once(&mut self.found, value));
+        if let Some(Interval { start_ns, end_ns }) = other.interval {
+            self.add_time(start_ns);
+            self.add_time(end_ns);
+        }
+        self.wrong = self.wrong.or(other.wrong);
+        self.key = self.key.take().or(other.key);
+    }
+}
+
+fn add_once<T: PartialEq>(list: &mut Vec<T>, item: T) {
+    if !list.contains(&item) {
+        list.push(item);
+    }
+}

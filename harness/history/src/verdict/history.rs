@@ -1,0 +1,59 @@
+//! A history, prepared for checkers.
+
+use std::borrow::Cow;
+
+use crate::{Event, Operation, PairError, pair};
+
+/// A history for checkers: its events, and the operations that they form.
+#[derive(Clone, Debug)]
+pub struct History {
+    /// All events in order of time, with the faults.
+    pub events: Vec<Event>,
+    /// The operations of clients, nodes and services, in order of invocation.
+    pub operations: Vec<Operation>,
+}
+
+impl History {
+    /// Pairs the events.
+    ///
+    /// # Errors
+    /// The events do not form a history.
+    pub fn new(events: Vec<Event>) -> Result<Self, PairError> {
+        let operations = pair(&events)?;
+        Ok(Self { events, operations })
+    }
+
+    /// The part that a checker with that scope sees.
+    pub fn view(&self, scope: Scope) -> View<'_> {
+        let is_whole = scope == Scope::Everyone || self.operations.iter().all(Operation::is_client);
+        let operations = if is_whole {
+            Cow::Borrowed(self.operations.as_slice())
+        } else {
+            Cow::Owned(self.operations.iter().filter(|one| one.is_client()).cloned().collect())
+        };
+        View { events: &self.events, operations }
+    }
+}
+
+/// The operations of clients, each with its position.
+pub fn clients(operations: &[Operation]) -> impl Iterator<Item = (usize, &Operation)> {
+    operations.iter().enumerate().filter(|(_, one)| one.is_client())
+}
+
+/// Whose operations a checker sees.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scope {
+    /// Operations of clients: requests to the system under test, and its answers.
+    Clients,
+    /// Operations of clients, nodes and external services.
+    Everyone,
+}
+
+/// The part of a history that a checker sees.
+#[derive(Clone, Debug)]
+pub struct View<'a> {
+    /// All events in order of time, with the faults.
+    pub events: &'a [Event],
+    /// The operations in the scope of the checker, in order of invocation.
+    pub operations: Cow<'a, [Operation]>,
+}

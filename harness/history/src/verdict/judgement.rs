@@ -1,0 +1,207 @@
+//! The result of one checker, and its form in `verdict.json`.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
+
+use crate::verdict::finding::shallow;
+use crate::verdict::{Finding, Message, Verdict};
+
+/// The result of a checker: a verdict with its findings.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(into = "Written", try_from = "Stored")]
+#[schemars(with = "Written")]
+pub struct Judgement {
+    /// The verdict.
+    pub valid: Verdict,
+    /// The violations, and the reasons for an unknown verdict. It is empty if the verdict is valid.
+    pub findings: Vec<Finding>,
+    /// What this checker counted and measured, by name.
+    pub details: Map<String, Value>,
+}
+
+impl Judgement {
+    /// A judgement without findings or details.
+    pub fn new(valid: Verdict) -> Self {
+        Self { valid, findings: Vec::new(), details: Map::new() }
+    }
+
+    /// Adds a finding. The verdict becomes at least as bad as that of the finding.
+    pub fn add(&mut self, finding: Finding) {
+        self.valid = self.valid.max(finding.valid);
+        self.findings.push(finding);
+    }
+
+    /// Adds a violation of that kind.
+    pub fn broken(&mut self, kind: &str, message: impl Into<Message>) {
+        self.add(Finding::new(Verdict::Invalid, kind, message));
+    }
+
+    /// Adds a reason of that kind why the property cannot be decided.
+    pub fn unknown(&mut self, kind: &str, message: impl Into<Message>) {
+        self.add(Finding::new(Verdict::Unknown, kind, message));
+    }
+
+    /// Names the property in all findings.
+    #[must_use]
+    pub fn of_property(mut self, name: &str) -> Self {
+        self.findings.iter_mut().for_each(|finding| name.clone_into(&mut finding.property));
+        self
+    }
+
+    /// The finding that explains the verdict: the first of those that are as bad as it.
+    pub fn main_finding(&self) -> Option<&Finding> {
+        self.findings.iter().find(|finding| finding.valid == self.valid).or(self.findings.first())
+    }
+
+    /// The findings as sentences, for people. Each sentence is there once, and so is what all findings have in common.
+    /// Findings that were only counted have one sentence for each kind.
+    pub fn reasons(&self) -> Vec<String> {
+        self.reasons_without(None)
+    }
+
+    /// The [reasons](Self::reasons) without the sentence of a finding that is shown elsewhere.
+    pub fn reasons_without(&self, shown: Option<&Finding>) -> Vec<String> {
+        let (mut reasons, mut said) = (Vec::new(), BTreeSet::from_iter(shown.map(Finding::sentence)));
+        for finding in &self.findings {
+            let (is_first, sentence) = (said.is_empty(), finding.sentence());
+            if said.insert(sentence.clone()) {
+                reasons.push(if is_first { finding.to_string() } else { sentence });
+            }
+            if finding.omitted > 0 {
+                reasons.push(format!("{} more of this kind: {}", finding.omitted, finding.kind));
+            }
+        }
+        reasons
+    }
+
+    /// The kinds of the violations, each once, in the order of the findings.
+    pub fn kinds(&self) -> Vec<&str> {
+        let mut kinds = Vec::new();
+        for finding in self.findings.iter().filter(|finding| finding.valid == Verdict::Invalid) {
+            if !kinds.contains(&finding.kind.as_str()) {
+                kinds.push(&finding.kind);
+            }
+        }
+        kinds
+    }
+
+    /// Whether both judgements are invalid and have a kind of violation in common, or have no findings.
+    pub fn fails_like(&self, other: &Self) -> bool {
+        let (own, others) = (self.kinds(), other.kinds());
+        let is_alike = own == others || own.iter().any(|kind| others.contains(kind));
+        self.valid == Verdict::Invalid && other.valid == Verdict::Invalid && is_alike
+    }
+
+    /// Adds something that was counted or measured. A value that JSON cannot represent becomes null, and one that is nested
+    /// too deeply to be read again is cut.
+    pub fn detail(&mut self, name: &str, value: impl Serialize) {
+        self.details.insert(name.to_owned(), serde_json::to_value(value).map_or(Value::Null, shallow));
+    }
+}
+
+/// The result of one checker. All other members are what this checker counted and measured.
+#[derive(Serialize, JsonSchema)]
+#[schemars(rename = "Judgement")]
+struct Written {
+    valid: Verdict,
+    /// The findings as sentences, for people. Their wording can change; programs should read `findings`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    reasons: Vec<String>,
+    /// The violations, and the reasons for an unknown verdict.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    findings: Vec<Finding>,
+    #[serde(flatten)]
+    details: Map<String, Value>,
+}
+
+impl From<Judgement> for Written {
+    fn from(judgement: Judgement) -> Self {
+        let reasons = judgement.reasons();
+        Self { valid: judgement.valid, reasons, findings: judgement.findings, details: judgement.details }
+    }
+}
+
+/// A judgement as this version or an earlier one wrote it. Earlier versions had only `reasons` and `kinds`, and their
+/// `findings` were what is now the detail `places`.
+#[derive(Deserialize)]
+struct Stored {
+    valid: Verdict,
+    #[serde(default)]
+    reasons: Vec<String>,
+    kinds: Option<Vec<String>>,
+    findings: Option<Value>,
+    #[serde(flatten)]
+    details: Map<String, Value>,
+}
+
+impl TryFrom<Stored> for Judgement {
+    type Error = serde_json::Error;
+
+    fn try_from(stored: Stored) -> Result<Self, Self::Error> {
+        let Stored { valid, reasons, kinds, findings, mut details } = stored;
+        let findings = match (findings, kinds) {
+            (Some(findings), None) => serde_json::from_value(findings)?,
+            (places, kinds) => {
+                details.extend(places.map(|places| ("places".to_owned(), places)));
+                // Which reason had which kind was not stored.
+                let kinds = kinds.unwrap_or_default();
+                let kind = |at: usize| kinds.get(at).or(kinds.last()).map_or("", String::as_str);
+                reasons.iter().enumerate().map(|(at, reason)| Finding::new(valid, kind(at), reason)).collect()
+            }
+        };
+        Ok(Self { valid, findings, details })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn failures_with_a_common_kind_are_similar() {
+        let failure = |kinds: &[&str]| {
+            let mut judgement = Judgement::new(Verdict::Invalid);
+            kinds.iter().for_each(|kind| judgement.broken(kind, "why"));
+            judgement
+        };
+        assert!(failure(&["lost", "late"]).fails_like(&failure(&["late"])));
+        assert!(!failure(&["lost"]).fails_like(&failure(&["late"])));
+        assert!(failure(&[]).fails_like(&failure(&[])) && !failure(&["lost"]).fails_like(&failure(&[])));
+        assert!(!failure(&[]).fails_like(&Judgement::new(Verdict::Unknown)));
+        assert_eq!(failure(&["lost", "lost"]).kinds(), ["lost"]);
+    }
+
+    #[test]
+    fn a_judgement_of_an_earlier_version_keeps_its_reasons_and_places() {
+        let old =
+            json!({"valid": false, "reasons": ["7 was lost"], "kinds": ["lost"], "findings": [{"round": 3}]});
+        let judgement = Judgement::deserialize(old).unwrap();
+        assert_eq!((judgement.reasons(), judgement.kinds()), (vec!["7 was lost".to_owned()], vec!["lost"]));
+        assert_eq!(judgement.details["places"], json!([{"round": 3}]));
+        let old = json!({"valid": "unknown", "reasons": ["nothing was read"]});
+        assert_eq!(Judgement::deserialize(old).unwrap().reasons(), ["nothing was read"]);
+    }
+
+    #[test]
+    fn a_sentence_and_a_rule_are_said_once() {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        for text in ["n1 voted twice", "n1 voted twice", "n2 voted twice"] {
+            judgement.add(Finding {
+                rule: Some("nodes vote once".to_owned()),
+                ..Finding::violation("vote", "twice", text)
+            });
+        }
+        assert_eq!(judgement.reasons(), ["n1 voted twice; expected that nodes vote once", "n2 voted twice"]);
+        assert_eq!(judgement.reasons_without(judgement.main_finding()), ["n2 voted twice"]);
+    }
+
+    #[test]
+    fn a_damaged_finding_is_an_error() {
+        assert!(Judgement::deserialize(json!({"valid": false, "findings": [{"kind": 3}]})).is_err());
+    }
+}

@@ -1,0 +1,29 @@
+//! The kinds of operations that must each succeed.
+
+use crate::Value;
+
+/// The kind of a transaction that has at least one micro-operation other than a read.
+pub const WRITING_TXN: &str = "writing txn";
+
+/// The kind of a transaction that only reads.
+pub const READ_ONLY_TXN: &str = "read-only txn";
+
+/// The kind of an operation with this name and these arguments. It is the name, except that transactions have two kinds,
+/// because a system can serve those that read and abort all others.
+pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
+    match input.as_array().filter(|_| f == "txn") {
+        Some(steps) if steps.iter().all(|step| step[0] == "r") => READ_ONLY_TXN,
+        Some(_) => WRITING_TXN,
+        None => f,
+    }
+}
+
+/// The keys that a read or a read-only transaction asks for; null stands for the only object of a test. `None` for any other
+/// operation. `value` is that of its invocation or of its completion.
+pub fn objects_read(f: &str, key: Option<&Value>, value: &Value) -> Option<Vec<Value>> {
+    match operation_kind(f, value) {
+        "read" => Some(vec![key.cloned().unwrap_or_default()]),
+        READ_ONLY_TXN => Some(value.as_array()?.iter().map(|step| step[1].clone()).collect()),
+        _ => None,
+    }
+}

@@ -1,0 +1,51 @@
+//! Verdicts on histories, and the interface of checkers.
+//!
+//! A [`Checker`] checks a [`History`] and returns a [`Judgement`]: a [`Verdict`] of the lattice valid <
+//! unknown < invalid, with its [`Finding`]s. A [`LinearizabilityChecker`] also gives detailed results, and proves
+//! them with a [`Certificate`]. The checkers in this crate measure how a system answered. The checkers of
+//! consistency are in the crate `ordalia-checker`, which takes long to compile, and beside the workloads that
+//! need them. [`Findings`] and [`wording`] help to write one.
+
+mod availability;
+pub mod certificate;
+mod checker;
+mod core;
+mod evidence;
+mod examination;
+mod figure;
+mod finding;
+mod history;
+mod judgement;
+mod key_evidence;
+mod kind;
+mod probed;
+mod progress;
+mod quantile;
+mod recovery;
+mod stats;
+pub mod text;
+mod unit;
+mod verdict;
+mod visualization;
+pub mod wording;
+
+pub use self::core::{Core, Shrunk};
+pub use crate::message;
+pub use availability::{Availability, Gap, gaps};
+pub use certificate::Certificate;
+pub use checker::{Budget, Checker, CheckerInfo, Inputs, TestVerdict};
+pub use evidence::{EvidenceFile, LINEARIZATION, MINIMAL, examine_with_evidence};
+pub use examination::{Examination, Failure, KeyExamination, LinearizabilityChecker, Unsupported};
+pub use figure::{Better, Figure, Measured, MessageCounts};
+pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};
+pub use history::{History, Scope, View, clients};
+pub use judgement::Judgement;
+pub use kind::{READ_ONLY_TXN, WRITING_TXN, objects_read, operation_kind};
+pub use probed::{Attempts, Probed, ProbedNode};
+pub use progress::Progress;
+pub use quantile::quantile;
+pub use recovery::{Answers, FaultRecovery, Recovery, recoveries};
+pub use stats::{Stats, WriteCounts};
+pub use unit::Unit;
+pub use verdict::Verdict;
+pub use visualization::{KeyVisualization, Visualization};

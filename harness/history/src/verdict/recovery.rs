@@ -1,0 +1,296 @@
+//! `recovery`: how soon after a fault was healed did the system answer again?
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::{FaultWindow, Operation, Outcome, fault_windows};
+use serde::Serialize;
+
+use crate::verdict::text::duration;
+use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
+
+/// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
+const FAILING_ROW: usize = 5;
+
+/// Measures the time from each heal to the next answer to an operation that was *invoked after the heal*. If
+/// faults overlap, the time starts when no fault is active any more. If one kind of operation keeps failing while
+/// others are answered, the system has recovered only when that kind succeeds.
+///
+/// The verdict is invalid if the system never answers after the last heal, although clients tried for long
+/// enough. If they did not, the verdict is unknown.
+#[derive(Clone, Copy, Debug)]
+pub struct Recovery {
+    /// How long clients must have tried without an answer.
+    pub bound: Duration,
+}
+
+impl Default for Recovery {
+    /// Ten seconds.
+    fn default() -> Self {
+        Self { bound: Duration::from_secs(10) }
+    }
+}
+
+/// The recovery from one fault.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct FaultRecovery {
+    /// The fault's number in its schedule.
+    pub fault: u64,
+    /// The kind: `kill`, `partition`, …
+    pub kind: String,
+    /// The name of the fault for reports.
+    pub label: String,
+    /// When the fault was healed, in nanoseconds since the start of the load (like all times here).
+    pub healed_ns: Option<u64>,
+    /// When no fault was active any more.
+    pub clear_ns: Option<u64>,
+    /// The first answer after that, or the first success of a kind of operation that kept failing.
+    pub first_ok_ns: Option<u64>,
+    /// The time between the two, without a long pause of all clients.
+    pub recovery_ns: Option<u64>,
+    /// The number of the next fault, if it began before there was an answer. Then nothing was measured.
+    pub interrupted_by: Option<u64>,
+    /// The kinds of operation that never succeed in the history after the fault, but were hardly tried. Whether they work
+    /// again is known only from the probe at the end of the run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<String>,
+}
+
+impl Checker for Recovery {
+    fn name(&self) -> &str {
+        "recovery"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let faults = fault_windows(seen.events);
+        let answers = Answers::new(&seen.operations);
+        let mut recoveries = recoveries(&faults, &answers);
+        let mut by_kind: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
+        for one in seen.operations.iter() {
+            by_kind.entry(operation_kind(&one.f, &one.input)).or_default().push(one);
+        }
+        recoveries.iter_mut().for_each(|recovery| recovery.wait_for_each_kind(&by_kind, &faults));
+        recoveries.iter_mut().for_each(|recovery| recovery.leave_out_idle_time(&seen.operations));
+        let mut judgement = Judgement::new(Verdict::Valid);
+        self.judge_the_end(&faults, &seen.operations, &answers, &mut judgement);
+        judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
+        judgement.detail("recoveries", recoveries);
+        judgement
+    }
+}
+
+impl Recovery {
+    /// Checks whether the system recovered after the last heal.
+    fn judge_the_end(
+        &self,
+        faults: &[FaultWindow],
+        operations: &[Operation],
+        answers: &Answers,
+        judgement: &mut Judgement,
+    ) {
+        if let Some(fault) = faults.iter().find(|fault| fault.end_ns.is_none()) {
+            judgement.unknown("never-healed", format!("the fault {} was never healed", name(fault)));
+            return;
+        }
+        let Some(last) = faults.iter().max_by_key(|fault| fault.end_ns) else { return };
+        let healed = last.end_ns.unwrap_or(u64::MAX);
+        if answers.first_from(healed).is_some() {
+            return;
+        }
+        let tried_ns = tried_ns(operations, healed);
+        let (fault, tried) = (name(last), duration(tried_ns));
+        if u128::from(tried_ns) >= self.bound.as_nanos() {
+            let reason = format!(
+                "the system did not recover: no operation was answered in the {tried} after {fault} was healed"
+            );
+            judgement.broken("not-recovered", reason);
+        } else {
+            let bound = duration(u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX));
+            let reason = format!(
+                "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound}"
+            );
+            judgement.unknown("not-tried", reason);
+        }
+    }
+}
+
+/// Clients that ask for nothing for this long are waiting on purpose, as before their final reads.
+const IDLE_NS: u64 = 1_000_000_000;
+
+impl FaultRecovery {
+    /// Does not count a long time after the heal in which no client asked for anything.
+    fn leave_out_idle_time(&mut self, operations: &[Operation]) {
+        let Some((clear_ns, recovery_ns)) =
+            self.clear_ns.zip(self.recovery_ns).filter(|(_, ns)| *ns > IDLE_NS)
+        else {
+            return;
+        };
+        let (earlier, later) =
+            operations.split_at(operations.partition_point(|one| one.invoked_ns < clear_ns));
+        let busy_ns = earlier.iter().map(|one| one.completed_ns.unwrap_or(u64::MAX)).fold(clear_ns, u64::max);
+        let idle_ns = later.first().map_or(0, |first| first.invoked_ns.saturating_sub(busy_ns));
+        if idle_ns > IDLE_NS {
+            self.recovery_ns = Some(recovery_ns.saturating_sub(idle_ns));
+        }
+    }
+
+    /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing. The operations of
+    /// each kind must be in order of invocation.
+    fn wait_for_each_kind(&mut self, by_kind: &BTreeMap<&str, Vec<&Operation>>, faults: &[FaultWindow]) {
+        let Some((clear_ns, answered_ns)) = self.clear_ns.zip(self.first_ok_ns) else { return };
+        let next = next_fault(faults, clear_ns);
+        let next_ns = next.map_or(u64::MAX, |next| next.start_ns);
+        let mut recovered_ns = answered_ns;
+        for (kind, operations) in by_kind {
+            let later = &operations[operations.partition_point(|one| one.invoked_ns < clear_ns)..];
+            let success = later.iter().find(|one| one.outcome == Outcome::Ok);
+            let failures = later.iter().take_while(|one| one.outcome != Outcome::Ok);
+            let row = failures.filter(|one| (answered_ns..next_ns).contains(&one.invoked_ns));
+            if row.take(FAILING_ROW).count() == FAILING_ROW {
+                recovered_ns = recovered_ns.max(success.and_then(|one| one.completed_ns).unwrap_or(u64::MAX));
+            } else if success.is_none() {
+                self.unconfirmed.push((*kind).to_owned());
+            }
+        }
+        self.first_ok_ns = Some(recovered_ns).filter(|ns| *ns <= next_ns && *ns < u64::MAX);
+        self.recovery_ns = self.first_ok_ns.map(|ns| ns - clear_ns);
+        self.interrupted_by = next.filter(|_| self.first_ok_ns.is_none()).map(|next| next.fault);
+    }
+}
+
+/// The first fault that starts at this time or later.
+fn next_fault(faults: &[FaultWindow], from_ns: u64) -> Option<&FaultWindow> {
+    faults.iter().filter(|fault| fault.start_ns >= from_ns).min_by_key(|fault| fault.start_ns)
+}
+
+fn name(fault: &FaultWindow) -> &str {
+    if fault.label.is_empty() { &fault.kind } else { &fault.label }
+}
+
+/// How long clients tried: from the first invocation after the heal to the last event of any client.
+fn tried_ns(operations: &[Operation], healed_ns: u64) -> u64 {
+    let after = || operations.iter().filter(|operation| operation.invoked_ns >= healed_ns);
+    let first = after().map(|operation| operation.invoked_ns).min();
+    let last = after().map(|operation| operation.completed_ns.unwrap_or(operation.invoked_ns)).max();
+    first.zip(last).map_or(0, |(first, last)| last.saturating_sub(first))
+}
+
+/// The recovery from each fault up to the first answer of any kind, in the order in which the faults started.
+pub fn recoveries(faults: &[FaultWindow], answers: &Answers) -> Vec<FaultRecovery> {
+    faults.iter().map(|fault| measure(fault, faults, answers)).collect()
+}
+
+fn measure(fault: &FaultWindow, faults: &[FaultWindow], answers: &Answers) -> FaultRecovery {
+    let clear_ns = fault.end_ns.and_then(|end| clear_from(end, faults));
+    let first_ok_ns = clear_ns.and_then(|clear| answers.first_from(clear));
+    let interrupted_by = clear_ns
+        .and_then(|clear| next_fault(faults, clear))
+        .filter(|next| first_ok_ns.is_none_or(|first| first > next.start_ns))
+        .map(|next| next.fault);
+    let first_ok_ns = first_ok_ns.filter(|_| interrupted_by.is_none());
+    FaultRecovery {
+        fault: fault.fault,
+        kind: fault.kind.clone(),
+        label: fault.label.clone(),
+        healed_ns: fault.end_ns,
+        clear_ns,
+        first_ok_ns,
+        recovery_ns: first_ok_ns.zip(clear_ns).map(|(first, clear)| first - clear),
+        interrupted_by,
+        unconfirmed: Vec::new(),
+    }
+}
+
+/// The first time from `time` on at which no fault is active; `None` if there is none. Faults must be sorted
+/// by their start.
+fn clear_from(time: u64, faults: &[FaultWindow]) -> Option<u64> {
+    let mut clear = time;
+    for fault in faults {
+        if fault.start_ns < clear && fault.end_ns.is_none_or(|end| end > clear) {
+            clear = fault.end_ns?;
+        }
+    }
+    Some(clear)
+}
+
+/// The answered operations by invocation, each with the earliest answer to it or to a later one.
+#[derive(Clone, Debug, Default)]
+pub struct Answers {
+    by_invocation: Vec<(u64, u64)>,
+}
+
+impl Answers {
+    /// The answered operations in a history.
+    pub fn new(operations: &[Operation]) -> Self {
+        let answered = operations.iter().filter(|operation| operation.is_answered());
+        let mut by_invocation: Vec<(u64, u64)> =
+            answered.filter_map(|operation| Some((operation.invoked_ns, operation.completed_ns?))).collect();
+        by_invocation.sort_unstable();
+        for at in (1..by_invocation.len()).rev() {
+            by_invocation[at - 1].1 = by_invocation[at - 1].1.min(by_invocation[at].1);
+        }
+        Self { by_invocation }
+    }
+
+    /// The first answer to an operation that was invoked at that time or later; `None` if there was none.
+    pub fn first_from(&self, time: u64) -> Option<u64> {
+        let at = self.by_invocation.partition_point(|(invoked, _)| *invoked < time);
+        self.by_invocation.get(at).map(|(_, answered)| *answered)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Process, Value};
+
+    use super::*;
+
+    /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
+    /// outcomes.
+    fn recovery(writes: &[Outcome]) -> (Option<u64>, Vec<String>) {
+        let operation = |f: &str, invoked_ns, outcome| Operation {
+            process: Process::Client(0),
+            f: f.into(),
+            key: None,
+            input: Value::Null,
+            output: Value::Null,
+            outcome,
+            error: None,
+            node: None,
+            invoked_ns,
+            intended_ns: None,
+            completed_ns: Some(invoked_ns + 1),
+            invoke_index: invoked_ns,
+            complete_index: Some(invoked_ns + 1),
+        };
+        let read = operation("read", 109, Outcome::Ok);
+        let writes: Vec<_> =
+            (119..).step_by(10).zip(writes).map(|(at, outcome)| operation("write", at, *outcome)).collect();
+        let mut recovery = FaultRecovery {
+            fault: 0,
+            kind: "kill".to_owned(),
+            label: String::new(),
+            healed_ns: Some(100),
+            clear_ns: Some(100),
+            first_ok_ns: Some(110),
+            recovery_ns: Some(10),
+            interrupted_by: None,
+            unconfirmed: Vec::new(),
+        };
+        recovery.wait_for_each_kind(&[("read", vec![&read]), ("write", writes.iter().collect())].into(), &[]);
+        (recovery.recovery_ns, recovery.unconfirmed)
+    }
+
+    #[test]
+    fn a_system_has_recovered_when_no_kind_keeps_failing() {
+        use Outcome::{Fail, Info, Ok};
+        assert_eq!(recovery(&[Fail, Ok]), (Some(10), vec![]));
+        assert_eq!(recovery(&[Fail, Info, Fail, Fail, Fail, Ok]), (Some(70), vec![]));
+        assert_eq!(recovery(&[Fail; 5]), (None, vec![]));
+        assert_eq!(recovery(&[]), (Some(10), vec!["write".to_owned()]));
+    }
+}

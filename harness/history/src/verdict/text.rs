@@ -1,0 +1,194 @@
+//! Figures and texts as a person reads them. All that is printed or drawn writes them by these functions.
+
+use std::borrow::Cow;
+
+use crate::{Process, Value};
+
+/// The most characters of a value that are shown.
+const VALUE_LENGTH: usize = 80;
+
+/// A value of a history: `nil`, or JSON without padding, cut if it is long.
+pub fn value(value: &Value) -> String {
+    if value.is_null() {
+        return "nil".to_owned();
+    }
+    let text = unpadded(&value.to_string());
+    match text.char_indices().nth(VALUE_LENGTH) {
+        Some((end, _)) => format!("{}…", &text[..end]),
+        None => text,
+    }
+}
+
+/// The text without the rows of dashes at the ends of its values. Workloads append them, to reach a given size.
+pub fn unpadded(text: &str) -> String {
+    let parts = text.split('"').map(|part| match part.trim_end_matches(['-', '…']) {
+        rest if !rest.is_empty() && part[rest.len()..].starts_with("-----") => rest,
+        _ => part,
+    });
+    parts.collect::<Vec<_>>().join("\"")
+}
+
+/// Who performed an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
+///
+/// A client goes on as a new process after each operation of unknown outcome, as in Jepsen: it adds `concurrency` to its number.
+pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> String {
+    match (process, concurrency, node) {
+        (Process::Client(number), Some(clients), None) => format!("client {}", number % clients.max(1)),
+        (Process::Client(number), Some(clients), Some(node)) => {
+            format!("client {} at {node}", number % clients.max(1))
+        }
+        (Process::Node(_), Some(_), Some(node)) => node.to_owned(),
+        (Process::Service(_), Some(_), _) => "the service".to_owned(),
+        _ => format!("process {process}"),
+    }
+}
+
+/// A span of time with three significant digits: `53.1 µs`, `1.24 ms`, `12.4 s`, `2 m 05 s`.
+pub fn duration(ns: u64) -> String {
+    if ns >= 120_000_000_000 {
+        let seconds = ns / 1_000_000_000;
+        return format!("{} m {:02} s", seconds / 60, seconds % 60);
+    }
+    let figure = ns as f64;
+    match ns {
+        0..1_000 => format!("{ns} ns"),
+        1_000..999_500 => format!("{} µs", three_digits(figure / 1e3)),
+        999_500..999_500_000 => format!("{} ms", three_digits(figure / 1e6)),
+        _ => format!("{} s", three_digits(figure / 1e9)),
+    }
+}
+
+/// A number with three significant digits, without an exponent.
+pub fn three_digits(figure: f64) -> String {
+    let decimals = match figure {
+        f if f < 9.995 => 2,
+        f if f < 99.95 => 1,
+        _ => 0,
+    };
+    format!("{figure:.decimals$}")
+}
+
+/// A point in time, in seconds since the start of the load: `12.345 s`.
+pub fn time(ns: u64) -> String {
+    format!("{:.3} s", ns as f64 / 1e9)
+}
+
+/// A whole number with its thousands apart: `12,345`.
+pub fn count(number: u64) -> String {
+    let digits = number.to_string();
+    let mut text = String::with_capacity(digits.len() + digits.len() / 3);
+    for (at, digit) in digits.chars().enumerate() {
+        if at > 0 && (digits.len() - at).is_multiple_of(3) {
+            text.push(',');
+        }
+        text.push(digit);
+    }
+    text
+}
+
+/// So many of something, which is named in the singular: `1 fault`, `2 faults`, `12,345 faults`.
+pub fn many(number: impl TryInto<u64>, what: &str) -> String {
+    let number = number.try_into().unwrap_or(u64::MAX);
+    format!("{} {what}{}", count(number), if number == 1 { "" } else { "s" })
+}
+
+/// A number of bytes: `840 B`, `12.3 kB`, `4.56 MB`.
+pub fn bytes(number: u64) -> String {
+    match number {
+        0..1_000 => format!("{number} B"),
+        1_000..1_000_000 => format!("{} kB", three_digits(number as f64 / 1e3)),
+        1_000_000..1_000_000_000 => format!("{} MB", three_digits(number as f64 / 1e6)),
+        _ => format!("{} GB", three_digits(number as f64 / 1e9)),
+    }
+}
+
+/// A share of a whole: `97.3 %`. All that is not quite everything stays below `100 %`.
+pub fn percent(fraction: f64) -> String {
+    let figure = fraction * 100.0;
+    if figure >= 100.0 {
+        return "100 %".to_owned();
+    }
+    format!("{:.1} %", figure.min(99.9))
+}
+
+/// The text with its control characters escaped as in JSON, except for new lines and tabs. So nothing that a node or a
+/// file says can control a terminal, and JSON keeps its meaning.
+pub fn printable(text: &str) -> Cow<'_, str> {
+    let is_unsafe = |c: char| c.is_control() && !matches!(c, '\n' | '\t');
+    if !text.contains(is_unsafe) {
+        return text.into();
+    }
+    let shown = |c| if is_unsafe(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() };
+    text.chars().map(shown).collect()
+}
+
+/// The text on one line, so that nothing a node or a history says can forge a line or move the cursor.
+pub fn one_line(text: &str) -> String {
+    text.chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
+}
+
+/// The text on one line of at most so many characters, without control characters, which XML forbids.
+pub fn shorten(text: &str, most: usize) -> String {
+    if text.chars().count() <= most {
+        return one_line(text);
+    }
+    one_line(&text.chars().take(most.saturating_sub(1)).chain(['…']).collect::<String>())
+}
+
+/// The text on one line of at most so many characters, with what is too much left out of the middle: long values
+/// differ at their ends as often as at their beginnings.
+pub fn abridge(text: &str, most: usize) -> String {
+    let length = text.chars().count();
+    if length <= most {
+        return shorten(text, most);
+    }
+    let (head, tail) = (most - most / 3, (most / 3).saturating_sub(1));
+    let ends = text.chars().take(head).chain(['…']).chain(text.chars().skip(length - tail));
+    shorten(&ends.collect::<String>(), most)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn durations_have_three_digits_and_a_fitting_unit() {
+        for (ns, text) in [
+            (812, "812 ns"),
+            (53_140, "53.1 µs"),
+            (999_499, "999 µs"),
+            (999_500, "1.00 ms"),
+            (1_240_000, "1.24 ms"),
+            (999_499_999, "999 ms"),
+            (999_500_000, "1.00 s"),
+            (12_400_000_000, "12.4 s"),
+            (125_000_000_000, "2 m 05 s"),
+        ] {
+            assert_eq!(duration(ns), text);
+        }
+    }
+
+    #[test]
+    fn values_are_shown_without_their_padding() {
+        assert_eq!(value(&format!("v7{}", "-".repeat(500)).into()), "\"v7\"");
+        assert_eq!([value(&"a--b".into()), value(&Value::Null)], ["\"a--b\"", "nil"]);
+    }
+
+    #[test]
+    fn counts_bytes_and_shares() {
+        assert_eq!(
+            [count(7), count(999), count(1_000), count(1_234_567)],
+            ["7", "999", "1,000", "1,234,567"]
+        );
+        assert_eq!([many(0, "run"), many(1, "run"), many(1_000, "run")], ["0 runs", "1 run", "1,000 runs"]);
+        assert_eq!([bytes(840), bytes(12_300), bytes(4_560_000)], ["840 B", "12.3 kB", "4.56 MB"]);
+        assert_eq!([percent(1.0), percent(0.99999), percent(0.5)], ["100 %", "99.9 %", "50.0 %"]);
+    }
+
+    #[test]
+    fn long_and_strange_text_is_made_fit_to_print() {
+        assert_eq!(shorten("a\u{0}b\nc", 9), "a b c");
+        assert_eq!(shorten("abcdef", 4), "abc…");
+        assert_eq!(printable("é\t1\n\r\u{1b}[2J\u{9b}2J"), "é\t1\n\\u000d\\u001b[2J\\u009b2J");
+    }
+}

@@ -1,0 +1,82 @@
+//! The units of figures, and their format.
+
+use crate::verdict::text::{count, duration, three_digits};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The unit of a figure.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub enum Unit {
+    /// A number.
+    #[serde(rename = "count")]
+    Count,
+    /// Operations per second.
+    #[serde(rename = "1/s")]
+    PerSecond,
+    /// Microseconds.
+    #[serde(rename = "us")]
+    Microseconds,
+    /// Milliseconds.
+    #[serde(rename = "ms")]
+    Milliseconds,
+    /// A fraction, 0 to 1.
+    #[serde(rename = "fraction")]
+    Fraction,
+    /// A number per operation.
+    #[serde(rename = "1/op")]
+    PerOperation,
+    /// Bytes per operation.
+    #[serde(rename = "B/op")]
+    BytesPerOperation,
+}
+
+impl Unit {
+    /// Formats a figure with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
+    pub fn text(self, figure: f64) -> String {
+        let sign = if figure < 0.0 { "−" } else { "" };
+        sign.to_owned() + &self.unsigned(figure.abs())
+    }
+
+    /// Formats a difference: the same with its sign.
+    pub fn signed(self, figure: f64) -> String {
+        let sign = if figure > 0.0 { "+" } else { "" };
+        sign.to_owned() + &self.text(figure)
+    }
+
+    fn unsigned(self, figure: f64) -> String {
+        match self {
+            Unit::PerSecond => format!("{}/s", number(figure)),
+            Unit::Microseconds | Unit::Milliseconds if figure == 0.0 => "0 ms".to_owned(),
+            Unit::Microseconds => duration((figure * 1e3) as u64),
+            Unit::Milliseconds => duration((figure * 1e6) as u64),
+            Unit::Fraction => format!("{:.2} %", figure * 100.0),
+            Unit::Count | Unit::PerOperation => number(figure),
+            Unit::BytesPerOperation => format!("{} B", number(figure)),
+        }
+    }
+}
+
+/// A number with three significant digits, or without decimals if it is an integer.
+fn number(figure: f64) -> String {
+    if figure.fract() == 0.0 || figure >= 99.95 { count(figure.round() as u64) } else { three_digits(figure) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn figures_have_three_digits_and_a_unit_that_fits() {
+        assert_eq!(Unit::Microseconds.text(812.4), "812 µs");
+        assert_eq!(Unit::Microseconds.text(1240.0), "1.24 ms");
+        assert_eq!(Unit::Milliseconds.text(0.05), "50.0 µs");
+        assert_eq!(Unit::Milliseconds.signed(-12_400.0), "−12.4 s");
+        assert_eq!(Unit::PerSecond.signed(31.26), "+31.3/s");
+        assert_eq!(Unit::Fraction.text(0.98765), "98.77 %");
+        assert_eq!(
+            (Unit::Count.text(12345.0), Unit::PerOperation.text(2.314)),
+            ("12,345".into(), "2.31".into())
+        );
+        assert_eq!(Unit::Milliseconds.signed(0.0), "0 ms");
+    }
+}
