@@ -1,11 +1,11 @@
 //! Counters: each increment returns the new value, and none is lost or applied twice.
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models, properties};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 

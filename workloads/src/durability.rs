@@ -11,11 +11,11 @@ use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope,
     Stats, Unit, View, message,
 };
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use serde_json::json;
 
 use crate::Register;

@@ -4,9 +4,9 @@ use ordalia_checker::wording::{expected, found};
 use ordalia_checker::{
     Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message, wording,
 };
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
 use ordalia_node::Body;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde::{Deserialize, Serialize};
 
 use crate::settings::paced;

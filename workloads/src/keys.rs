@@ -8,8 +8,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use ordalia_generator::{Thread, WorkloadSettings};
 use ordalia_history::Value;
-use ordalia_workload::{Thread, WorkloadSettings};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 

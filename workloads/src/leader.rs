@@ -13,10 +13,10 @@ use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
     Verdict, View, message, models, wording,
 };
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::properties::averages::mean;

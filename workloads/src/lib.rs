@@ -34,7 +34,7 @@ mod versions;
 mod watch;
 mod word_count;
 
-use ordalia_workload::WorkloadInfo;
+use ordalia_generator::WorkloadInfo;
 
 pub use counter::Counter;
 pub use detection::Detection;
@@ -390,7 +390,7 @@ pub fn find(name: &str) -> Option<&'static WorkloadInfo> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ordalia_workload::{Context, Next, WorkloadSettings};
+    use ordalia_generator::{Context, Next, WorkloadSettings};
 
     #[test]
     fn find_returns_the_workload_with_the_name() {

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use ordalia_checker::models::LeaseLock;
 use ordalia_checker::{Availability, Checker, Recovery};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand_chacha::ChaCha8Rng;
 
 use crate::keys::{Keys, key, owner, rng};

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use ordalia_checker::models::LeaseLock;
 use ordalia_checker::{Availability, Checker, Recovery};
-use ordalia_history::{Event, EventType, Process, Value};
-use ordalia_node::Body;
-use ordalia_workload::{
+use ordalia_generator::{
     Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
 };
+use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_node::Body;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 

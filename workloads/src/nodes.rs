@@ -7,11 +7,11 @@
 use std::collections::VecDeque;
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

@@ -10,10 +10,10 @@ use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Message, Recovery,
     Scope, Unit, View, message,
 };
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::properties::averages::mean;

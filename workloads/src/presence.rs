@@ -5,11 +5,11 @@
 //! and its nodes or memberships must be removed.
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

@@ -1,11 +1,11 @@
 //! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models, properties};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Value};
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

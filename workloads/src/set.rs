@@ -7,10 +7,10 @@ use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Message, Recovery, Scope, Stats,
     Unit, Verdict, View, message,
 };
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_node::Body;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
 use crate::Register;
 use crate::properties::outages::overlaps;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use ordalia_checker::Stats;
+use ordalia_generator::{Generator, Op, WorkloadSettings};
 use ordalia_history::{Event, Operation, Value};
 use ordalia_node::{ErrorCode, Key};
-use ordalia_workload::{Generator, Op, WorkloadSettings};
 
 /// The load at the rate of the settings.
 pub(crate) fn paced(settings: &WorkloadSettings, load: impl Generator + 'static) -> Box<dyn Generator> {

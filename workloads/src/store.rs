@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Value};
 use ordalia_node::{Body, ErrorCode, NodeId};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

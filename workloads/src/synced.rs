@@ -7,12 +7,12 @@
 //! and the read to different members.
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

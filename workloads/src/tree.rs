@@ -10,13 +10,13 @@ use ordalia_checker::wording::{describe, expected, found, show, wrong};
 use ordalia_checker::{
     Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message,
 };
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{
     CoordinationRequest as Ask, CreateMode, SessionNumber, WatchMode, WriteOp,
 };
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

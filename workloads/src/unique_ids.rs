@@ -1,9 +1,9 @@
 //! `unique-ids`, as defined by Maelstrom: no identifier is generated twice.
 
 use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::settings::{lenient_stats, paced};

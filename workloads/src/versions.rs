@@ -7,11 +7,11 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

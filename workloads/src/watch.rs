@@ -5,12 +5,12 @@
 //! second for a while: this keeps its session open and leaves time for the last changes to be reported.
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::{Event, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

@@ -9,10 +9,10 @@ use ordalia_checker::wording::{found, show, wrong};
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Message, Recovery, Scope, View, message,
 };
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::word_count::{CountWords, Counts};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use rand::RngExt;
 use serde_json::json;
 

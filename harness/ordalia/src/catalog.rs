@@ -6,6 +6,7 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
+use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_history::Value;
 use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Claim, Node, NodeInfo, OptionInfo, Topology};
@@ -15,7 +16,6 @@ use ordalia_report::Section;
 use ordalia_runner::BuiltIn;
 use ordalia_sim::Simulate;
 use ordalia_target::{Backing, MakeClient, System, Target};
-use ordalia_workload::{WorkloadInfo, unsupported};
 
 use crate::exit::Failure;
 

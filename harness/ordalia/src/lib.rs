@@ -45,14 +45,14 @@ pub use catalog::Catalog;
 pub use exit::Failure;
 /// The checkers of histories.
 pub use ordalia_checker as checker;
+/// The interface of workloads.
+pub use ordalia_generator as workload;
 /// Recorded histories.
 pub use ordalia_history as history;
 /// The interface of nodes.
 pub use ordalia_node as node;
 /// The reports.
 pub use ordalia_report as report;
-/// The interface of workloads.
-pub use ordalia_workload as workload;
 
 /// Executes the command line of this process, and returns the exit status of the program.
 #[must_use]

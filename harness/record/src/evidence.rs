@@ -14,7 +14,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::{Judgement, Verdict};
-use ordalia_schedule::{FaultKind, Schedule, TimedFault};
+use ordalia_nemesis::{FaultKind, Schedule, TimedFault};
 
 use crate::{FaultRecord, RunInfo};
 
@@ -107,8 +107,8 @@ mod tests {
     use super::*;
     use crate::HealInfo;
     use ordalia_history::FaultPhase;
+    use ordalia_nemesis::{Kill, Pause, Targets};
     use ordalia_node::NodeId;
-    use ordalia_schedule::{Kill, Pause, Targets};
     use serde_json::Value;
 
     fn kill(at_ms: u64) -> TimedFault {

@@ -1,8 +1,8 @@
 //! Samples and totals that are recorded in addition to the history.
 
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
+use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
-use ordalia_schedule::Injection;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -1,9 +1,9 @@
 //! The states of nodes over time: role and term, killed or paused.
 
 use ordalia_history::FaultPhase;
+use ordalia_nemesis::{Fault, Injection, Kill, Pause, Targets};
 use ordalia_node::NodeId;
 use ordalia_record::{FaultRecord, StatusSample};
-use ordalia_schedule::{Fault, Injection, Kill, Pause, Targets};
 
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

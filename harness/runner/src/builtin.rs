@@ -5,15 +5,15 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
+use ordalia_nemesis::FaultKind;
 use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::FaultKind;
 use ordalia_target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
-use ordalia_workload::Reply;
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
 #[derive(Clone, Debug)]

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_history::FaultPhase;
+use ordalia_nemesis::Injection;
 use ordalia_record::FaultRecord;
-use ordalia_schedule::Injection;
 
 use crate::Recorder;
 

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
 use ordalia_record::RunFolder;
 use ordalia_target::{Client, Target};
-use ordalia_workload::Reply;
 
 use crate::stopped::GRACE;
 use crate::world::World;

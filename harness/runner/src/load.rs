@@ -4,9 +4,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_generator::{Generator, Interpreter, Invocation, Poll, Probe, Routing, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::Probed;
-use ordalia_workload::{Generator, Interpreter, Invocation, Poll, Probe, Routing, Workload};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 

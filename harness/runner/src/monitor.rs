@@ -9,9 +9,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ordalia_nemesis::{ClusterView, Leader, Roles};
 use ordalia_node::{NodeId, Status, Trigger};
 use ordalia_record::{LogMark, RunFolder, StatusSample};
-use ordalia_schedule::{ClusterView, Leader, Roles};
 use ordalia_target::{NodeReport, Target};
 use tokio::time::{MissedTickBehavior, interval};
 

@@ -1,7 +1,7 @@
 //! A node as a person wants to see it.
 
+use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
-use ordalia_schedule::Injection;
 
 /// Whether a node works. Of several faults, the first in this order is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_history::verdict::Verdict;
+use ordalia_nemesis::{Injection, Schedule};
 use ordalia_node::NodeId;
-use ordalia_schedule::{Injection, Schedule};
 
 use crate::{NodeState, Orders};
 

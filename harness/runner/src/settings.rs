@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ordalia_generator::{LoadShape, WorkloadSettings};
+use ordalia_nemesis::Schedule;
 use ordalia_plan::TestPlan;
-use ordalia_schedule::Schedule;
-use ordalia_workload::{LoadShape, WorkloadSettings};
 
 /// All settings of one test.
 #[derive(Clone, Debug, PartialEq)]

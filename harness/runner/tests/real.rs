@@ -9,9 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
 use std::time::Duration;
 
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::{Checker, History};
 use ordalia_history::{Operation, Outcome, jsonl};
 use ordalia_host::{HostError, HostSettings};
+use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
     NodeInfo, Recovered, ServiceReply, StartError, Status, Topology, Value,
@@ -19,9 +21,7 @@ use ordalia_node::{
 use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSettings, read_json};
 use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
-use ordalia_schedule::{Kill, Schedule, Targets, TimedFault};
 use ordalia_target::Target;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use tokio::sync::watch;
 
 /// The number of nodes that serve clients. The others make HTTP calls.

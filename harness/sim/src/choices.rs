@@ -56,7 +56,7 @@ fn range(latency: &Latency) -> String {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_schedule::{Kill, Role, Schedule, Targets, TimedFault};
+    use ordalia_nemesis::{Kill, Role, Schedule, Targets, TimedFault};
 
     use super::*;
 

@@ -38,8 +38,8 @@ mod trace;
 mod verdict;
 mod world;
 
+use ordalia_generator::Workload;
 use ordalia_node::Node;
-use ordalia_workload::Workload;
 
 pub use branch::Branch;
 pub use choices::Choices;

@@ -8,8 +8,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
+use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
 use ordalia_node::{MessageTypes, NodeId};
-use ordalia_schedule::{CutMode, Link, LinkChange, LinkState, compose};
 
 use crate::Latency;
 use crate::rng::Rng;

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use ordalia_generator::{LoadShape, WorkloadSettings};
+use ordalia_nemesis::Schedule;
 use ordalia_plan::{Concurrency, PlanError, Rate, TestPlan};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::Schedule;
-use ordalia_workload::{LoadShape, WorkloadSettings};
 use serde::{Deserialize, Serialize};
 
 use crate::Branch;

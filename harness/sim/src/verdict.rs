@@ -1,9 +1,9 @@
 //! The verdict on a simulated test that was not stored. It is the same as from its folder.
 
+use ordalia_generator::Workload;
 use ordalia_history::PairError;
 use ordalia_history::verdict::{Budget, History, TestVerdict};
 use ordalia_record::{Recorded, judge};
-use ordalia_workload::Workload;
 
 use crate::{SimRun, SimSettings};
 

@@ -18,10 +18,10 @@ use std::pin::Pin;
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
+use ordalia_generator::Reply;
+use ordalia_nemesis::FaultKind;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
 use ordalia_record::{Finding, TargetSettings, Traffic};
-use ordalia_schedule::FaultKind;
-use ordalia_workload::Reply;
 
 pub use canonical::canonical;
 pub use client_kind::ClientKind;

@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::Body;
 use ordalia_target::{Async, Client};
 use ordalia_vocabulary::kv::{Guarantee, Qualified};
-use ordalia_workload::Reply;
 use tonic::transport::Channel;
 
 use crate::proto::node_client::NodeClient;

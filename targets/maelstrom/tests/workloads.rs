@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_maelstrom::{Broadcast, Echo};
+use ordalia_nemesis::{Profile, generate};
 use ordalia_node::Node;
 use ordalia_record::TargetSettings;
-use ordalia_schedule::{Profile, generate};
 use ordalia_sim::{SimSettings, Watch, simulate};
 
 const NODES: u16 = 5;

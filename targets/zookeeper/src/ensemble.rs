@@ -8,9 +8,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
+use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::FaultKind;
 use ordalia_target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
 use ordalia_vocabulary::coordination::CoordinationRequest;
 

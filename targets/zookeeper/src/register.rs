@@ -3,11 +3,11 @@
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Key, Refusal, Value};
 use ordalia_target::{Async, Client};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::Reply;
 use tokio::time::timeout;
 
 use crate::connection::{Code, Connection, ConnectionError, Op, Outcome};

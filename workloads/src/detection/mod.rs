@@ -9,10 +9,10 @@ mod quality;
 mod queries;
 
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, Key};
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::settings::paced;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ordalia_workload::LoadShape;
+use ordalia_generator::LoadShape;
 
 /// The usual number of logs in use.
 const KEYS: u64 = 4;

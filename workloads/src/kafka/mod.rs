@@ -15,10 +15,10 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
-use ordalia_workload::generators::{self, ClientGenerator};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
@@ -205,7 +205,7 @@ impl Workload for Kafka {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_workload::LoadShape;
+    use ordalia_generator::LoadShape;
 
     use super::*;
 

@@ -7,10 +7,10 @@ mod minimal_movement;
 mod no_lost_key;
 
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use rand::RngExt;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 //! coordination service.
 //!
 //! Each module documents the property, its source, what it assumes of the history, and what goes wrong without it. Each
-//! workload registers its own checkers ([`WorkloadInfo::checkers`](ordalia_workload::WorkloadInfo::checkers)); a
+//! workload registers its own checkers ([`WorkloadInfo::checkers`](ordalia_generator::WorkloadInfo::checkers)); a
 //! checker that several workloads share is registered by one of them.
 
 mod attendance;

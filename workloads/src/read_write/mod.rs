@@ -6,10 +6,10 @@ mod anomalies;
 mod balance;
 
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::register::{Register, Variant};

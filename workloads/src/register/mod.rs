@@ -8,10 +8,10 @@ mod plan;
 mod variants;
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
 use crate::settings::{paced, reads_value, request_key};
 use plan::Plan;

@@ -1,7 +1,7 @@
 //! The operations of the load, in order.
 
+use ordalia_generator::{LoadShape, Op};
 use ordalia_history::Value;
-use ordalia_workload::{LoadShape, Op};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
+use ordalia_generator::{Interpreter, Poll};
 use ordalia_history::{Event, EventType, OpError};
 use ordalia_node::Refusal;
-use ordalia_workload::{Interpreter, Poll};
 use serde_json::json;
 
 use super::*;

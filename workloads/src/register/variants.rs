@@ -2,9 +2,9 @@
 //! numbers.
 
 use ordalia_checker::{Availability, Checker, Recovery, models};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use serde_json::json;
 
 use super::{REQUIRES, Register};

@@ -15,10 +15,10 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::properties::SetFull;
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::{Body, NodeId};
 use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use rand::RngExt;
 use serde_json::json;
 

@@ -9,10 +9,10 @@ mod plan;
 use std::time::Duration;
 
 use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 
 use crate::properties;
 use crate::settings::key_text;

@@ -1,7 +1,7 @@
 //! The sequence of configuration changes.
 
+use ordalia_generator::{Op, generators::ClientGenerator};
 use ordalia_history::{Event, EventType, Value};
-use ordalia_workload::{Op, generators::ClientGenerator};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_history::{Event, EventType, OpError, Process};
 use ordalia_node::Refusal;
 use ordalia_vocabulary::coordination::Stat;
-use ordalia_workload::generators::ClientGenerator;
 use serde_json::json;
 
 use super::plan::{ADDRESS, PERIOD};

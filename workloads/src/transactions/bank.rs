@@ -1,10 +1,10 @@
 //! `bank`: transfers between accounts, which begin at 0 and may go below it. Every read must sum to 0.
 
 use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::txn::{MicroOp, Txn, Verb};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use rand::RngExt;
 use serde_json::json;
 

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::transactions::{Isolation, Level};
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats, WRITING_TXN};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use serde_json::json;
 
 use crate::settings::paced;

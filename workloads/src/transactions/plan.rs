@@ -1,8 +1,8 @@
 //! The transactions of a load. They depend only on the seed.
 
+use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_history::Value;
 use ordalia_vocabulary::txn::{MicroOp, Verb};
-use ordalia_workload::{LoadShape, WorkloadSettings};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 

@@ -6,11 +6,11 @@
 use std::fmt::Write;
 use std::path::Path;
 
+use ordalia_generator::{Generator, Interpreter, Poll, Reply, Workload, WorkloadSettings};
 use ordalia_history::EventType;
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, CoordinationRequest, Event, Stat};
 use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
-use ordalia_workload::{Generator, Interpreter, Poll, Reply, Workload, WorkloadSettings};
 use serde_json::json;
 
 /// The answer of a simulated system. `number` is the number of the request.

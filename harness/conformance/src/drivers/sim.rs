@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::Schedule;
 use ordalia_sim::testing::{Event, SimulatedCluster};
 use ordalia_sim::{Environment, Latency, SimSettings};
 

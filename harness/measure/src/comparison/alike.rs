@@ -131,7 +131,7 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
     other.map_or(Ok(()), |other| {
         let (one, two) = (&first.schedule.faults, &other.schedule.faults);
         let at = one.iter().zip(two).position(|(one, two)| one != two).unwrap_or(one.len().min(two.len()));
-        let describe = |faults: &[ordalia_schedule::TimedFault]| {
+        let describe = |faults: &[ordalia_nemesis::TimedFault]| {
             faults.get(at).map_or("nothing".to_owned(), |fault| {
                 format!("{} at {} ms", fault.fault.kind().name(), fault.at_ms)
             })

@@ -7,8 +7,8 @@ mod alike;
 mod table;
 
 use ordalia_history::verdict::{TestVerdict, Verdict};
+use ordalia_nemesis::Schedule;
 use ordalia_record::{RunInfo, TargetSettings};
-use ordalia_schedule::Schedule;
 use serde::{Deserialize, Serialize};
 
 use crate::Figures;

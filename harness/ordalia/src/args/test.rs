@@ -5,8 +5,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia_generator::MOST_KEYS;
 use ordalia_plan::{Concurrency, Mode, Rate, TestPlan, bytes, span};
-use ordalia_workload::MOST_KEYS;
 
 use crate::exit::Failure;
 

@@ -9,10 +9,10 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Router, middleware};
+use ordalia_generator::Op;
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
 use ordalia_runner::Done;
-use ordalia_workload::Op;
 use serde_json::{Value, json};
 
 use super::operator::{Operator, typed};

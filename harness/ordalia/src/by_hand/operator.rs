@@ -4,13 +4,13 @@ use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
+use ordalia_generator::Op;
 use ordalia_history::{Event, Value};
+use ordalia_nemesis::{ClusterView, Fault, FaultKind};
 use ordalia_node::NodeId;
 use ordalia_plan::{span, unknown};
 use ordalia_runner::{Done, Health, NodeState, Order, Remote};
-use ordalia_schedule::{ClusterView, Fault, FaultKind};
 use ordalia_target::canonical;
-use ordalia_workload::Op;
 use serde::{Deserialize, Serialize};
 
 use crate::args::{Action, At};

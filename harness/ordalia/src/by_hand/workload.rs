@@ -1,11 +1,11 @@
 //! Reads, writes and cas that a person makes.
 
 use ordalia_checker::{Checker, linearizability_checker};
+use ordalia_generator::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::Key;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};
 
 /// The workload of `up`. It invokes nothing by itself.
 pub struct ByHand;

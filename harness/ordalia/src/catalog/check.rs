@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use ordalia_generator::unsupported;
 use ordalia_node::OptionInfo;
-use ordalia_workload::unsupported;
 
 use super::{Catalog, TargetEntry};
 use crate::exit::Failure;

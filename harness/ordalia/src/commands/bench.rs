@@ -12,15 +12,15 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::Context;
+use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_history::pair;
 use ordalia_history::verdict::text::many;
 use ordalia_measure::{quantiles, statistics};
+use ordalia_nemesis::Schedule;
 use ordalia_plan::{Concurrency, Rate, TestPlan};
 use ordalia_record::{RunFolder, RunInfo, read_history, read_json};
 use ordalia_runner::{Silent, TestSettings, run_test};
-use ordalia_schedule::Schedule;
 use ordalia_target::Target;
-use ordalia_workload::{Workload, WorkloadSettings};
 use serde::Serialize;
 use tokio::sync::watch;
 
@@ -79,7 +79,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     let entry = catalog.startable(&plan.target)?;
     entry.check(catalog, &plan.options, &plan.bugs)?;
     entry.check_size(args.nodes, &plan.options)?;
-    let is_link_fault = |kind: &ordalia_schedule::FaultKind| kind.is_of_links();
+    let is_link_fault = |kind: &ordalia_nemesis::FaultKind| kind.is_of_links();
     // Only targets that support link faults can run with proxies.
     let with_proxies = entry.make(&plan)?.supported_faults().iter().any(is_link_fault);
     let modes: &[bool] = if with_proxies { &[false, true] } else { &[false] };

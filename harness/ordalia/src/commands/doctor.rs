@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
+use ordalia_nemesis::FaultKind;
 use ordalia_runner::doctor;
-use ordalia_schedule::FaultKind;
 
 use crate::Catalog;
 use crate::commands::table::table;

@@ -3,8 +3,8 @@
 use std::io::Write;
 
 use ordalia_checker::transactions::Level;
+use ordalia_nemesis::FaultKind;
 use ordalia_plan::unknown;
-use ordalia_schedule::FaultKind;
 
 use crate::Catalog;
 use crate::commands::list;

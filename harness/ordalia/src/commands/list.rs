@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use ordalia_checker::linearizable::MODELS;
+use ordalia_nemesis::{FaultKind, presets};
 use ordalia_node::{BugInfo, InvariantInfo};
-use ordalia_schedule::{FaultKind, presets};
 
 use crate::Catalog;
 use crate::args::{ClaimsArgs, ListArgs, Listing};

@@ -20,7 +20,7 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
             "target" => catalog.infos().map(|info| info.name).collect(),
             "workload" => catalog.workloads().iter().map(|info| info.name).collect(),
             "bugs" => catalog.infos().flat_map(|info| info.bugs).map(|bug| bug.name).collect(),
-            "faults" => ordalia_schedule::FaultKind::ALL
+            "faults" => ordalia_nemesis::FaultKind::ALL
                 .iter()
                 .map(|kind| kind.name())
                 .chain(["all", "none"])

@@ -3,9 +3,9 @@
 use std::io::Write;
 
 use ordalia_checker::TestVerdict;
+use ordalia_generator::WorkloadSettings;
 use ordalia_plan::TestPlan;
 use ordalia_record::{RunFolder, RunInfo, judge_folder};
-use ordalia_workload::WorkloadSettings;
 
 use crate::Catalog;
 use crate::args::ReportArgs;

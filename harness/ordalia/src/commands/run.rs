@@ -1,9 +1,9 @@
 //! `ordalia run`: one test with real processes.
 
 use ordalia_history::verdict::Verdict;
+use ordalia_nemesis::Schedule;
 use ordalia_plan::{Command, TestPlan};
 use ordalia_record::read_json;
-use ordalia_schedule::Schedule;
 use tokio::sync::watch;
 
 use crate::Catalog;

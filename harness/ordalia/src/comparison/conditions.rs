@@ -1,8 +1,8 @@
 //! The conditions that all sides share. They are fixed before the first run.
 
+use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
 use ordalia_node::Group;
 use ordalia_plan::{Mode, TestPlan, span};
-use ordalia_schedule::{Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
 
 use super::side::Side;
 use crate::Catalog;

@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Context;
 use ordalia_measure::comparison::Comparison;
 use ordalia_measure::curves::Curves;
+use ordalia_nemesis::Schedule;
 use ordalia_record::{ConfinedPath, FolderLock, RunFolder, create_folder, link_latest, write_json};
-use ordalia_schedule::Schedule;
 
 use crate::exit::Failure;
 

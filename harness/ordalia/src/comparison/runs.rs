@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use ordalia_nemesis::Schedule;
 use ordalia_plan::TestPlan;
 use ordalia_record::RunFolder;
 use ordalia_runner::{Observer, load_shape};
-use ordalia_schedule::Schedule;
 use tokio::sync::watch;
 
 use super::Sides;

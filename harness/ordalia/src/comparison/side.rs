@@ -1,8 +1,8 @@
 //! The sides of a comparison.
 
+use ordalia_nemesis::{Scope, Subject};
 use ordalia_node::{FaultModel, Group, Theory, Trigger};
 use ordalia_plan::{Mode, TestPlan};
-use ordalia_schedule::{Scope, Subject};
 use ordalia_target::Target;
 
 use super::Sides;

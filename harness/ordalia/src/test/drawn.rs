@@ -3,8 +3,8 @@
 //! Clusters are smaller, so that a small machine can run them. What only the simulator has is left out: latencies, drift,
 //! bursts of operations, and some faults.
 
+use ordalia_nemesis::{Schedule, Scope, TimedFault};
 use ordalia_plan::{Concurrency, Rate, TestPlan};
-use ordalia_schedule::{Schedule, Scope, TimedFault};
 use ordalia_sim::SimSettings;
 use ordalia_target::Target;
 

@@ -15,8 +15,8 @@ mod simulated;
 mod stored;
 
 use ordalia_history::verdict::text::{bytes, many};
+use ordalia_nemesis::{Profile, ProfileError, Schedule, Subject, generate_for};
 use ordalia_plan::{TestPlan, span, unknown};
-use ordalia_schedule::{Profile, ProfileError, Schedule, Subject, generate_for};
 
 use crate::exit::Failure;
 

@@ -4,13 +4,13 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::TestVerdict;
+use ordalia_generator::Workload;
+use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
 use ordalia_plan::{Concurrency, TestPlan, span};
 use ordalia_record::{RunFolder, judge_folder};
 use ordalia_runner::{Observer, TestSettings, check_test, run_test};
-use ordalia_schedule::{Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_target::{Target, Transport};
-use ordalia_workload::Workload;
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 

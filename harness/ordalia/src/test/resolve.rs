@@ -3,11 +3,11 @@
 use std::io::ErrorKind;
 use std::path::Path;
 
+use ordalia_generator::{WorkloadInfo, unsupported};
+use ordalia_nemesis::Schedule;
 use ordalia_plan::{Mode, TestPlan};
 use ordalia_record::{RecordError, TargetSettings, read_text};
 use ordalia_runner::load_shape;
-use ordalia_schedule::Schedule;
-use ordalia_workload::{WorkloadInfo, unsupported};
 
 use crate::Catalog;
 use crate::catalog::Startable;

@@ -1,9 +1,9 @@
 //! Which faults a test can have: they must be possible, in the simulator or with real processes, and the target must
 //! claim to tolerate them.
 
+use ordalia_nemesis::{FaultKind, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId};
 use ordalia_plan::TestPlan;
-use ordalia_schedule::{FaultKind, Schedule, Scope};
 use ordalia_target::Target;
 
 use crate::catalog::TargetEntry;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
-use ordalia_schedule::TimedFault;
+use ordalia_nemesis::TimedFault;
 use ordalia_sim::{ShrinkBudget, Shrunk, SimRun, SimSettings, Tried, Watch};
 
 use super::SimTest;

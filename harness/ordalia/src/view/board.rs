@@ -5,9 +5,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use ordalia_history::verdict::text::{count, many};
+use ordalia_nemesis::FaultKind;
 use ordalia_plan::span;
 use ordalia_runner::{Progress, Remote};
-use ordalia_schedule::FaultKind;
 
 /// More readings and events than any terminal shows.
 const KEPT: usize = 500;

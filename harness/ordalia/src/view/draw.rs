@@ -1,9 +1,9 @@
 //! Draws the board. Each colour repeats what a word or a letter says, so nothing is lost without colours.
 
 use ordalia_history::verdict::text::{count, duration, many, one_line, shorten};
+use ordalia_nemesis::{FaultKind, Injection};
 use ordalia_plan::span;
 use ordalia_runner::{Health, NodeState, Progress};
-use ordalia_schedule::{FaultKind, Injection};
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Constraint::{Fill, Length};

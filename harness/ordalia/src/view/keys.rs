@@ -1,7 +1,7 @@
 //! What the keys of the live view do.
 
+use ordalia_nemesis::Fault;
 use ordalia_runner::Order;
-use ordalia_schedule::Fault;
 use ratatui::crossterm::event::KeyCode;
 
 use super::board::Board;

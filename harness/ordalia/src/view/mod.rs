@@ -13,8 +13,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use ordalia_history::verdict::Verdict;
+use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, Orders, Progress, Remote};
-use ordalia_schedule::Schedule;
 
 use crate::streams::{lock, note};
 use board::Board;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, TestVerdict};
 use ordalia_history::{PairError, ReadError};
-use ordalia_schedule::Schedule;
+use ordalia_nemesis::Schedule;
 use thiserror::Error;
 
 use super::{Recorded, conclude};

@@ -16,8 +16,8 @@ use std::collections::BTreeMap;
 
 use ordalia_history::fault_windows;
 use ordalia_history::verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
+use ordalia_nemesis::Schedule;
 use ordalia_node::Assertions;
-use ordalia_schedule::Schedule;
 
 use crate::{FaultRecord, RunInfo, judge_faults};
 

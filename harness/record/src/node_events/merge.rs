@@ -4,9 +4,9 @@
 //! the cluster has stopped, or, if the controller of the run was killed, when the run is judged. Merging is idempotent.
 
 use ordalia_history::{Event, FaultPhase, Name, OpError, Process};
+use ordalia_nemesis::Injection;
 use ordalia_node::wire::NodeEventLine;
 use ordalia_node::{NodeEventKind, NodeId, Value};
-use ordalia_schedule::Injection;
 use serde::{Deserialize, Serialize};
 
 use super::slots::event_type;

@@ -1,7 +1,7 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_schedule::{Injection, Surroundings};
+use ordalia_nemesis::{Injection, Surroundings};
 use serde::Deserialize;
 
 use super::{Explanation, end};

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use ordalia_nemesis::{ClusterView, Leader};
 use ordalia_node::{NodeId, Status};
 use ordalia_record::Happened;
-use ordalia_schedule::{ClusterView, Leader};
 
 use super::Explanation;
 use crate::format;

@@ -5,8 +5,8 @@ use ordalia_checker::properties::{SetFull, TotalQueue, UniqueIds};
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Budget, Checker, History, Linearizable};
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value, fault_windows};
+use ordalia_nemesis::Schedule;
 use ordalia_record::{Recorded, RunInfo, judge};
-use ordalia_schedule::Schedule;
 use proptest::prelude::*;
 use serde_json::json;
 

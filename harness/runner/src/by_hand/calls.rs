@@ -4,9 +4,9 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use ordalia_generator::{Completion, Op, Workload};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_node::NodeId;
-use ordalia_workload::{Completion, Op, Workload};
 
 use crate::Recorder;
 use crate::world::World;

@@ -1,7 +1,7 @@
 //! Faults that begin and end on request.
 
+use ordalia_nemesis::{Fault, FaultKind, Injection, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
-use ordalia_schedule::{Fault, FaultKind, Injection, Roles, Schedule, TimedFault};
 
 use crate::nemesis::Nemesis;
 

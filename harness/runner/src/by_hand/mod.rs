@@ -4,10 +4,10 @@ mod calls;
 mod faults;
 
 use futures_util::{StreamExt, stream};
+use ordalia_generator::Op;
 use ordalia_history::Event;
+use ordalia_nemesis::{Fault, FaultKind};
 use ordalia_node::NodeId;
-use ordalia_schedule::{Fault, FaultKind};
-use ordalia_workload::Op;
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;

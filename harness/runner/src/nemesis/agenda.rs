@@ -4,7 +4,7 @@
 
 use std::cell::RefCell;
 
-use ordalia_schedule::{Fault, Schedule, TimedFault};
+use ordalia_nemesis::{Fault, Schedule, TimedFault};
 
 pub(crate) struct Agenda<'a> {
     pub planned: &'a Schedule,
@@ -52,7 +52,7 @@ impl<'a> Agenda<'a> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_schedule::{Kill, Pause, Role, Targets};
+    use ordalia_nemesis::{Kill, Pause, Role, Targets};
 
     use super::*;
 

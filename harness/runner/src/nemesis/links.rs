@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
 use ordalia_proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
-use ordalia_schedule::{CutMode, Link, LinkChange, LinkState, compose};
 use ordalia_target::Transport;
 use serde_json::{Value, json};
 

@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use ordalia_history::FaultPhase;
+use ordalia_nemesis::{Injection, TimedFault};
 use ordalia_node::byzantine::Order;
 use ordalia_record::FaultRecord;
-use ordalia_schedule::{Injection, TimedFault};
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 
 use ordalia_namespaces::{End, Packets, Path, Router, Rule};
-use ordalia_schedule::{CutMode, Injection, LinkChange, compose};
+use ordalia_nemesis::{CutMode, Injection, LinkChange, compose};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 

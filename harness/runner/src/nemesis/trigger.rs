@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_schedule::{Injection, Roles, TimedFault, is_new_leader};
+use ordalia_nemesis::{Injection, Roles, TimedFault, is_new_leader};
 use tokio::time::{Instant, sleep};
 
 use super::Nemesis;

@@ -6,15 +6,15 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_generator::{
+    Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
+};
 use ordalia_plan::{Concurrency, TestPlan, span};
 use ordalia_record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, RunFolder, RunInfo, merge_node_events, read_assertions,
     write_json,
 };
 use ordalia_target::Target;
-use ordalia_workload::{
-    Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
-};
 use tokio::sync::watch;
 
 use crate::audit::Audit;

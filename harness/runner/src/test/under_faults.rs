@@ -5,9 +5,9 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_nemesis::Schedule;
 use ordalia_plan::{Command, span};
 use ordalia_record::write_json;
-use ordalia_schedule::Schedule;
 use tokio::sync::watch;
 use tokio::time::interval;
 

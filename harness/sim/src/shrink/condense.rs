@@ -78,7 +78,7 @@ fn earlier(test: &SimSettings, at: usize, percent: u64) -> Option<SimSettings> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_schedule::{Kill, Role, Schedule, Targets, TimedFault};
+    use ordalia_nemesis::{Kill, Role, Schedule, Targets, TimedFault};
 
     use super::super::{ShrinkBudget, Tried, shrink};
     use super::*;

@@ -1,6 +1,6 @@
 //! Replaces two faults by one.
 
-use ordalia_schedule::{Fault, TimedFault};
+use ordalia_nemesis::{Fault, TimedFault};
 
 /// The first fault, extended to the time of both. `None` if one of them waits for a trigger.
 pub(super) fn extended(a: &TimedFault, b: &TimedFault) -> Option<TimedFault> {
@@ -25,8 +25,8 @@ fn spanning(a: &TimedFault, b: &TimedFault, fault: Fault) -> TimedFault {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use ordalia_nemesis::{Kill, Pause, Role, Targets};
     use ordalia_node::NodeId;
-    use ordalia_schedule::{Kill, Pause, Role, Targets};
 
     fn kill(nodes: &[u16], at_ms: u64, for_ms: u64) -> TimedFault {
         let nodes = nodes.iter().copied().map(NodeId::new).collect();

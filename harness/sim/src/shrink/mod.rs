@@ -16,7 +16,7 @@ mod simplify;
 use std::time::{Duration, Instant};
 
 use merge::{extended, merged};
-use ordalia_schedule::{Schedule, TimedFault};
+use ordalia_nemesis::{Schedule, TimedFault};
 
 use crate::SimSettings;
 
@@ -297,8 +297,8 @@ fn renumbered(schedule: &Schedule, faults: Vec<TimedFault>) -> Schedule {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use ordalia_nemesis::{Kill, Targets};
     use ordalia_node::NodeId;
-    use ordalia_schedule::{Kill, Targets};
 
     fn kill(node: u16, at_ms: u64) -> TimedFault {
         TimedFault::new(at_ms, 1_000, Kill { targets: Targets::Nodes(vec![NodeId::new(node)]) })

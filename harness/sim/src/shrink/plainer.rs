@@ -1,6 +1,6 @@
 //! Gives drawn settings their defaults, and removes branches. What is left matters for the failure.
 
-use ordalia_workload::LoadShape;
+use ordalia_generator::LoadShape;
 
 use super::{SEEDS, Shrinker};
 use crate::SimSettings;
@@ -39,8 +39,8 @@ impl Shrinker<'_> {
 mod tests {
     use std::time::Duration;
 
-    use ordalia_schedule::Schedule;
-    use ordalia_workload::Bursts;
+    use ordalia_generator::Bursts;
+    use ordalia_nemesis::Schedule;
 
     use super::super::{ShrinkBudget, Tried, shrink};
     use super::*;

@@ -1,6 +1,6 @@
 //! Replaces faults by simpler ones.
 
-use ordalia_schedule::TimedFault;
+use ordalia_nemesis::TimedFault;
 
 use super::Shrinker;
 
@@ -23,8 +23,8 @@ impl Shrinker<'_> {
 mod tests {
     use std::time::Duration;
 
+    use ordalia_nemesis::{Fault, Hold, Link, Schedule, TimedFault};
     use ordalia_node::NodeId;
-    use ordalia_schedule::{Fault, Hold, Link, Schedule, TimedFault};
 
     use crate::SimSettings;
     use crate::shrink::{ShrinkBudget, Tried, shrink};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use ordalia_nemesis::{Schedule, TimedFault, ValidationError};
 use ordalia_plan::TestPlan;
-use ordalia_schedule::{Schedule, TimedFault, ValidationError};
 
 use super::{SHORTEST_INTERVAL_MS, Swarm};
 use crate::{Branch, SimSettings};

@@ -11,10 +11,10 @@ mod settings;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ordalia_nemesis::{FaultKind, Preset, Profile, Schedule, Scope, Subject, generate_for};
 use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
 use ordalia_plan::{Concurrency, Rate, TestPlan, span};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::{FaultKind, Preset, Profile, Schedule, Scope, Subject, generate_for};
 
 use crate::rng::{Purpose, Rng};
 use crate::{Environment, Latency, SimSettings};

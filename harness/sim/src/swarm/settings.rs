@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_generator::{Bursts, LoadShape};
 use ordalia_node::Draw;
-use ordalia_workload::{Bursts, LoadShape};
 
 use super::Swarm;
 use crate::rng::Rng;
@@ -82,9 +82,9 @@ fn value(draw: Draw, rng: &mut Rng) -> String {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_nemesis::{FaultKind, Profile};
     use ordalia_node::{Assumptions, FaultModel, OptionInfo, Timing};
     use ordalia_plan::{Rate, TestPlan};
-    use ordalia_schedule::{FaultKind, Profile};
 
     use super::super::tests::free;
     use super::*;

@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_generator::WorkloadInfo;
 use ordalia_history::verdict::{Budget, Judgement, TestVerdict, Verdict};
 use ordalia_node::Node;
-use ordalia_workload::WorkloadInfo;
 use serde::Deserialize;
 
 use crate::{SimSettings, Watch, simulate};

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use ordalia_generator::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
 use ordalia_history::{Event, OpError};
 use ordalia_node::{Body, Node, NodeId, Refusal, Ticket};
-use ordalia_workload::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;

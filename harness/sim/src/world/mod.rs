@@ -12,14 +12,14 @@ mod process;
 mod stepping;
 pub(crate) mod testing;
 
+use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
+use ordalia_nemesis::ClusterView;
 use ordalia_node::{
     Assertions, Effect, Group, HttpCallError, Input, Node, NodeConfig, NodeId, Refusal, Ticket, Trigger,
 };
 use ordalia_record::{FaultRecord, NodeDeath, StatusSample};
-use ordalia_schedule::ClusterView;
-use ordalia_workload::{Reply, Thread, Workload};
 
 use crate::network::Network;
 use crate::queue::Queue;
@@ -41,7 +41,7 @@ enum WorldEvent<N: Node> {
     /// A message arrives at a node. It is lost if the node has restarted since.
     Message { to: NodeId, incarnation: u32, from: NodeId, number: u64, message: N::Message },
     /// Messages that are queued on a link of limited bandwidth may be due.
-    LinkQueue { link: ordalia_schedule::Link },
+    LinkQueue { link: ordalia_nemesis::Link },
     /// A node checks its timers.
     Wake { node: NodeId, incarnation: u32 },
     /// A node's write is durable.
@@ -63,7 +63,7 @@ enum WorldEvent<N: Node> {
     /// A fault is due, or checks again whether it can begin. `at` is its position in the schedule.
     FaultDue { at: usize },
     /// The trigger of a fault has fired, and its delay is over.
-    BeginFault { at: usize, injection: Box<ordalia_schedule::Injection> },
+    BeginFault { at: usize, injection: Box<ordalia_nemesis::Injection> },
     /// A fault ends, or a part of it.
     EndFault { at: usize },
     /// The status of all nodes is recorded.

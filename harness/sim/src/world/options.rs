@@ -1,8 +1,8 @@
 //! Asks a node whether it accepts its options, before any test runs.
 
+use ordalia_nemesis::Schedule;
 use ordalia_node::{Effects, Env, Node, NodeId, Recovered, StartError};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::Schedule;
 
 use super::external::API_URL;
 use crate::SimSettings;

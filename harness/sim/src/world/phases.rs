@@ -1,9 +1,9 @@
 //! Runs one test, with the same phases as a test with real processes.
 
+use ordalia_generator::{Generator, Probe, SuspendedLoad, generators};
 use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
 use ordalia_node::{Node, NodeId};
 use ordalia_record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
-use ordalia_workload::{Generator, Probe, SuspendedLoad, generators};
 
 use super::World;
 use super::clients::nanos;

@@ -1,10 +1,10 @@
 //! Runs a node: batches of inputs, timers and durable writes. Effects are executed in the same order as by the real
 //! host.
 
+use ordalia_nemesis::Link;
 use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
 use ordalia_record::Ending;
-use ordalia_schedule::Link;
 
 use super::process::{Arrival, Running, SimNode};
 use super::{World, WorldEvent};

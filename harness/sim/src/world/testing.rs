@@ -3,9 +3,9 @@
 
 use std::time::Duration;
 
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
 use ordalia_node::{Body, HttpCallError, Input, Node, NodeId, Recovered, Status, Ticket};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 
 use super::World;
 use super::clients::{nanos, ticket};

@@ -4,10 +4,10 @@ use crate::toy;
 use std::collections::HashMap;
 use std::time::Duration;
 
+use ordalia_nemesis::{Profile, Schedule, generate_for};
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
-use ordalia_schedule::{Profile, Schedule, generate_for};
 use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
 
 use crate::toy::{Message, Toy, Writes};

@@ -7,11 +7,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ordalia_history::verdict::{Budget, Verdict};
-use ordalia_node::NodeId;
-use ordalia_schedule::{
+use ordalia_nemesis::{
     Clock, Crash, CutMode, Disk, DiskFault, Fault, Hold, Kill, Link, Partition, PartitionShape, Pause,
     Profile, Replay, RestartAll, Role, Schedule, Targets, TimedFault, generate_for,
 };
+use ordalia_node::NodeId;
 use ordalia_sim::{Happened, SimRun, SimSettings, Watch, simulate};
 
 use crate::toy::{Toy, Writes};

@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use crate::toy::Writes;
 use ordalia_history::verdict::{Budget, Verdict};
+use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
     Body, Cluster, Effects, Env, Group, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeId, NodeInfo,
     Recovered, StartError, Status,
 };
 use ordalia_record::TargetSettings;
-use ordalia_schedule::{Kill, Schedule, Targets, TimedFault};
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
 
 /// A node that counts its ticks on disk.

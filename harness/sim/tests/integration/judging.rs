@@ -7,14 +7,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
+use ordalia_generator::Workload;
 use ordalia_history::verdict::{Budget, TestVerdict, Verdict};
+use ordalia_nemesis::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
 use ordalia_record::{RunFolder, TargetSettings, judge_folder};
-use ordalia_schedule::{Kill, Pause, Profile, Schedule, Targets, TimedFault, generate_for};
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_workload::Workload;
 
 use crate::toy::{Message, Toy, Writes};
 

@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::{Checker, History};
 use ordalia_history::{Operation, Outcome, Process};
+use ordalia_nemesis::{Profile, Schedule, generate};
 use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
     NodeInfo, Recovered, ServiceReply, StartError, Status, Value,
 };
 use ordalia_record::TargetSettings;
-use ordalia_schedule::{Profile, Schedule, generate};
 use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 
 /// The number of nodes that serve clients. The others make HTTP calls.
 const CORE: u16 = 2;

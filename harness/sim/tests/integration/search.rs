@@ -4,14 +4,14 @@
 use std::time::Duration;
 
 use crate::toy::{Toy, Writes};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
+use ordalia_nemesis::{Schedule, Scope};
 use ordalia_node::{
     Body, Effects, Env, Group, Input, Node, NodeConfig, NodeInfo, Recovered, StartError, Status,
 };
 use ordalia_plan::TestPlan;
-use ordalia_schedule::{Schedule, Scope};
 use ordalia_sim::{Branch, Corpus, SimRun, SimSettings, Swarm, Variation, Watch, first_difference, simulate};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use rand::RngExt;
 
 /// Tests of three seconds for three nodes.

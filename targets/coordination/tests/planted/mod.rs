@@ -3,7 +3,7 @@
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_coordination::Coordination;
-use ordalia_schedule::Schedule;
+use ordalia_nemesis::Schedule;
 use ordalia_sim::{SimSettings, Watch, simulate};
 
 /// The verdict on a short test.

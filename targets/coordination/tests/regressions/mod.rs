@@ -3,9 +3,9 @@
 
 use ordalia_checker::{Budget, Verdict};
 use ordalia_coordination::Coordination;
+use ordalia_generator::WorkloadInfo;
 use ordalia_sim::testing::regression;
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_workload::WorkloadInfo;
 use serde_json::Value;
 
 /// A stored test.

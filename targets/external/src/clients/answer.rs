@@ -3,11 +3,11 @@
 use std::{fmt, io};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_record::ACCESS_DENIED;
 use ordalia_target::canonical;
-use ordalia_workload::Reply;
 use serde_json::json;
 
 use super::{Outcome, refused};

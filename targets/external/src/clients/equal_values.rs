@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId, Value};
 use ordalia_target::{Async, Client, canonical};
-use ordalia_workload::Reply;
 
 use crate::lock;
 

@@ -4,9 +4,9 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use ordalia_cluster::LaunchSpec;
+use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_target::Async;
-use ordalia_workload::Reply;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};

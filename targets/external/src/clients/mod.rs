@@ -19,11 +19,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
 use ordalia_target::{Async, Client};
 use ordalia_vocabulary::kv::KvAnswer;
-use ordalia_workload::Reply;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::timeout;

@@ -8,8 +8,8 @@ mod values;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 
+use ordalia_nemesis::FaultKind;
 use ordalia_node::NodeId;
-use ordalia_schedule::FaultKind;
 use serde::Deserialize;
 
 pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec};

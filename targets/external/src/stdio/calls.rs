@@ -1,9 +1,9 @@
 //! The requests that nodes have got, and the answers that are allowed.
 
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{ErrorCode, NodeId, Value};
 use ordalia_record::MALFORMED_ANSWER;
-use ordalia_workload::Reply;
 use tokio::sync::oneshot;
 
 use super::switch::OWN_CLIENT;

@@ -20,11 +20,11 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use ordalia_cluster::Pipes;
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
 use ordalia_record::{Finding, Traffic};
 use ordalia_target::{Async, Client, NodePlace};
-use ordalia_workload::Reply;
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::net::{TcpListener, TcpStream};

@@ -3,11 +3,11 @@
 use std::io;
 use std::time::{Duration, Instant};
 
+use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId, Value};
 use ordalia_record::{Happened, Traffic};
 use ordalia_target::NodePlace;
-use ordalia_workload::Reply;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;

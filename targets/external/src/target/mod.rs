@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use ordalia_checker::transactions::Level;
 use ordalia_cluster::LaunchSpec;
+use ordalia_nemesis::FaultKind;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
 use ordalia_record::{Finding, TargetSettings, Traffic};
-use ordalia_schedule::FaultKind;
 use ordalia_target::{
     Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
 };

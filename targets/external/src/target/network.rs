@@ -1,6 +1,6 @@
 //! Chooses between proxies and namespaces, and with that the faults that are possible.
 
-use ordalia_schedule::FaultKind::{self, Bandwidth, Byzantine, Delay, Loss, Partition};
+use ordalia_nemesis::FaultKind::{self, Bandwidth, Byzantine, Delay, Loss, Partition};
 use ordalia_target::Transport;
 
 use crate::file::{Description, Network};

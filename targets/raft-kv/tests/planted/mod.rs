@@ -3,11 +3,11 @@
 //! leadership.
 
 use ordalia_checker::{Budget, Verdict};
+use ordalia_generator::Workload;
+use ordalia_nemesis::{Profile, Subject, generate_for};
 use ordalia_node::{FaultModel, Node};
 use ordalia_raft_kv::RaftKv;
-use ordalia_schedule::{Profile, Subject, generate_for};
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
-use ordalia_workload::Workload;
 
 /// Runs the test with this seed. Some of its faults happen during elections.
 fn run(

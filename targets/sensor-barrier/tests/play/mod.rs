@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::Checker;
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Event;
+use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, Value};
 use ordalia_record::TargetSettings;
-use ordalia_schedule::Schedule;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Environment, Latency, SimSettings, Watch, simulate};
 use ordalia_vocabulary::coordination::CoordinationRequest;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use serde_json::json;
 
 /// A run.

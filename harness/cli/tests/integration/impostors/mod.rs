@@ -18,14 +18,14 @@ use ordalia_dissemination::{CausalBroadcast, Gossip};
 use ordalia_elections::Bully;
 use ordalia_failure_detector::FailureDetector;
 use ordalia_gateway::Gateway;
+use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_maelstrom::Echo;
 use ordalia_map_reduce::MapReduce;
+use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
-use ordalia_schedule::{Kill, Schedule, Targets, TimedFault};
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
-use ordalia_workload::{WorkloadInfo, unsupported};
 
 use central::Central;
 use impostor::{Defect, Impostor};

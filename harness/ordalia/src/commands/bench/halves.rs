@@ -3,10 +3,10 @@
 //! The n-th operation depends only on n, so every system gets the same operations.
 
 use ordalia_checker::Checker;
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode, Key};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 
 /// The number of keys.
 const KEYS: u64 = 12;

@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_node::{Body, NodeId};
@@ -13,7 +14,6 @@ use ordalia_plan::{Mode, TestPlan};
 use ordalia_record::RunFolder;
 use ordalia_runner::{Live, RunError};
 use ordalia_target::{Client, ClientKind, Sample, Samples, Target};
-use ordalia_workload::Reply;
 use tokio::time::sleep;
 
 use crate::Catalog;

@@ -1,7 +1,7 @@
 use ordalia_history::Event;
 use ordalia_history::verdict::wording::{at, node};
 use ordalia_history::verdict::{Budget, History, Message, Scope, View};
-use ordalia_schedule::Schedule;
+use ordalia_nemesis::Schedule;
 use serde_json::json;
 
 use super::*;

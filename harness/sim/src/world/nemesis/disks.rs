@@ -1,7 +1,7 @@
 //! Disk faults: disks are slow, full or damaged.
 
+use ordalia_nemesis::DiskFault;
 use ordalia_node::{Node, NodeId};
-use ordalia_schedule::DiskFault;
 use serde_json::json;
 
 use super::Effect;

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use ordalia_nemesis::{Link, LinkChange};
 use ordalia_node::Node;
-use ordalia_schedule::{Link, LinkChange};
 use serde_json::{Value, json};
 
 use super::Effect;

@@ -10,10 +10,10 @@ mod processes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::FaultPhase;
+use ordalia_nemesis::{ClusterView, DiskFault, Injection, Leader, Link, Roles, TimedFault, is_new_leader};
 use ordalia_node::byzantine::Order;
 use ordalia_node::{Node, NodeId, Trigger};
 use ordalia_record::FaultRecord;
-use ordalia_schedule::{ClusterView, DiskFault, Injection, Leader, Link, Roles, TimedFault, is_new_leader};
 use serde_json::{Value, json};
 
 use super::{World, WorldEvent};

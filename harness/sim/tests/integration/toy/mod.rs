@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
+use ordalia_nemesis::Subject;
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
     Trigger,
 };
-use ordalia_schedule::Subject;
-use ordalia_workload::{Completion, Generator, Op, Reply, Workload, generators};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 

@@ -8,11 +8,11 @@ pub(super) mod postgres;
 
 use std::io;
 
+use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
 use ordalia_target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::txn::{MicroOp, Txn, TxnOk, Verb};
-use ordalia_workload::Reply;
 
 use super::{Call, Connection, Outcome, refused};
 use crate::error::{impossible, malformed};

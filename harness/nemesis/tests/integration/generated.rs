@@ -1,7 +1,7 @@
 //! Properties of all generated schedules.
 
+use ordalia_nemesis::{Fault, Link, Profile, Roles, Schedule, TimedFault, generate};
 use ordalia_node::NodeId;
-use ordalia_schedule::{Fault, Link, Profile, Roles, Schedule, TimedFault, generate};
 use proptest::prelude::*;
 
 /// A profile from any list of known names.
@@ -17,7 +17,7 @@ fn profile() -> impl Strategy<Value = Profile> {
 fn links(timed: &TimedFault, nodes: u16) -> Vec<Link> {
     let roles = Roles { leader: Some(NodeId::new(nodes)), trigger: None };
     match timed.fault.resolve(&roles, &NodeId::all(nodes)) {
-        Some(ordalia_schedule::Injection::Links { links, .. }) => links,
+        Some(ordalia_nemesis::Injection::Links { links, .. }) => links,
         _ => Vec::new(),
     }
 }
