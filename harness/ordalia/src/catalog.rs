@@ -10,11 +10,11 @@ use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_history::Value;
 use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Claim, Node, NodeInfo, OptionInfo, Topology};
-use ordalia_plan::TestPlan;
-use ordalia_record::TargetSettings;
 use ordalia_report::Section;
 use ordalia_runner::BuiltIn;
 use ordalia_sim::Simulate;
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::TargetSettings;
 use ordalia_target::{Backing, MakeClient, System, Target};
 
 use crate::exit::Failure;
@@ -436,5 +436,5 @@ pub(crate) fn unknown<'a>(
     name: &str,
     known: impl Iterator<Item = &'a str>,
 ) -> Failure {
-    Failure::wrong(setting, ordalia_plan::unknown(what, name, known))
+    Failure::wrong(setting, ordalia_store::plan::unknown(what, name, known))
 }

@@ -8,9 +8,9 @@ use std::process::ExitCode;
 
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
-use ordalia_plan::PlanError;
-use ordalia_record::RecordError;
 use ordalia_runner::PANICKED;
+use ordalia_store::plan::PlanError;
+use ordalia_store::record::RecordError;
 
 use crate::streams::{is_cut_off, note};
 

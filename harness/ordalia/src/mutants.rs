@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 use anyhow::Context;
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::BugInfo;
-use ordalia_plan::TestPlan;
 use ordalia_sim::{Go, SimSettings, Tried, sweep};
+use ordalia_store::plan::TestPlan;
 use serde::Serialize;
 
 use crate::Catalog;

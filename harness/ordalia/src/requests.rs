@@ -11,8 +11,8 @@ use std::time::Duration;
 use ordalia_checker::Checker;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadInfo, unsupported};
 use ordalia_node::Body;
-use ordalia_plan::TestPlan;
 use ordalia_sim::Watch;
+use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
 use crate::catalog::TargetEntry;

@@ -5,10 +5,10 @@ use std::ops::Range;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::{Complaint, complaints};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
 use ordalia_sim::{Effort, Go};
+use ordalia_store::campaign::{Complaint, complaints};
 use serde::Serialize;
 
 use crate::exit::Failure;

@@ -1,6 +1,6 @@
 //! The simulator records messages and replies with `Debug`, because any node type has it. Readers need not know Rust.
 
-use ordalia_record::{Happened, TraceEvent};
+use ordalia_store::record::{Happened, TraceEvent};
 
 /// Variants whose names say nothing, among them those of JSON values.
 const WRAPPERS: [&str; 5] = ["Some", "Ok", "String", "Number", "Bool"];

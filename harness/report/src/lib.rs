@@ -1,6 +1,6 @@
 //! The report of a stored run: a self-contained page with plots, and a short summary in plain text.
 //!
-//! [`Reporter`] reads a run's folder ([`ordalia_record`]) and writes `report/index.html` and the plots as SVG files. If the
+//! [`Reporter`] reads a run's folder ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG files. If the
 //! linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a space–time
 //! diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
 //! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
@@ -43,7 +43,7 @@ mod violation;
 use std::io;
 use std::path::PathBuf;
 
-use ordalia_record::{ConfinedPath, RunFolder};
+use ordalia_store::record::{ConfinedPath, RunFolder};
 use thiserror::Error;
 
 pub use campaign::draw_campaign;

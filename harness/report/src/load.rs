@@ -7,7 +7,7 @@ use ordalia_history::verdict::TestVerdict;
 use ordalia_history::verdict::Visualization;
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
-use ordalia_record::{
+use ordalia_store::record::{
     ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample,
     read_history, read_json, read_json_lines,
 };
@@ -44,7 +44,7 @@ pub(crate) struct Loaded {
     /// Whether there is a space–time diagram. Only simulated runs have one.
     pub space_time: bool,
     /// The events of that diagram. They are read only for the page.
-    pub trace: Vec<ordalia_record::TraceEvent>,
+    pub trace: Vec<ordalia_store::record::TraceEvent>,
     /// The last recorded time, in nanoseconds since the start of the load; at least 1.
     pub end_ns: u64,
     /// Sentences on the files that are missing or damaged.

@@ -4,7 +4,7 @@
 //! at which it was first seen. That is late by at most [`LogMark::PERIOD_NS`].
 
 use ordalia_node::NodeId;
-use ordalia_record::{LogMark, last_lines, read_json_lines};
+use ordalia_store::record::{LogMark, last_lines, read_json_lines};
 
 use crate::format;
 use crate::load::Loaded;

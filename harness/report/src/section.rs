@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use ordalia_history::verdict::TestVerdict;
 use ordalia_history::{FaultWindow, Operation};
-use ordalia_record::ConfinedPath;
+use ordalia_store::record::ConfinedPath;
 
 use crate::load::Loaded;
 use crate::{Plot, ReportError};

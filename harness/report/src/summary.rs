@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
-use ordalia_record::ConfinedPath;
+use ordalia_store::record::ConfinedPath;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -19,7 +19,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let explanation = Explanation::of(loaded);
     verdict(loaded, explanation.as_ref(), &mut lines);
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
-    lines.extend(unresponsive.map(|logs| ordalia_record::NodeLog::describe_all(logs)));
+    lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
     lines.extend(isolation(loaded));
     let counts = statistics::counts(loaded.clients());
     lines.push(format!(
@@ -169,7 +169,7 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
     let judgement = verdict.checkers.get("recovery");
     let listed =
         judgement.and_then(|judgement| judgement.details.get("recoveries")).and_then(Value::as_array);
-    let liveness = verdict.checkers.get(ordalia_record::LIVENESS);
+    let liveness = verdict.checkers.get(ordalia_store::record::LIVENESS);
     let failing = liveness.and_then(|judgement| judgement.details.get("failing_kinds")?.as_array());
     let read = |value: &Value| {
         let mut unconfirmed = value.get("unconfirmed").and_then(Value::as_array).into_iter().flatten();

@@ -3,7 +3,7 @@
 use ordalia_history::FaultPhase;
 use ordalia_nemesis::{Fault, Injection, Kill, Pause, Targets};
 use ordalia_node::NodeId;
-use ordalia_record::{FaultRecord, StatusSample};
+use ordalia_store::record::{FaultRecord, StatusSample};
 
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]

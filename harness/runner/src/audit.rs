@@ -6,7 +6,7 @@
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
+use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 use ordalia_target::ClientKind;
 
 use crate::clients::Job;

@@ -12,7 +12,7 @@ use ordalia_host::client::{self, ClientError, WireClient};
 use ordalia_nemesis::FaultKind;
 use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
-use ordalia_record::TargetSettings;
+use ordalia_store::record::TargetSettings;
 use ordalia_target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.

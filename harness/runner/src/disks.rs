@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use ordalia_node::NodeId;
-use ordalia_record::DiskTotals;
+use ordalia_store::record::DiskTotals;
 use ordalia_target::NodeReport;
 
 /// The latest count of each process, by node and process id.

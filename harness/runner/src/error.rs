@@ -7,7 +7,7 @@ use std::time::Duration;
 use ordalia_cluster::{ClusterError, Exit};
 use ordalia_node::NodeId;
 use ordalia_proxy::ProxyError;
-use ordalia_record::{NodeLog, RecordError};
+use ordalia_store::record::{NodeLog, RecordError};
 use thiserror::Error;
 
 /// Why a test could not be completed. Everything that was recorded before is kept.

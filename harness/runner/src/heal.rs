@@ -7,9 +7,9 @@ use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::listed;
 use ordalia_node::NodeId;
-use ordalia_plan::span;
 use ordalia_proxy::Network;
-use ordalia_record::HealInfo;
+use ordalia_store::plan::span;
+use ordalia_store::record::HealInfo;
 use tokio::time::sleep;
 
 use crate::RunError;

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_history::FaultPhase;
 use ordalia_nemesis::Injection;
-use ordalia_record::FaultRecord;
+use ordalia_store::record::FaultRecord;
 
 use crate::Recorder;
 

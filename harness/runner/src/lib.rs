@@ -1,6 +1,6 @@
 //! One test against real processes: set-up, load, faults, heal, final phase.
 //!
-//! [`run_test`] runs a test and records it in a folder. Then [`judge_folder`](ordalia_record::judge_folder) reaches a
+//! [`run_test`] runs a test and records it in a folder. Then [`judge_folder`](ordalia_store::record::judge_folder) reaches a
 //! verdict from that folder alone. The system under test is a [`Target`](ordalia_target::Target), the operations come
 //! from a [`Workload`](ordalia_generator::Workload). This crate depends on no particular target or workload.
 //!

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
-use ordalia_record::RunFolder;
+use ordalia_store::record::RunFolder;
 use ordalia_target::{Client, Target};
 
 use crate::stopped::GRACE;

@@ -2,7 +2,9 @@
 
 use ordalia_cluster::{LogGaps, copy_log, is_capped};
 use ordalia_node::NodeId;
-use ordalia_record::{ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines};
+use ordalia_store::record::{
+    ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines,
+};
 
 /// Compacts all logs, and moves the [`LogMark`]s with their lines. All processes must have ended.
 pub(crate) fn compact_logs(folder: &RunFolder, nodes: u16) -> Result<(), RecordError> {

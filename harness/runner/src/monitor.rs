@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{ClusterView, Leader, Roles};
 use ordalia_node::{NodeId, Status, Trigger};
-use ordalia_record::{LogMark, RunFolder, StatusSample};
+use ordalia_store::record::{LogMark, RunFolder, StatusSample};
 use ordalia_target::{NodeReport, Target};
 use tokio::time::{MissedTickBehavior, interval};
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
-use ordalia_plan::TestPlan;
+use ordalia_store::plan::TestPlan;
 
 /// All settings of one test.
 #[derive(Clone, Debug, PartialEq)]

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_node::{Body, NodeId};
-use ordalia_plan::span;
-use ordalia_record::Retry;
+use ordalia_store::plan::span;
+use ordalia_store::record::Retry;
 
 use crate::clients::Job;
 use crate::world::World;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_cluster::first_traceback;
 use ordalia_node::NodeId;
-use ordalia_record::{NodeLog, Retry};
+use ordalia_store::record::{NodeLog, Retry};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 

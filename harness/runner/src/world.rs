@@ -10,7 +10,7 @@ use ordalia_cluster::{Cluster, Exit, LaunchSpec};
 use ordalia_namespaces::Router;
 use ordalia_node::{Group, NodeId};
 use ordalia_proxy::Network;
-use ordalia_record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
+use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
 use ordalia_target::{ClientKind, Companion, NodePlace, Target};
 use tokio::sync::RwLock;
 use tokio::time::sleep;

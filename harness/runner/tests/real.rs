@@ -18,9 +18,9 @@ use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
     NodeInfo, Recovered, ServiceReply, StartError, Status, Topology, Value,
 };
-use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSettings, read_json};
 use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSettings, read_json};
 use ordalia_target::Target;
 use tokio::sync::watch;
 
@@ -252,9 +252,11 @@ fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
     let error = tried(&sensors(), &Writes { last: 0 }, &settings).unwrap_err();
     assert!(matches!(error, RunError::Panicked { .. }), "{error}");
     assert!(error.to_string().contains("a node knows all nodes"), "{error}");
-    let info: RunInfo =
-        read_json(&ordalia_record::ConfinedPath::new(results.path().join("latest/run.json")), "settings")
-            .unwrap();
+    let info: RunInfo = read_json(
+        &ordalia_store::record::ConfinedPath::new(results.path().join("latest/run.json")),
+        "settings",
+    )
+    .unwrap();
     assert_eq!(info.ended_early, Some(error.to_string()));
 }
 

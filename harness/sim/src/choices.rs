@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_plan::span;
+use ordalia_store::plan::span;
 
 use crate::{Latency, SimSettings};
 

@@ -4,7 +4,7 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
 use std::sync::Once;
 
-use ordalia_record::Ending;
+use ordalia_store::record::Ending;
 
 thread_local! {
     /// Whether this thread executes code of a node.

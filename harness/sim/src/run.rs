@@ -1,7 +1,7 @@
 //! The result of a simulated test: the same records as of a real one.
 
 use ordalia_history::Event;
-use ordalia_record::{DiskTotals, FaultRecord, LinkTotals, RunInfo, StatusSample};
+use ordalia_store::record::{DiskTotals, FaultRecord, LinkTotals, RunInfo, StatusSample};
 
 use crate::TraceEvent;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
 use ordalia_nemesis::Schedule;
-use ordalia_plan::{Concurrency, PlanError, Rate, TestPlan};
-use ordalia_record::TargetSettings;
+use ordalia_store::plan::{Concurrency, PlanError, Rate, TestPlan};
+use ordalia_store::record::TargetSettings;
 use serde::{Deserialize, Serialize};
 
 use crate::Branch;

@@ -1,7 +1,7 @@
 //! A simulated run as a folder, with the files of a real one.
 
 use ordalia_nemesis::Schedule;
-use ordalia_record::{RecordError, RunFolder, write_history, write_json, write_json_lines};
+use ordalia_store::record::{RecordError, RunFolder, write_history, write_json, write_json_lines};
 
 use crate::SimRun;
 

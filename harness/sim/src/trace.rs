@@ -1,7 +1,7 @@
 //! The trace of a run, event by event. It is shown as a space–time diagram, and compared to find where two runs of
 //! one seed differ.
 
-pub use ordalia_record::{Happened, TraceEvent};
+pub use ordalia_store::record::{Happened, TraceEvent};
 
 /// Keeps the events, if the trace is wanted.
 #[derive(Debug, Default)]

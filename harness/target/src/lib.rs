@@ -21,7 +21,7 @@ use ordalia_cluster::LaunchSpec;
 use ordalia_generator::Reply;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
-use ordalia_record::{Finding, TargetSettings, Traffic};
+use ordalia_store::record::{Finding, TargetSettings, Traffic};
 
 pub use canonical::canonical;
 pub use client_kind::ClientKind;

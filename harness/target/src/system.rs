@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use ordalia_node::{Body, ErrorCode, NodeInfo};
-use ordalia_plan::TestPlan;
+use ordalia_store::plan::TestPlan;
 
 use crate::Target;
 

@@ -2,7 +2,7 @@
 
 use std::io::{self, ErrorKind};
 
-use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
 use thiserror::Error;
 
 /// Why a request has no reply, although the network works. It is carried inside an [`io::Error`].

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use ordalia_cluster::installed_program;
 use ordalia_node::{NodeInfo, OptionInfo};
-use ordalia_plan::{Rate, TestPlan};
+use ordalia_store::plan::{Rate, TestPlan};
 use ordalia_target::{Samples, System, Target};
 use ordalia_vocabulary::txn;
 
@@ -74,7 +74,7 @@ pub fn shipped() -> impl Iterator<Item = &'static dyn System> {
 /// # Errors
 /// It cannot be read, or has a mistake. The text names the file and the line.
 pub fn load(path: &Path) -> Result<&'static dyn System, String> {
-    let text = ordalia_record::read_text(path).map_err(|error| error.to_string())?;
+    let text = ordalia_store::record::read_text(path).map_err(|error| error.to_string())?;
     let folder = std::path::absolute(path)
         .map_err(|error| error.to_string())?
         .parent()

@@ -6,8 +6,8 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_maelstrom::{Broadcast, Echo};
 use ordalia_nemesis::{Profile, generate};
 use ordalia_node::Node;
-use ordalia_record::TargetSettings;
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_store::record::TargetSettings;
 
 const NODES: u16 = 5;
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_cluster::LaunchSpec;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
-use ordalia_record::TargetSettings;
+use ordalia_store::record::TargetSettings;
 use ordalia_target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
 use ordalia_vocabulary::coordination::CoordinationRequest;
 

@@ -8,8 +8,8 @@ use std::fs;
 
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType};
-use ordalia_record::{RunFolder, write_json};
 use ordalia_report::Reporter;
+use ordalia_store::record::{RunFolder, write_json};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
 use synthetic::HistoryBuilder;

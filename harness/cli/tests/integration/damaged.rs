@@ -12,8 +12,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use ordalia::checker::Budget;
 use ordalia::test::{SimTest, info_of};
 use ordalia::workload::WorkloadSettings;
-use ordalia_measure::figures_of;
-use ordalia_record::{RunFolder, judge_folder};
+use ordalia_store::metrics::figures_of;
+use ordalia_store::record::{RunFolder, judge_folder};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

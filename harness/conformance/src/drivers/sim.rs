@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
-use ordalia_record::TargetSettings;
 use ordalia_sim::testing::{Event, SimulatedCluster};
 use ordalia_sim::{Environment, Latency, SimSettings};
+use ordalia_store::record::TargetSettings;
 
 use crate::{
     BOOT, Request, SYNC, Script, ScriptMessage, ScriptedNode, Setup, TestDriver, durable, http_call,

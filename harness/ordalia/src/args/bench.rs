@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_plan::{Mode, Rate, Seeds, TestPlan, span};
+use ordalia_store::plan::{Mode, Rate, Seeds, TestPlan, span};
 
 use super::{TargetArgs, TestArgs};
 

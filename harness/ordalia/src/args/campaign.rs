@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_campaign::StopEarly;
-use ordalia_plan::span;
+use ordalia_store::campaign::StopEarly;
+use ordalia_store::plan::span;
 
 use super::{BudgetArgs, JobsArgs, OutputArgs};
 

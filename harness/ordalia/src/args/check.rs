@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use ordalia_checker::Budget;
 use ordalia_checker::transactions::Level;
-use ordalia_plan::{bytes, span};
+use ordalia_store::plan::{bytes, span};
 
 use super::{DisplayArgs, ImportArgs};
 

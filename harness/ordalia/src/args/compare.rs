@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_plan::{Mode, Seeds, TestPlan, span};
+use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
 use super::{OutputArgs, TestArgs};
 use crate::comparison::By;

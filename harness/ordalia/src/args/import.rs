@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 use ordalia_history::edn::Keys;
 use ordalia_history::{FIELDS, Import};
-use ordalia_plan::unknown;
+use ordalia_store::plan::unknown;
 
 /// A history itself may take this much memory, or that of `--memory` if it is more.
 const HISTORY_BYTES: u64 = 4 << 30;

@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 
 use clap::CommandFactory;
-use ordalia_plan::Command;
+use ordalia_store::plan::Command;
 
 use super::Cli;
 

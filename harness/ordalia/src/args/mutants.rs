@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia_plan::span;
+use ordalia_store::plan::span;
 
 use super::{DisplayArgs, InvariantArgs, JobsArgs, TestArgs};
 

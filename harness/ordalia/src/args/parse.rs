@@ -7,7 +7,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
 use ordalia_history::verdict::text::printable;
 use ordalia_node::NodeInfo;
-use ordalia_plan::TestPlan;
+use ordalia_store::plan::TestPlan;
 
 use super::examples::with_examples;
 use super::{Cli, Command};
@@ -156,7 +156,7 @@ fn given(catalog: &Catalog, matches: &ArgMatches) -> BTreeMap<String, String> {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_plan::{Mode, TestPlan};
+    use ordalia_store::plan::{Mode, TestPlan};
 
     use super::*;
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand, ValueEnum};
-use ordalia_plan::span;
+use ordalia_store::plan::span;
 
 /// The arguments of `results`.
 #[derive(Debug, Args)]

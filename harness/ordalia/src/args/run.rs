@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use ordalia_plan::{Mode, Seeds, TestPlan};
+use ordalia_store::plan::{Mode, Seeds, TestPlan};
 
 use super::{OutputArgs, TargetArgs, TestArgs};
 

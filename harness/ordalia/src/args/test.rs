@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::Args;
 use ordalia_generator::MOST_KEYS;
-use ordalia_plan::{Concurrency, Mode, Rate, TestPlan, bytes, span};
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, bytes, span};
 
 use crate::exit::Failure;
 

@@ -8,8 +8,8 @@ use ordalia_generator::Op;
 use ordalia_history::{Event, Value};
 use ordalia_nemesis::{ClusterView, Fault, FaultKind};
 use ordalia_node::NodeId;
-use ordalia_plan::{span, unknown};
 use ordalia_runner::{Done, Health, NodeState, Order, Remote};
+use ordalia_store::plan::{span, unknown};
 use ordalia_target::canonical;
 use serde::{Deserialize, Serialize};
 

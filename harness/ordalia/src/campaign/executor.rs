@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use ordalia_campaign::{Cell, Job, JobOutcome, JobResult, complaints, storable};
 use ordalia_checker::{Budget, TestVerdict, Verdict};
-use ordalia_measure::{Figures, figures_of};
 use ordalia_node::Assertions;
-use ordalia_plan::{Mode, TestPlan, span};
-use ordalia_record::{ConfinedPath, FolderLock, RunFolder, RunInfo, inside, read_json, write_json};
 use ordalia_runner::{Observer, Progress};
+use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, complaints, storable};
+use ordalia_store::metrics::{Figures, figures_of};
+use ordalia_store::plan::{Mode, TestPlan, span};
+use ordalia_store::record::{ConfinedPath, FolderLock, RunFolder, RunInfo, inside, read_json, write_json};
 use tokio::sync::watch;
 
 use super::Campaign;
@@ -140,7 +140,7 @@ impl<'a> LocalExecutor<'a> {
     }
 }
 
-impl ordalia_campaign::JobExecutor for LocalExecutor<'_> {
+impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome {
         let started = Instant::now();
         let seen = Mutex::new(None);

@@ -2,13 +2,13 @@
 
 use std::path::Path;
 
-use ordalia_plan::{Mode, PlanError, TestPlan};
+use ordalia_store::plan::{Mode, PlanError, TestPlan};
 
 use crate::Catalog;
 use crate::exit::Failure;
 use crate::test::{RealTest, SimTests};
 
-impl ordalia_campaign::PlanCatalog for Catalog {
+impl ordalia_store::campaign::PlanCatalog for Catalog {
     fn workload_of(&self, target: &str) -> Option<String> {
         self.startable(target).ok().map(|entry| entry.workload().to_owned())
     }

@@ -6,12 +6,12 @@ mod known;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ordalia_campaign::{
+use ordalia_history::verdict::text::many;
+use ordalia_store::campaign::{
     CampaignError, CampaignFolder, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
     Watcher, Work, read_plan,
 };
-use ordalia_history::verdict::text::many;
-use ordalia_record::FolderLock;
+use ordalia_store::record::FolderLock;
 use tokio::sync::watch;
 
 use crate::Catalog;

@@ -93,7 +93,7 @@ mod tests {
         fn info(&self) -> &NodeInfo {
             &NodeInfo { name: "kv", about: "", supports: &[], options: &[], bugs: &[] }
         }
-        fn defaults(&self) -> &ordalia_plan::TestPlan {
+        fn defaults(&self) -> &ordalia_store::plan::TestPlan {
             unreachable!()
         }
         fn missing(&self) -> Option<String> {

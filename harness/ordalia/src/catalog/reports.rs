@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use ordalia_plan::{Command, Mode, TestPlan};
-use ordalia_record::RunFolder;
 use ordalia_report::{ReportError, Reporter};
+use ordalia_store::plan::{Command, Mode, TestPlan};
+use ordalia_store::record::RunFolder;
 
 use super::Catalog;
 use crate::test::{info_of, repeat_command, repeated};
@@ -26,7 +26,7 @@ impl Catalog {
         let checkers = self.checkers().map(|info| (info.name, info.about));
         let promises = checkers
             .chain(ordalia_checker::CHECKERS)
-            .chain(ordalia_record::JUDGEMENTS)
+            .chain(ordalia_store::record::JUDGEMENTS)
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();

@@ -9,8 +9,8 @@ use anyhow::Context;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Claim;
-use ordalia_plan::{Mode, TestPlan};
-use ordalia_record::{ConfinedPath, read_json, write_json};
+use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde::{Deserialize, Serialize};
 
 use crate::Catalog;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_node::Beyond;
-use ordalia_plan::TestPlan;
 use ordalia_sim::{Go, sweep};
+use ordalia_store::plan::TestPlan;
 
 use super::{Example, Outcome, Row, Tested};
 use crate::Catalog;

@@ -15,11 +15,11 @@ use anyhow::Context;
 use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_history::pair;
 use ordalia_history::verdict::text::many;
-use ordalia_measure::{quantiles, statistics};
 use ordalia_nemesis::Schedule;
-use ordalia_plan::{Concurrency, Rate, TestPlan};
-use ordalia_record::{RunFolder, RunInfo, read_history, read_json};
 use ordalia_runner::{Silent, TestSettings, run_test};
+use ordalia_store::metrics::{quantiles, statistics};
+use ordalia_store::plan::{Concurrency, Rate, TestPlan};
+use ordalia_store::record::{RunFolder, RunInfo, read_history, read_json};
 use ordalia_target::Target;
 use serde::Serialize;
 use tokio::sync::watch;
@@ -162,7 +162,7 @@ fn figures(folder: &RunFolder, clients: usize, proxied: bool, warm_up: f64) -> a
             && operation.completed_ns.is_some_and(|end| end <= load.end_ns)
     });
     let latencies: Vec<u64> = measured.filter_map(|operation| operation.latency_ns()).collect();
-    let links: Vec<ordalia_record::LinkTotals> = read_json(&folder.links(), "the totals of links")?;
+    let links: Vec<ordalia_store::record::LinkTotals> = read_json(&folder.links(), "the totals of links")?;
     let messages: u64 = links.iter().map(|link| link.messages).sum();
     let found = quantiles(latencies.clone()).unwrap_or_default();
     Ok(Figures {

@@ -4,9 +4,9 @@ use std::io::Write;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
-use ordalia_measure::comparison::{Comparison, Row, Unit};
-use ordalia_measure::curves::Curves;
-use ordalia_measure::statistics::Difference;
+use ordalia_store::metrics::comparison::{Comparison, Row, Unit};
+use ordalia_store::metrics::curves::Curves;
+use ordalia_store::metrics::statistics::Difference;
 
 use crate::Catalog;
 use crate::args::CompareArgs;

@@ -3,8 +3,8 @@
 use std::io::{self, IsTerminal};
 use std::path::Path;
 
-use ordalia_plan::TestPlan;
-use ordalia_record::{RunFolder, read_text};
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::{RunFolder, read_text};
 
 use crate::Catalog;
 use crate::exit::Failure;

@@ -7,9 +7,9 @@ use ordalia_checker::{Budget, View};
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_history::{Event, EventType, Process, pair};
-use ordalia_record::{ConfinedPath, RunFolder, last_lines, read_history};
 use ordalia_report::format::{many, shorten, time, value};
 use ordalia_runner::NodeState;
+use ordalia_store::record::{ConfinedPath, RunFolder, last_lines, read_history};
 
 use super::table::table;
 use crate::Catalog;

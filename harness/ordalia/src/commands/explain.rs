@@ -4,7 +4,7 @@ use std::io::Write;
 
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
-use ordalia_plan::unknown;
+use ordalia_store::plan::unknown;
 
 use crate::Catalog;
 use crate::commands::list;

@@ -29,7 +29,7 @@ mod up;
 mod verdict;
 mod verify;
 
-use ordalia_record::history_file;
+use ordalia_store::record::history_file;
 
 use crate::Catalog;
 use crate::args::{Command, NewCommand, TargetCommand};

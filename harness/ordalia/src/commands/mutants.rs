@@ -4,7 +4,7 @@ use std::io::Write;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
-use ordalia_plan::Mode;
+use ordalia_store::plan::Mode;
 
 use crate::Catalog;
 use crate::args::MutantsArgs;

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use ordalia_record::{ConfinedPath, RunFolder};
+use ordalia_store::record::{ConfinedPath, RunFolder};
 
 use crate::args::OpenArgs;
 use crate::exit::Outcome;

@@ -4,8 +4,8 @@ use std::io::Write;
 
 use ordalia_checker::TestVerdict;
 use ordalia_generator::WorkloadSettings;
-use ordalia_plan::TestPlan;
-use ordalia_record::{RunFolder, RunInfo, judge_folder};
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::{RunFolder, RunInfo, judge_folder};
 
 use crate::Catalog;
 use crate::args::ReportArgs;

@@ -2,8 +2,8 @@
 
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::Schedule;
-use ordalia_plan::{Command, TestPlan};
-use ordalia_record::read_json;
+use ordalia_store::plan::{Command, TestPlan};
+use ordalia_store::record::read_json;
 use tokio::sync::watch;
 
 use crate::Catalog;

@@ -7,8 +7,8 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
 use ordalia_node::{Group, NodeId};
-use ordalia_plan::{Command, Mode, TestPlan};
 use ordalia_runner::{Observer, Order, Orders, Progress, Remote};
+use ordalia_store::plan::{Command, Mode, TestPlan};
 use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};

@@ -15,7 +15,7 @@ use ordalia_checker::transactions::{Level, Order, Transactions};
 use ordalia_checker::{Certificate, History, Verdict};
 use ordalia_history::Value;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_record::read_text;
+use ordalia_store::record::read_text;
 
 use super::check::input::{self, Input};
 use super::check::ties::untie;

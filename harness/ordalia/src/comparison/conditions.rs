@@ -2,7 +2,7 @@
 
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
 use ordalia_node::Group;
-use ordalia_plan::{Mode, TestPlan, span};
+use ordalia_store::plan::{Mode, TestPlan, span};
 
 use super::side::Side;
 use crate::Catalog;

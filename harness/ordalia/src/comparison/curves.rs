@@ -3,11 +3,11 @@
 use std::sync::atomic::AtomicBool;
 
 use ordalia_checker::Verdict;
-use ordalia_measure::comparison::Entry;
-use ordalia_measure::curves::{CurveRun, Curves, Predicted};
-use ordalia_plan::{Mode, TestPlan, unknown};
 use ordalia_runner::Observer;
 use ordalia_sim::Go;
+use ordalia_store::metrics::comparison::Entry;
+use ordalia_store::metrics::curves::{CurveRun, Curves, Predicted};
+use ordalia_store::plan::{Mode, TestPlan, unknown};
 use tokio::sync::watch;
 
 use super::conditions::Conditions;

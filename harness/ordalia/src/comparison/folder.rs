@@ -5,10 +5,10 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use ordalia_measure::comparison::Comparison;
-use ordalia_measure::curves::Curves;
 use ordalia_nemesis::Schedule;
-use ordalia_record::{ConfinedPath, FolderLock, RunFolder, create_folder, link_latest, write_json};
+use ordalia_store::metrics::comparison::Comparison;
+use ordalia_store::metrics::curves::Curves;
+use ordalia_store::record::{ConfinedPath, FolderLock, RunFolder, create_folder, link_latest, write_json};
 
 use crate::exit::Failure;
 

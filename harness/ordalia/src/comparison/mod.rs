@@ -15,11 +15,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_checker::Verdict;
-use ordalia_measure::comparison::{Comparison, Entry, Unit, Unlike, compare};
-use ordalia_measure::figures_of;
-use ordalia_plan::{Command, Mode, TestPlan, span};
-use ordalia_record::{RunFolder, RunInfo, read_json};
 use ordalia_runner::Observer;
+use ordalia_store::metrics::comparison::{Comparison, Entry, Unit, Unlike, compare};
+use ordalia_store::metrics::figures_of;
+use ordalia_store::plan::{Command, Mode, TestPlan, span};
+use ordalia_store::record::{RunFolder, RunInfo, read_json};
 use tokio::sync::watch;
 
 use crate::Catalog;

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use ordalia_nemesis::Schedule;
-use ordalia_plan::TestPlan;
-use ordalia_record::RunFolder;
 use ordalia_runner::{Observer, load_shape};
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::RunFolder;
 use tokio::sync::watch;
 
 use super::Sides;

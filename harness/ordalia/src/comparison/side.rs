@@ -2,7 +2,7 @@
 
 use ordalia_nemesis::{Scope, Subject};
 use ordalia_node::{FaultModel, Group, Theory, Trigger};
-use ordalia_plan::{Mode, TestPlan};
+use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_target::Target;
 
 use super::Sides;

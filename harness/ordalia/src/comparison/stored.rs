@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::anyhow;
-use ordalia_measure::comparison::{Comparison, Entry};
-use ordalia_plan::Command;
-use ordalia_record::{RunFolder, RunInfo, TargetSettings};
+use ordalia_store::metrics::comparison::{Comparison, Entry};
+use ordalia_store::plan::Command;
+use ordalia_store::record::{RunFolder, RunInfo, TargetSettings};
 
 use super::{Folder, Runs, entry};
 use crate::Catalog;

@@ -4,8 +4,8 @@ use std::io::{self, BufRead, Read};
 
 use maud::{Markup, html};
 use ordalia_history::{Event, Process};
-use ordalia_record::plain_or_compressed;
 use ordalia_report::format::{abridge, count, precise_time, value};
+use ordalia_store::record::plain_or_compressed;
 
 use super::layout::{encoded, frame, pages, table};
 use super::{Asked, Page, Site};

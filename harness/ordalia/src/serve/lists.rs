@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_record::{ConfinedPath, FolderLock, TargetSettings, folders, read_json};
+use ordalia_store::record::{ConfinedPath, FolderLock, TargetSettings, folders, read_json};
 use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};

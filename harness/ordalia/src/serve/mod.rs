@@ -19,7 +19,7 @@ use axum::response::{Html, IntoResponse};
 use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use maud::Markup;
-use ordalia_record::ConfinedPath;
+use ordalia_store::record::ConfinedPath;
 
 use crate::args::ServeArgs;
 use crate::exit::Outcome;

@@ -6,8 +6,8 @@ use maud::{Markup, html};
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};
-use ordalia_record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
 use ordalia_report::Story;
+use ordalia_store::record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
 use serde::de::DeserializeOwned;
 
 use super::layout::{encoded, frame, pill, table};

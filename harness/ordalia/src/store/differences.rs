@@ -5,8 +5,8 @@ use std::path::Path;
 
 use ordalia_checker::TestVerdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_measure::figures_of;
-use ordalia_record::{RunFolder, read_json};
+use ordalia_store::metrics::figures_of;
+use ordalia_store::record::{RunFolder, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
 

@@ -10,7 +10,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_record::{ConfinedPath, RecordError, RunInfo, TargetSettings, each_line, folders, read_json};
+use ordalia_store::record::{
+    ConfinedPath, RecordError, RunInfo, TargetSettings, each_line, folders, read_json,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::exit::Failure;

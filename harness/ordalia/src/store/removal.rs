@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_record::{ConfinedPath, FolderLock, append_line, folders, link_latest};
+use ordalia_store::record::{ConfinedPath, FolderLock, append_line, folders, link_latest};
 use serde::Serialize;
 
 use super::{bytes_of, runs};

@@ -4,8 +4,8 @@
 //! bursts of operations, and some faults.
 
 use ordalia_nemesis::{Schedule, Scope, TimedFault};
-use ordalia_plan::{Concurrency, Rate, TestPlan};
 use ordalia_sim::SimSettings;
+use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_target::Target;
 
 use super::SimTests;

@@ -3,9 +3,9 @@
 use std::path::Path;
 
 use ordalia_checker::{Budget, TestVerdict};
-use ordalia_plan::Command;
-use ordalia_record::{RunFolder, judge_folder};
 use ordalia_sim::Watch;
+use ordalia_store::plan::Command;
+use ordalia_store::record::{RunFolder, judge_folder};
 
 use super::SimTest;
 use crate::Catalog;

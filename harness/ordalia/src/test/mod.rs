@@ -16,7 +16,7 @@ mod stored;
 
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Subject, generate_for};
-use ordalia_plan::{TestPlan, span, unknown};
+use ordalia_store::plan::{TestPlan, span, unknown};
 
 use crate::exit::Failure;
 

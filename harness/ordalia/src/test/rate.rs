@@ -1,7 +1,7 @@
 //! The rate of a test whose plan does not give a number. A given number is always kept.
 
 use ordalia_generator::{WorkloadInfo, WorkloadSettings};
-use ordalia_plan::{Rate, TestPlan};
+use ordalia_store::plan::{Rate, TestPlan};
 
 /// The usual rate of the workload, if it has one and the plan's rate is absent or `max`.
 pub(super) fn limit(plan: &TestPlan, workload: &WorkloadInfo) -> Option<f64> {

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_nemesis::Schedule;
-use ordalia_plan::{Mode, TestPlan};
-use ordalia_record::{RecordError, TargetSettings, read_text};
 use ordalia_runner::load_shape;
+use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
 use crate::Catalog;
 use crate::catalog::Startable;

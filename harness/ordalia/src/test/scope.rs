@@ -3,7 +3,7 @@
 
 use ordalia_nemesis::{FaultKind, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId};
-use ordalia_plan::TestPlan;
+use ordalia_store::plan::TestPlan;
 use ordalia_target::Target;
 
 use crate::catalog::TargetEntry;

@@ -8,12 +8,12 @@ use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
 use ordalia_generator::{Workload, WorkloadInfo};
 use ordalia_history::fault_windows;
-use ordalia_measure::{Figures, RunRecord, figures};
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_node::Trigger;
-use ordalia_plan::{Mode, TestPlan, unknown};
-use ordalia_record::{ConfinedPath, RunInfo, read_json, write_json};
 use ordalia_sim::{Branch, Corpus, Effort, SimRun, SimSettings, Swarm, Variation, Watch, first_difference};
+use ordalia_store::metrics::{Figures, RunRecord, figures};
+use ordalia_store::plan::{Mode, TestPlan, unknown};
+use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

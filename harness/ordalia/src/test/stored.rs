@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::time::Duration;
 
-use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_record::{ConfinedPath, RecordError, RunFolder, RunInfo, TargetSettings, read_json};
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::record::{ConfinedPath, RecordError, RunFolder, RunInfo, TargetSettings, read_json};
 use serde::Deserialize;
 
 use crate::exit::Failure;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use ordalia_history::verdict::text::{count, many};
 use ordalia_nemesis::FaultKind;
-use ordalia_plan::span;
 use ordalia_runner::{Progress, Remote};
+use ordalia_store::plan::span;
 
 /// More readings and events than any terminal shows.
 const KEPT: usize = 500;

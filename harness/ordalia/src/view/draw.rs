@@ -2,8 +2,8 @@
 
 use ordalia_history::verdict::text::{count, duration, many, one_line, shorten};
 use ordalia_nemesis::{FaultKind, Injection};
-use ordalia_plan::span;
 use ordalia_runner::{Health, NodeState, Progress};
+use ordalia_store::plan::span;
 use ratatui::Frame;
 use ratatui::buffer::Buffer;
 use ratatui::layout::Constraint::{Fill, Length};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
-use ordalia_campaign::{CellSummary, JobResult, Summary};
+use ordalia_store::campaign::{CellSummary, JobResult, Summary};
 
 use super::{appearance, report_of};
 use crate::format;

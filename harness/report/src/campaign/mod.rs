@@ -5,9 +5,9 @@ mod findings;
 mod grid;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_campaign::{Summary, Totals};
 use ordalia_history::verdict::Verdict;
-use ordalia_record::ConfinedPath;
+use ordalia_store::campaign::{Summary, Totals};
+use ordalia_store::record::ConfinedPath;
 
 use crate::page::{SCRIPT, STYLE};
 use crate::{ReportError, format, palette};

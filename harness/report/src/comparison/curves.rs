@@ -2,9 +2,9 @@
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::{Better, Verdict};
-use ordalia_measure::comparison::Middle;
-use ordalia_measure::curves::{Curve, CurveRun, Curves, Line};
-use ordalia_record::ConfinedPath;
+use ordalia_store::metrics::comparison::Middle;
+use ordalia_store::metrics::curves::{Curve, CurveRun, Curves, Line};
+use ordalia_store::record::ConfinedPath;
 
 use super::page::{command, document};
 use super::table::swatch;

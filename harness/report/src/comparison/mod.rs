@@ -7,8 +7,8 @@ mod table;
 
 use std::collections::BTreeMap;
 
-use ordalia_measure::comparison::Comparison;
-use ordalia_record::{ConfinedPath, RunFolder};
+use ordalia_store::metrics::comparison::Comparison;
+use ordalia_store::record::{ConfinedPath, RunFolder};
 
 use crate::ReportError;
 use crate::load::Loaded;

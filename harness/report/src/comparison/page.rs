@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
-use ordalia_measure::comparison::{ComparedRun, Comparison, Side, Unit};
+use ordalia_store::metrics::comparison::{ComparedRun, Comparison, Side, Unit};
 
 use super::recoveries;
 use super::table::{swatch, table};

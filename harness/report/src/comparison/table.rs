@@ -1,8 +1,8 @@
 //! The tables: a row for each figure, a column for each side.
 
 use maud::{Markup, html};
-use ordalia_measure::comparison::{Better, Comparison, Middle, Row};
-use ordalia_measure::statistics::Difference;
+use ordalia_store::metrics::comparison::{Better, Comparison, Middle, Row};
+use ordalia_store::metrics::statistics::Difference;
 
 use crate::format;
 use crate::plots::comparison::ink;

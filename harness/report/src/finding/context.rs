@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use ordalia_nemesis::{ClusterView, Leader};
 use ordalia_node::{NodeId, Status};
-use ordalia_record::Happened;
+use ordalia_store::record::Happened;
 
 use super::Explanation;
 use crate::format;

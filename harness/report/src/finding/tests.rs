@@ -6,7 +6,7 @@ use ordalia_checker::transactions::Level;
 use ordalia_checker::{Budget, Checker, History, Linearizable};
 use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value, fault_windows};
 use ordalia_nemesis::Schedule;
-use ordalia_record::{Recorded, RunInfo, judge};
+use ordalia_store::record::{Recorded, RunInfo, judge};
 use proptest::prelude::*;
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use ordalia_history::FaultWindow;
-use ordalia_record::{FaultRecord, HealInfo};
+use ordalia_store::record::{FaultRecord, HealInfo};
 use serde_json::Value;
 
 use super::{or_dash, scrolling};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use maud::{Markup, html};
-use ordalia_record::LinkTotals;
+use ordalia_store::record::LinkTotals;
 
 use super::scrolling;
 use crate::format;

@@ -2,7 +2,7 @@
 
 use maud::{Markup, html};
 use ordalia_node::{NodeId, Status};
-use ordalia_record::NodeDeath;
+use ordalia_store::record::NodeDeath;
 
 use super::{or_dash, scrolling};
 use crate::format;

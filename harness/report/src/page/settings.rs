@@ -1,7 +1,7 @@
 //! The settings, and the command that repeats the run.
 
 use maud::{Markup, html};
-use ordalia_record::RunInfo;
+use ordalia_store::record::RunInfo;
 
 use super::scrolling;
 use crate::format;

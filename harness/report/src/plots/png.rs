@@ -2,7 +2,7 @@
 
 use std::io;
 
-use ordalia_record::ConfinedPath;
+use ordalia_store::record::ConfinedPath;
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
 

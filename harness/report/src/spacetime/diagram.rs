@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ordalia_node::NodeId;
-use ordalia_record::{Happened, TraceEvent};
+use ordalia_store::record::{Happened, TraceEvent};
 
 use super::causality::{Signal, Step};
 

@@ -14,7 +14,7 @@ mod shiviz;
 mod states;
 mod window;
 
-use ordalia_record::RunFolder;
+use ordalia_store::record::RunFolder;
 
 use crate::format::many;
 use crate::load::Loaded;

@@ -74,7 +74,7 @@ fn after(span: &Span, event: &Event) -> Span {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use ordalia_record::TraceEvent;
+    use ordalia_store::record::TraceEvent;
     use serde_json::json;
 
     #[test]

@@ -4,8 +4,8 @@ use crate::synthetic;
 use std::fs;
 use std::path::Path;
 
-use ordalia_record::RunFolder;
 use ordalia_report::Reporter;
+use ordalia_store::record::RunFolder;
 
 const SECTIONS: [&str; 10] =
     ["verdict", "violation", "why", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];

@@ -5,8 +5,8 @@ use std::fs;
 use std::path::Path;
 
 use crate::packed::data;
-use ordalia_record::RunFolder;
 use ordalia_report::Reporter;
+use ordalia_store::record::RunFolder;
 use serde_json::{Value, json};
 
 const HOSTILE: &str = "</script><script>alert('x')</script>\n\"'&\u{2028}{}";

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use ordalia_history::Event;
 use ordalia_node::NodeEvent;
-use ordalia_record::{Actor, Slots};
+use ordalia_store::record::{Actor, Slots};
 
 use super::server::History;
 use crate::Recorder;

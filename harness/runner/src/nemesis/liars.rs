@@ -4,7 +4,7 @@ use std::fs;
 
 use ordalia_node::NodeId;
 use ordalia_node::byzantine::Order;
-use ordalia_record::{ConfinedPath, read_json, write_json};
+use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde_json::json;
 
 use super::Effect;

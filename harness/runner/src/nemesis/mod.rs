@@ -18,7 +18,7 @@ use futures_util::future::join_all;
 use ordalia_history::FaultPhase;
 use ordalia_nemesis::{Injection, TimedFault};
 use ordalia_node::byzantine::Order;
-use ordalia_record::FaultRecord;
+use ordalia_store::record::FaultRecord;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -124,7 +124,7 @@ impl<'a> Nemesis<'a> {
 
     /// Milliseconds since the start of the load.
     pub(crate) fn now_ms(&self) -> u64 {
-        ordalia_plan::span::in_ms(self.start.elapsed())
+        ordalia_store::plan::span::in_ms(self.start.elapsed())
     }
 
     /// Begins a fault and records that. Returns what went wrong with it.

@@ -9,8 +9,8 @@ use std::time::Duration;
 use ordalia_generator::{
     Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
 };
-use ordalia_plan::{Concurrency, TestPlan, span};
-use ordalia_record::{
+use ordalia_store::plan::{Concurrency, TestPlan, span};
+use ordalia_store::record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, RunFolder, RunInfo, merge_node_events, read_assertions,
     write_json,
 };
@@ -50,7 +50,7 @@ struct Test<'a> {
 }
 
 /// Runs one test against real processes and records it. For the verdict, call
-/// [`judge_folder`](ordalia_record::judge_folder).
+/// [`judge_folder`](ordalia_store::record::judge_folder).
 ///
 /// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
 ///

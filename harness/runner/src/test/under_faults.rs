@@ -6,8 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_nemesis::Schedule;
-use ordalia_plan::{Command, span};
-use ordalia_record::write_json;
+use ordalia_store::plan::{Command, span};
+use ordalia_store::record::write_json;
 use tokio::sync::watch;
 use tokio::time::interval;
 

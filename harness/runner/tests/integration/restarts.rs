@@ -12,9 +12,9 @@ use ordalia_history::OpError;
 use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{FaultKind, Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Body, NodeId, Status};
-use ordalia_plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_record::{FaultRecord, TargetSettings, read_json_lines};
 use ordalia_runner::{Silent, TestSettings, run_test};
+use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
+use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
 use tokio::sync::watch;
 

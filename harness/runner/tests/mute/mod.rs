@@ -10,8 +10,8 @@ use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
 };
-use ordalia_record::{RunInfo, TargetSettings, judge_folder, read_json};
 use ordalia_runner::{BuiltIn, TestSettings};
+use ordalia_store::record::{RunInfo, TargetSettings, judge_folder, read_json};
 use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
 
 use super::{Writes, run, settings};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_nemesis::{Schedule, TimedFault, ValidationError};
-use ordalia_plan::TestPlan;
+use ordalia_store::plan::TestPlan;
 
 use super::{SHORTEST_INTERVAL_MS, Swarm};
 use crate::{Branch, SimSettings};

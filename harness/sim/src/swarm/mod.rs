@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use ordalia_nemesis::{FaultKind, Preset, Profile, Schedule, Scope, Subject, generate_for};
 use ordalia_node::{Assumptions, FaultModel, Group, OptionInfo};
-use ordalia_plan::{Concurrency, Rate, TestPlan, span};
-use ordalia_record::TargetSettings;
+use ordalia_store::plan::{Concurrency, Rate, TestPlan, span};
+use ordalia_store::record::TargetSettings;
 
 use crate::rng::{Purpose, Rng};
 use crate::{Environment, Latency, SimSettings};

@@ -84,7 +84,7 @@ fn value(draw: Draw, rng: &mut Rng) -> String {
 mod tests {
     use ordalia_nemesis::{FaultKind, Profile};
     use ordalia_node::{Assumptions, FaultModel, OptionInfo, Timing};
-    use ordalia_plan::{Rate, TestPlan};
+    use ordalia_store::plan::{Rate, TestPlan};
 
     use super::super::tests::free;
     use super::*;

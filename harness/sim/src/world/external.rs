@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ordalia_history::Event;
 use ordalia_node::{ExternalService, HttpCallError, Input, Node, NodeEvent, NodeId, Value};
-use ordalia_record::{Actor, Slots};
+use ordalia_store::record::{Actor, Slots};
 
 use super::clients::nanos;
 use super::{World, WorldEvent};

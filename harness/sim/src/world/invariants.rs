@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Finding, message, wording};
 use ordalia_node::{Cluster, Effects, Env, Invariant, Node, NodeId, Violation};
-use ordalia_record::ASSERTIONS;
+use ordalia_store::record::ASSERTIONS;
 
 use super::World;
 use super::clients::nanos;

@@ -19,7 +19,7 @@ use ordalia_nemesis::ClusterView;
 use ordalia_node::{
     Assertions, Effect, Group, HttpCallError, Input, Node, NodeConfig, NodeId, Refusal, Ticket, Trigger,
 };
-use ordalia_record::{FaultRecord, NodeDeath, StatusSample};
+use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
 
 use crate::network::Network;
 use crate::queue::Queue;

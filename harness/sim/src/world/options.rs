@@ -2,7 +2,7 @@
 
 use ordalia_nemesis::Schedule;
 use ordalia_node::{Effects, Env, Node, NodeId, Recovered, StartError};
-use ordalia_record::TargetSettings;
+use ordalia_store::record::TargetSettings;
 
 use super::external::API_URL;
 use crate::SimSettings;

@@ -3,7 +3,7 @@
 use ordalia_generator::{Generator, Probe, SuspendedLoad, generators};
 use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
 use ordalia_node::{Node, NodeId};
-use ordalia_record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
+use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
 
 use super::World;
 use super::clients::nanos;

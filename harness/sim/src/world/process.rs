@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use ordalia_history::Name;
 use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeId, Refusal, Status, Ticket, Time};
-use ordalia_record::{Ending, NodeDeath};
+use ordalia_store::record::{Ending, NodeDeath};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;

@@ -4,7 +4,7 @@
 use ordalia_nemesis::Link;
 use ordalia_node::byzantine::Liar;
 use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
-use ordalia_record::Ending;
+use ordalia_store::record::Ending;
 
 use super::process::{Arrival, Running, SimNode};
 use super::{World, WorldEvent};

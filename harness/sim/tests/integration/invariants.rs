@@ -11,8 +11,8 @@ use ordalia_node::{
     Body, Cluster, Effects, Env, Group, Input, Invariant, InvariantInfo, Node, NodeConfig, NodeId, NodeInfo,
     Recovered, StartError, Status,
 };
-use ordalia_record::TargetSettings;
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_store::record::TargetSettings;
 
 /// A node that counts its ticks on disk.
 #[derive(Debug)]

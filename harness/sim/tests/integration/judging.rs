@@ -13,8 +13,8 @@ use ordalia_nemesis::{Kill, Pause, Profile, Schedule, Targets, TimedFault, gener
 use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
-use ordalia_record::{RunFolder, TargetSettings, judge_folder};
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_store::record::{RunFolder, TargetSettings, judge_folder};
 
 use crate::toy::{Message, Toy, Writes};
 

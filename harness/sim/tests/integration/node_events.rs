@@ -11,8 +11,8 @@ use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
     NodeInfo, Recovered, ServiceReply, StartError, Status, Value,
 };
-use ordalia_record::TargetSettings;
 use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
+use ordalia_store::record::TargetSettings;
 
 /// The number of nodes that serve clients. The others make HTTP calls.
 const CORE: u16 = 2;

@@ -10,8 +10,8 @@ use ordalia_nemesis::{Schedule, Scope};
 use ordalia_node::{
     Body, Effects, Env, Group, Input, Node, NodeConfig, NodeInfo, Recovered, StartError, Status,
 };
-use ordalia_plan::TestPlan;
 use ordalia_sim::{Branch, Corpus, SimRun, SimSettings, Swarm, Variation, Watch, first_difference, simulate};
+use ordalia_store::plan::TestPlan;
 use rand::RngExt;
 
 /// Tests of three seconds for three nodes.

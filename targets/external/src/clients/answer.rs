@@ -6,7 +6,7 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_record::ACCESS_DENIED;
+use ordalia_store::record::ACCESS_DENIED;
 use ordalia_target::canonical;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! What the types of a description cannot check: its placeholders, and keys that need each other.
 
-use ordalia_plan::unknown;
+use ordalia_store::plan::unknown;
 use toml::de::{DeTable, DeValue};
 
 use super::{Description, Probe, Protocol, RequestSpec};

@@ -75,7 +75,7 @@ pub(crate) enum Network {
 pub(crate) struct Defaults {
     pub nodes: Option<NonZeroU16>,
     pub workload: Option<String>,
-    pub concurrency: Option<ordalia_plan::Concurrency>,
+    pub concurrency: Option<ordalia_store::plan::Concurrency>,
     pub rate: Option<f64>,
     pub keys: Option<NonZeroU16>,
     pub faults: Option<String>,

@@ -1,6 +1,6 @@
 //! Reads a target file. Every error has the file and the line.
 
-use ordalia_plan::unknown;
+use ordalia_store::plan::unknown;
 use serde::Deserialize;
 use toml::de::{DeTable, DeValue, Deserializer};
 

@@ -48,7 +48,7 @@ impl TryFrom<String> for Span {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        ordalia_plan::span::parse(&text).map(Self)
+        ordalia_store::plan::span::parse(&text).map(Self)
     }
 }
 

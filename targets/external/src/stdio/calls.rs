@@ -3,7 +3,7 @@
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{ErrorCode, NodeId, Value};
-use ordalia_record::MALFORMED_ANSWER;
+use ordalia_store::record::MALFORMED_ANSWER;
 use tokio::sync::oneshot;
 
 use super::switch::OWN_CLIENT;

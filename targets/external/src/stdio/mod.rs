@@ -23,7 +23,7 @@ use ordalia_cluster::Pipes;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
-use ordalia_record::{Finding, Traffic};
+use ordalia_store::record::{Finding, Traffic};
 use ordalia_target::{Async, Client, NodePlace};
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
 use tokio::net::unix::pipe::{Receiver, Sender};
@@ -94,7 +94,7 @@ impl Hub {
         let ((served, all), required) = (lock(&self.switch).calls.served(), self.settings.availability);
         let reason =
             format!("{served} of {all} requests were served; expected at least {} %", required * 100.0);
-        let finding = Finding::violation(ordalia_record::REQUIRED_AVAILABILITY, "unavailable", reason);
+        let finding = Finding::violation(ordalia_store::record::REQUIRED_AVAILABILITY, "unavailable", reason);
         ((served as f64) < required * all as f64).then_some(finding)
     }
 

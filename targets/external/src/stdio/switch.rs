@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId, Value};
-use ordalia_record::{Happened, Traffic};
+use ordalia_store::record::{Happened, Traffic};
 use ordalia_target::NodePlace;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;

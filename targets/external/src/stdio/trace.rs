@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Instant;
 
 use ordalia_node::{NodeId, Value};
-use ordalia_record::{Happened, TraceEvent};
+use ordalia_store::record::{Happened, TraceEvent};
 
 use crate::clients::plain;
 use crate::excerpt;

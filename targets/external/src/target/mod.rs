@@ -12,7 +12,7 @@ use ordalia_checker::transactions::Level;
 use ordalia_cluster::LaunchSpec;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
-use ordalia_record::{Finding, TargetSettings, Traffic};
+use ordalia_store::record::{Finding, TargetSettings, Traffic};
 use ordalia_target::{
     Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
 };

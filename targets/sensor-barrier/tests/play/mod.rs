@@ -8,9 +8,9 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Event;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, Value};
-use ordalia_record::TargetSettings;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Environment, Latency, SimSettings, Watch, simulate};
+use ordalia_store::record::TargetSettings;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde_json::json;
 

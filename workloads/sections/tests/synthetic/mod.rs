@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use ordalia_history::{Event, EventType, FaultPhase, OpError, Process, fault_event_value};
-use ordalia_record::RunFolder;
+use ordalia_store::record::RunFolder;
 use serde_json::{Value, json};
 
 pub const MS: u64 = 1_000_000;

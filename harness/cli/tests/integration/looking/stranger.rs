@@ -218,8 +218,8 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
     let mut all = Vec::new();
     for folder in [
         "harness/report",
-        "harness/measure",
-        "harness/campaign",
+        "harness/store/src/metrics",
+        "harness/store/src/campaign",
         "harness/ordalia/src/serve",
         "workloads/sections",
     ] {

@@ -7,7 +7,7 @@
 use std::io::Write;
 
 use ordalia_node::NodeInfo;
-use ordalia_plan::{TestPlan, unknown};
+use ordalia_store::plan::{TestPlan, unknown};
 use serde::Serialize;
 
 use super::halves::Halves;

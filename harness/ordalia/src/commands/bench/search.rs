@@ -8,8 +8,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use ordalia_history::verdict::text::{count, many};
-use ordalia_plan::{Mode, TestPlan};
 use ordalia_sim::{Go, sweep};
+use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 use serde_json::json;
 

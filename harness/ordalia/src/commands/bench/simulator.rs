@@ -7,8 +7,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use ordalia_checker::{Budget, Verdict};
-use ordalia_plan::{Mode, TestPlan};
 use ordalia_sim::{Effort, Go, sweep};
+use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 
 use super::{conditions, median};

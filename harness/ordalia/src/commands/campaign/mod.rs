@@ -5,7 +5,7 @@ mod summary;
 
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::Limits;
+use ordalia_store::campaign::Limits;
 
 use crate::Catalog;
 use crate::args::CampaignArgs;

@@ -2,8 +2,8 @@
 
 use std::io::Write;
 
-use ordalia_campaign::{CampaignFolder, CellSummary, Detection, Finding, Summary, Totals};
 use ordalia_history::verdict::text::many;
+use ordalia_store::campaign::{CampaignFolder, CellSummary, Detection, Finding, Summary, Totals};
 
 use crate::commands::table::table;
 use crate::streams::stdout;

@@ -7,7 +7,7 @@ use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Streamed, Value, too_large};
-use ordalia_record::type_processes;
+use ordalia_store::record::type_processes;
 
 use super::flags;
 use crate::exit::Failure;

@@ -6,7 +6,7 @@ use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::Bank;
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Recorded, Value};
-use ordalia_plan::unknown;
+use ordalia_store::plan::unknown;
 
 use crate::Catalog;
 use crate::args::CheckArgs;

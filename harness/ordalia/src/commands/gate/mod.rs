@@ -7,10 +7,10 @@ mod update;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use ordalia_campaign::gate::{Baseline, BaselineError, GateReport, compare, order::order};
-use ordalia_campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_checker::Verdict;
-use ordalia_plan::unknown;
+use ordalia_store::campaign::gate::{Baseline, BaselineError, GateReport, compare, order::order};
+use ordalia_store::campaign::{Job, Limits, Plan, StopEarly, Summary};
+use ordalia_store::plan::unknown;
 
 use crate::Catalog;
 use crate::args::GateArgs;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use ordalia_campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
-use ordalia_campaign::{CellSummary, Job, Plan, Summary};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_plan::Mode;
+use ordalia_store::campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
+use ordalia_store::campaign::{CellSummary, Job, Plan, Summary};
+use ordalia_store::plan::Mode;
 
 use super::machine::machine;
 use crate::Catalog;
@@ -63,7 +63,7 @@ fn former(args: &GateArgs) -> Result<Option<Baseline>, Failure> {
         return Ok(None);
     }
     match Baseline::read(&args.baseline) {
-        Err(ordalia_campaign::gate::BaselineError::Version { .. }) => Ok(None),
+        Err(ordalia_store::campaign::gate::BaselineError::Version { .. }) => Ok(None),
         read => read.map(Some).map_err(super::as_usage),
     }
 }

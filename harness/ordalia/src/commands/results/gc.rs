@@ -8,7 +8,7 @@ use std::path::Path;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_record::RunFolder;
+use ordalia_store::record::RunFolder;
 
 use crate::args::GcArgs;
 use crate::exit::{Failure, Outcome};
@@ -57,7 +57,7 @@ pub fn gc(results: &Path, args: &GcArgs) -> Outcome {
 
 /// The flags of this command, which `removed.jsonl` records as the reason.
 fn why(args: &GcArgs) -> String {
-    let age = args.older_than.map(|age| format!(" --older-than {}", ordalia_plan::span::text(age)));
+    let age = args.older_than.map(|age| format!(" --older-than {}", ordalia_store::plan::span::text(age)));
     let keep = args.keep.map(|keep| format!(" --keep {keep}"));
     format!("gc{}{}", age.unwrap_or_default(), keep.unwrap_or_default())
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::bytes;
-use ordalia_record::FolderLock;
+use ordalia_store::record::FolderLock;
 
 use crate::args::RmArgs;
 use crate::exit::{Failure, Outcome};

@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia_history::verdict::text::{bytes, one_line};
-use ordalia_measure::figures_of;
-use ordalia_record::{RunFolder, read_json};
+use ordalia_store::metrics::figures_of;
+use ordalia_store::record::{RunFolder, read_json};
 use serde_json::{Value, json};
 
 use crate::args::ShowArgs;

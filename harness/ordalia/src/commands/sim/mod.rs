@@ -7,11 +7,11 @@ mod sweeping;
 
 use std::io::Write;
 
-use ordalia_campaign::complaints;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
-use ordalia_record::RunFolder;
 use ordalia_runner::Silent;
+use ordalia_store::campaign::complaints;
+use ordalia_store::record::RunFolder;
 use tokio::sync::watch;
 
 use crate::Catalog;

@@ -8,10 +8,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
-use ordalia_plan::span;
-use ordalia_record::read_json;
 use ordalia_report::Story;
 use ordalia_sim::{ShrinkEnd, Shrunk};
+use ordalia_store::plan::span;
+use ordalia_store::record::read_json;
 
 use super::{record, repeat};
 use crate::Catalog;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_node::{Body, Value};
-use ordalia_record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
+use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
 use ordalia_target::{ClientKind, Expected, Sample};
 
 /// Why a reply is not the expected one.

@@ -10,7 +10,7 @@ use ordalia_history::{
     Event, EventType, FaultPhase, OpError, Operation, Outcome, Process, fault_event_value, pair,
 };
 use ordalia_node::{NodeId, Status};
-use ordalia_record::{
+use ordalia_store::record::{
     FaultRecord, HealInfo, LinkTotals, NodeDeath, Phase, RunFolder, RunInfo, StatusSample, TargetSettings,
     write_json,
 };
@@ -81,7 +81,7 @@ impl Rng {
 /// Writes the run's files into a folder.
 pub fn write(root: &Path) -> RunFolder {
     fs::create_dir_all(root).unwrap();
-    write_json(&ordalia_record::ConfinedPath::new(root.join("run.json")), &info()).unwrap();
+    write_json(&ordalia_store::record::ConfinedPath::new(root.join("run.json")), &info()).unwrap();
     let (events, stale) = history();
     lines(&root.join("history.jsonl"), &events);
     let run = RunFolder::open(root).unwrap();
@@ -138,7 +138,7 @@ fn info() -> RunInfo {
         deaths: vec![NodeDeath {
             time: 19_950 * MS,
             node: "n2".into(),
-            how: ordalia_record::Ending::Status(101),
+            how: ordalia_store::record::Ending::Status(101),
             log_tail: vec![format!("panicked: {HOSTILE}")],
         }],
         ..RunInfo::default()

@@ -13,7 +13,7 @@ use ordalia_history::FaultPhase;
 use ordalia_nemesis::{ClusterView, DiskFault, Injection, Leader, Link, Roles, TimedFault, is_new_leader};
 use ordalia_node::byzantine::Order;
 use ordalia_node::{Node, NodeId, Trigger};
-use ordalia_record::FaultRecord;
+use ordalia_store::record::FaultRecord;
 use serde_json::{Value, json};
 
 use super::{World, WorldEvent};

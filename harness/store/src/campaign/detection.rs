@@ -1,0 +1,33 @@
+//! How long it took until a cell found something: for campaigns with planted bugs.
+
+use ordalia_history::verdict::Verdict;
+use serde::{Deserialize, Serialize};
+
+use crate::campaign::JobResult;
+
+/// The first invalid run of a cell, in the order of the seeds.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Detection {
+    /// The checkers that failed.
+    pub checkers: Vec<String>,
+    /// The number of runs up to this one.
+    pub runs: u64,
+    /// The time that these runs took together, in milliseconds.
+    pub wall_ms: u64,
+}
+
+impl Detection {
+    /// `None` if no run is invalid. The runs are sorted by seed.
+    pub(crate) fn among<'a>(results: impl Iterator<Item = &'a JobResult>) -> Option<Self> {
+        let mut wall_ms: u64 = 0;
+        for (result, runs) in results.zip(1..) {
+            wall_ms = wall_ms.saturating_add(result.wall_ms);
+            if result.verdict == Verdict::Invalid {
+                let failed = result.complaints.iter().filter(|one| one.verdict == Verdict::Invalid);
+                let checkers = failed.map(|complaint| complaint.checker.clone()).collect();
+                return Some(Self { checkers, runs, wall_ms });
+            }
+        }
+        None
+    }
+}

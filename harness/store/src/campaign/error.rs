@@ -1,0 +1,44 @@
+//! Errors of the files of a campaign.
+
+use std::io;
+use std::path::PathBuf;
+
+use thiserror::Error;
+
+/// Why a campaign could not continue.
+#[derive(Debug, Error)]
+pub enum CampaignError {
+    /// A file could not be read or written.
+    #[error("{}: {source}", path.display())]
+    Io {
+        /// The file or folder.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// Another process is running the campaign.
+    #[error("{}: another process is running this campaign; use --fresh to start a new one", path.display())]
+    UnderWay {
+        /// The journal.
+        path: PathBuf,
+    },
+    /// The operating system refused a thread.
+    #[error("cannot start the threads for {threads} parallel tests: {source}")]
+    Threads {
+        /// How many were needed.
+        threads: usize,
+        /// Its error.
+        source: io::Error,
+    },
+    /// A file of the record could not be read or written.
+    #[error(transparent)]
+    Record(#[from] crate::record::RecordError),
+    /// The folder of an abandoned run could not be marked.
+    #[error("{folder}: the abandoned run cannot be marked: {why}")]
+    Mark {
+        /// The run's folder, relative to the folder of results.
+        folder: String,
+        /// The reason.
+        why: String,
+    },
+}

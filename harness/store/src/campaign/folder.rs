@@ -1,0 +1,136 @@
+//! The folder of a campaign: `results/campaigns/NAME/STAMP/`.
+//!
+//! | file | content |
+//! |---|---|
+//! | `campaign.toml` | a copy of the campaign's file |
+//! | `plan.json` | [`PlanRecord`]: the cells, and the program that runs them |
+//! | `journal.jsonl` | the jobs that were begun and that are done |
+//! | `summary.json` | [`Summary`]: the results |
+//! | `index.html` | the results as a web page |
+
+use std::path::{Path, PathBuf};
+
+use crate::record::{ConfinedPath, RecordError, create_folder, folders, link_latest, read_json, write_json};
+
+use crate::campaign::{CampaignError, PlanRecord, Summary};
+
+/// The folder of one campaign.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CampaignFolder {
+    root: PathBuf,
+}
+
+/// A stored campaign of a plan, if there is one.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Stored {
+    /// There is no unfinished campaign.
+    Nothing,
+    /// An unfinished campaign of this plan and this build.
+    Unfinished(CampaignFolder),
+    /// An unfinished campaign of this plan, which another build has begun.
+    OtherBuild(CampaignFolder, String),
+}
+
+impl CampaignFolder {
+    /// Creates the folder of a new campaign, with its file and its plan, and updates the link `latest`.
+    ///
+    /// # Errors
+    /// It cannot be created.
+    pub fn create(
+        results: &Path,
+        stamp: &str,
+        record: &PlanRecord,
+        text: &str,
+    ) -> Result<Self, CampaignError> {
+        let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
+        let name = create_folder(&parent, stamp)?;
+        let folder = Self { root: parent.path().join(&name) };
+        let file = folder.file("campaign.toml");
+        file.write(text).map_err(RecordError::at(&file))?;
+        write_json(&folder.plan(), record)?;
+        link_latest(parent.path(), Path::new(&name))?;
+        Ok(folder)
+    }
+
+    /// The newest unfinished campaign of a plan, if there is one. Folders without a campaign are ignored.
+    ///
+    /// # Errors
+    /// The folder of campaigns cannot be read.
+    pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
+        let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
+        let mut other = Stored::Nothing;
+        for name in folders(&parent)?.into_iter().rev() {
+            let folder = Self { root: parent.path().join(name) };
+            let Ok(stored) = folder.record() else { continue };
+            let finished = folder.read_summary().is_ok_and(|summary| summary.finished);
+            if finished || stored.checksum != record.checksum {
+                continue;
+            }
+            if stored.binary == record.binary {
+                return Ok(Stored::Unfinished(folder));
+            }
+            if other == Stored::Nothing {
+                other = Stored::OtherBuild(folder, stored.binary);
+            }
+        }
+        Ok(other)
+    }
+
+    /// The folder of a stored campaign.
+    pub fn at(root: &Path) -> Self {
+        Self { root: root.to_owned() }
+    }
+
+    /// The path of the folder.
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
+    fn file(&self, name: &str) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join(name)
+    }
+
+    /// `plan.json`
+    pub fn plan(&self) -> ConfinedPath {
+        self.file("plan.json")
+    }
+
+    /// `journal.jsonl`
+    pub fn journal(&self) -> ConfinedPath {
+        self.file("journal.jsonl")
+    }
+
+    /// `summary.json`
+    pub fn summary(&self) -> ConfinedPath {
+        self.file("summary.json")
+    }
+
+    /// `index.html`
+    pub fn page(&self) -> ConfinedPath {
+        self.file("index.html")
+    }
+
+    /// The recorded plan.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub fn record(&self) -> Result<PlanRecord, CampaignError> {
+        Ok(read_json(&self.plan(), "the plan of a campaign")?)
+    }
+
+    /// The summary of the results.
+    ///
+    /// # Errors
+    /// It cannot be read.
+    pub fn read_summary(&self) -> Result<Summary, CampaignError> {
+        Ok(read_json(&self.summary(), "the summary of a campaign")?)
+    }
+
+    /// Writes the summary of the results.
+    ///
+    /// # Errors
+    /// It cannot be written.
+    pub fn write_summary(&self, summary: &Summary) -> Result<(), CampaignError> {
+        Ok(write_json(&self.summary(), summary)?)
+    }
+}

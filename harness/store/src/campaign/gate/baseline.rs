@@ -1,0 +1,206 @@
+//! The baseline file.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use crate::record::{ConfinedPath, RecordError, read_json, write_json};
+use ordalia_history::verdict::Verdict;
+use serde::{Deserialize, Serialize};
+use thiserror::Error;
+
+use crate::campaign::gate::cell_runs::CellRuns;
+use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::noise::BySeed;
+
+/// The version of the file format. Other versions are not read.
+pub const VERSION: u32 = 1;
+
+/// The expected results of a campaign.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Baseline {
+    /// [`VERSION`].
+    pub version: u32,
+    /// The campaign's file, relative to the baseline's folder.
+    pub campaign: String,
+    /// The checksum of the campaign's matrix.
+    pub plan: String,
+    /// The version of Ordalia that wrote it, for information.
+    pub ordalia: String,
+    /// The machine on which it was measured. Figures of real runs are compared only on the same machine, because the
+    /// speed of machines differs by more than the noise.
+    pub machine: String,
+    /// The number of repetitions of real runs.
+    pub repetitions: usize,
+    /// The expected results of each cell, by its name.
+    pub cells: BTreeMap<String, CellBaseline>,
+}
+
+/// The expected results of one cell.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct CellBaseline {
+    /// The known findings.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub known: Vec<KnownFinding>,
+    /// The number of runs.
+    pub ran: u64,
+    /// The number of runs that were not valid. Cells with many of them run first if time is limited.
+    pub failed: u64,
+    /// The figures by seed, with the repetitions in their order.
+    pub figures: BTreeMap<Figure, BySeed>,
+}
+
+/// A known finding.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct KnownFinding {
+    /// The checker that finds it.
+    pub checker: String,
+    /// The verdict: `false` for a violation, `"unknown"` if it could not be decided.
+    pub verdict: Verdict,
+    /// Why the finding is accepted.
+    pub reason: String,
+    /// The seeds with which it was found in every repetition. At least one of them must find it again.
+    pub seeds: Vec<u64>,
+}
+
+/// Why a baseline cannot be used.
+#[derive(Debug, Error)]
+pub enum BaselineError {
+    /// It cannot be read or written.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// It has another version.
+    #[error(
+        "{}: expected a baseline of version {VERSION}, found {found}; write it again with ordalia gate --update",
+        path.display()
+    )]
+    Version {
+        /// The file.
+        path: PathBuf,
+        /// Its version.
+        found: u32,
+    },
+    /// It belongs to another matrix.
+    #[error(
+        "{}: the baseline belongs to another matrix of the campaign {campaign}: expected checksum {plan}, found {found}; \
+         write it again with ordalia gate --update",
+        path.display()
+    )]
+    Plan {
+        /// The file.
+        path: PathBuf,
+        /// The campaign.
+        campaign: String,
+        /// The checksum in the baseline.
+        found: String,
+        /// The checksum of the campaign.
+        plan: String,
+    },
+    /// A known finding has no reason.
+    #[error("{}: expected a reason why the finding of {checker} in {cell:?} is accepted, found none", path.display())]
+    Reason {
+        /// The file.
+        path: PathBuf,
+        /// The cell.
+        cell: String,
+        /// The checker.
+        checker: String,
+    },
+}
+
+/// Read first, because other versions have other fields.
+#[derive(Deserialize)]
+struct Versioned {
+    version: u32,
+}
+
+impl Baseline {
+    /// Reads a baseline.
+    ///
+    /// # Errors
+    /// It cannot be read, is of another version, or lists a finding without a reason.
+    pub fn read(path: &Path) -> Result<Self, BaselineError> {
+        let Versioned { version: found } =
+            read_json(&ConfinedPath::new(path), "a baseline, with its version")?;
+        if found != VERSION {
+            return Err(BaselineError::Version { path: path.to_owned(), found });
+        }
+        let baseline: Self = read_json(&ConfinedPath::new(path), "a baseline")?;
+        for (cell, known) in baseline.known() {
+            if known.reason.trim().is_empty() {
+                let (cell, checker) = (cell.to_owned(), known.checker.clone());
+                return Err(BaselineError::Reason { path: path.to_owned(), cell, checker });
+            }
+        }
+        Ok(baseline)
+    }
+
+    /// Checks that the baseline belongs to this matrix. `path` is named in the error.
+    ///
+    /// # Errors
+    /// It belongs to another matrix.
+    pub fn check_plan(&self, path: &Path, plan: &str) -> Result<(), BaselineError> {
+        if self.plan == plan {
+            return Ok(());
+        }
+        let (campaign, found, plan) = (self.campaign.clone(), self.plan.clone(), plan.to_owned());
+        Err(BaselineError::Plan { path: path.to_owned(), campaign, found, plan })
+    }
+
+    /// Writes the baseline atomically.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write(&self, path: &Path) -> Result<(), BaselineError> {
+        Ok(write_json(&ConfinedPath::new(path), self)?)
+    }
+
+    /// All known findings with their cells.
+    pub fn known(&self) -> impl Iterator<Item = (&str, &KnownFinding)> {
+        self.cells.iter().flat_map(|(name, cell)| cell.known.iter().map(move |known| (name.as_str(), known)))
+    }
+}
+
+impl CellBaseline {
+    /// The expected results from several repetitions of a cell. `reason` gives the reason for the findings of a
+    /// checker. Findings without a reason are left out, and count as new.
+    pub fn of(repetitions: &[&CellRuns<'_>], reason: impl Fn(&str) -> Option<String>) -> Self {
+        let mut cell = Self { known: known(repetitions, reason), ..Self::default() };
+        for ran in repetitions {
+            cell.ran += ran.runs.len() as u64;
+            cell.failed += ran.failed();
+            for figure in Figure::ALL {
+                for (seed, values) in ran.figure(figure) {
+                    cell.figures.entry(figure).or_default().entry(seed).or_default().extend(values);
+                }
+            }
+        }
+        cell
+    }
+}
+
+/// The findings of all repetitions, with the seeds that had them every time.
+fn known(repetitions: &[&CellRuns<'_>], reason: impl Fn(&str) -> Option<String>) -> Vec<KnownFinding> {
+    let findings = repetitions.iter().flat_map(|ran| &ran.cell.findings);
+    let mut worst: BTreeMap<&str, Verdict> = BTreeMap::new();
+    for finding in findings {
+        let verdict = worst.entry(&finding.checker).or_default();
+        *verdict = finding.verdict.max(*verdict);
+    }
+    let known = worst.into_iter().filter_map(|(checker, verdict)| {
+        let seeds = every_time(repetitions, checker);
+        Some(KnownFinding { checker: checker.to_owned(), verdict, reason: reason(checker)?, seeds })
+    });
+    known.collect()
+}
+
+/// The seeds with which a checker had a finding in every repetition.
+fn every_time(repetitions: &[&CellRuns<'_>], checker: &str) -> Vec<u64> {
+    let seeds =
+        |ran: &CellRuns<'_>| ran.finding(checker).map(|finding| finding.seeds.clone()).unwrap_or_default();
+    let Some((first, others)) = repetitions.split_first() else { return Vec::new() };
+    let others: Vec<Vec<u64>> = others.iter().map(|ran| seeds(ran)).collect();
+    seeds(first).into_iter().filter(|seed| others.iter().all(|other| other.contains(seed))).collect()
+}
+
+#[cfg(test)]
+mod tests;

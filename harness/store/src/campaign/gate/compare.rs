@@ -1,0 +1,245 @@
+//! Compares a campaign with its baseline.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::campaign::{Finding, Summary};
+use ordalia_history::verdict::Verdict;
+
+use crate::campaign::gate::baseline::{Baseline, CellBaseline, KnownFinding};
+use crate::campaign::gate::cell_runs::CellRuns;
+use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::noise::{self, Change, Worsening};
+
+/// A reason not to merge a change.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Concern {
+    /// A new finding, or a known one with a worse verdict.
+    NewFinding {
+        /// The cell.
+        cell: String,
+        /// The name of the target in that cell.
+        target: String,
+        /// The finding.
+        finding: Finding,
+        /// The number of runs of the cell.
+        runs: usize,
+    },
+    /// A figure is worse by more than the noise.
+    Worse {
+        /// The cell.
+        cell: String,
+        /// The figure.
+        figure: Figure,
+        /// The values before and now.
+        worsening: Worsening,
+    },
+    /// A known finding was not found again, although a seed was run that had always found it.
+    MissingFinding {
+        /// The cell.
+        cell: String,
+        /// The checker that found it.
+        checker: String,
+        /// Why it was accepted.
+        reason: String,
+        /// The number of runs of the cell.
+        runs: usize,
+    },
+    /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
+    NotRun {
+        /// The cell.
+        cell: String,
+    },
+}
+
+impl Concern {
+    /// Its effect on the verdict. If a finding is missing or a cell was not run, it is unknown whether the checks
+    /// would have found anything.
+    pub fn verdict(&self) -> Verdict {
+        match self {
+            Self::NewFinding { finding, .. } => finding.verdict,
+            Self::Worse { .. } => Verdict::Invalid,
+            Self::MissingFinding { .. } | Self::NotRun { .. } => Verdict::Unknown,
+        }
+    }
+
+    /// The cell.
+    pub fn cell(&self) -> &str {
+        match self {
+            Self::NewFinding { cell, .. }
+            | Self::Worse { cell, .. }
+            | Self::MissingFinding { cell, .. }
+            | Self::NotRun { cell } => cell,
+        }
+    }
+}
+
+/// A known finding that was found again.
+#[derive(Clone, Debug, PartialEq)]
+pub struct KnownFound {
+    /// The cell.
+    pub cell: String,
+    /// The checker.
+    pub checker: String,
+    /// Why it is accepted.
+    pub reason: String,
+}
+
+/// The result of a comparison with a baseline.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct GateReport {
+    /// The concerns, the worst first.
+    pub concerns: Vec<Concern>,
+    /// The known findings that were found again.
+    pub known: Vec<KnownFound>,
+    /// Notes about what was not compared, and why.
+    pub notes: Vec<String>,
+    /// The cells with completed runs, in order.
+    pub cells: Vec<String>,
+    /// The number of compared figures.
+    pub compared: usize,
+    /// The number of completed runs.
+    pub done: u64,
+    /// The number of runs in the campaign.
+    pub planned: u64,
+    /// The time of the runs of each cell, in milliseconds.
+    pub wall_ms: BTreeMap<String, u64>,
+    /// The folder of results, or its address, for links to reports.
+    pub results: String,
+}
+
+impl GateReport {
+    /// The link to the report of a finding, if its run is stored.
+    pub(crate) fn link(&self, concern: &Concern) -> Option<String> {
+        let Concern::NewFinding { finding, .. } = concern else { return None };
+        Some(format!(
+            "{}/{}/report/index.html",
+            self.results.trim_end_matches('/'),
+            finding.first.folder.as_ref()?
+        ))
+    }
+
+    /// The time of the runs of one cell, or of all, in seconds.
+    pub(crate) fn seconds(&self, cell: Option<&str>) -> f64 {
+        self.wall_ms
+            .iter()
+            .filter(|(name, _)| cell.is_none_or(|cell| cell == *name))
+            .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
+    }
+
+    /// Whether a figure of the cell is worse.
+    pub fn is_worse(&self, name: &str) -> bool {
+        self.concerns.iter().any(|concern| matches!(concern, Concern::Worse { cell, .. } if cell == name))
+    }
+
+    /// The verdict of the worst concern.
+    pub fn verdict(&self) -> Verdict {
+        self.concerns.iter().map(Concern::verdict).max().unwrap_or_default()
+    }
+}
+
+/// Compares the results of a campaign with a baseline. `again` are further rounds of some of its real runs, so that the
+/// median counts. `machine` is where it ran. `None` means the machine of the baseline.
+pub fn compare(
+    summary: &Summary,
+    again: &[Summary],
+    baseline: &Baseline,
+    machine: Option<&str>,
+) -> GateReport {
+    let mut report =
+        GateReport { done: summary.totals.done, planned: summary.totals.jobs, ..GateReport::default() };
+    let same_machine = machine.is_none_or(|machine| machine == baseline.machine);
+    let mut cells = CellRuns::of(summary);
+    for round in again {
+        cells.iter_mut().zip(CellRuns::of(round)).for_each(|(cell, round)| cell.add(round));
+    }
+    for ran in cells {
+        // A cell without a baseline has no known findings and no figures to compare.
+        let nothing = CellBaseline::default();
+        let known = baseline.cells.get(ran.name()).unwrap_or(&nothing);
+        report.cell(&ran, known, same_machine);
+    }
+    if !same_machine {
+        report.notes.push(format!(
+            "figures of real runs were not compared: the baseline was measured on another machine, {}",
+            baseline.machine
+        ));
+    }
+    report.concerns.sort_by_key(|concern| std::cmp::Reverse(concern.verdict()));
+    report
+}
+
+impl GateReport {
+    fn cell(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, same_machine: bool) {
+        let cell = ran.name().to_owned();
+        if ran.runs.is_empty() {
+            return self.concerns.push(Concern::NotRun { cell });
+        }
+        self.cells.push(cell.clone());
+        self.wall_ms.insert(
+            cell.clone(),
+            ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add),
+        );
+        let listed: BTreeMap<&str, &KnownFinding> =
+            known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
+        // A run that ends at a violation leaves other checkers undecided, and has bad figures. These are no further findings.
+        let mut violated = BTreeSet::<&u64>::new();
+        for &finding in &ran.findings {
+            match listed.get(finding.checker.as_str()) {
+                Some(known) if finding.verdict <= known.verdict => {
+                    let (checker, reason) = (known.checker.clone(), known.reason.clone());
+                    self.known.push(KnownFound { cell: cell.clone(), checker, reason });
+                }
+                _ if finding.verdict == Verdict::Unknown
+                    && finding.seeds.iter().all(|seed| violated.contains(seed)) => {}
+                _ => {
+                    if finding.verdict == Verdict::Invalid {
+                        violated.extend(&finding.seeds);
+                    }
+                    let (finding, runs) = (finding.clone(), ran.runs.len());
+                    self.concerns.push(Concern::NewFinding {
+                        cell: cell.clone(),
+                        target: ran.cell.cell.plan.target.clone(),
+                        finding,
+                        runs,
+                    });
+                }
+            }
+        }
+        listed.values().filter(|known| is_missing(ran, known)).for_each(|known| {
+            let (checker, reason) = (known.checker.clone(), known.reason.clone());
+            let cell = cell.clone();
+            self.concerns.push(Concern::MissingFinding { cell, checker, reason, runs: ran.runs.len() });
+        });
+        if violated.is_empty() && (ran.is_simulated() || same_machine) {
+            Figure::ALL.into_iter().for_each(|figure| self.figure(ran, known, figure));
+        }
+    }
+
+    fn figure(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, figure: Figure) {
+        let Some(before) = known.figures.get(&figure) else { return };
+        let now = ran.figure(figure);
+        let compare = if ran.is_simulated() { noise::simulated } else { noise::real };
+        let cell = ran.name().to_owned();
+        match compare(figure, before, &now) {
+            Change::Noise => self.compared += 1,
+            Change::Worse(worsening) => {
+                self.compared += 1;
+                self.concerns.push(Concern::Worse { cell, figure, worsening });
+            }
+            Change::Unknown(why) => {
+                self.notes.push(format!("{} of {cell} was not compared: {why}", figure.name()))
+            }
+        }
+    }
+}
+
+/// Whether a known violation should have been found, but was not. An unknown verdict that can be decided now is no
+/// loss.
+fn is_missing(ran: &CellRuns<'_>, known: &KnownFinding) -> bool {
+    known.verdict == Verdict::Invalid
+        && ran.finding(&known.checker).is_none()
+        && known.seeds.iter().any(|seed| ran.runs.contains_key(seed))
+}
+
+#[cfg(test)]
+mod tests;

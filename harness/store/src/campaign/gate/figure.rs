@@ -1,0 +1,72 @@
+//! The figures of a run that are compared with a baseline.
+
+use crate::metrics::Figures;
+use crate::metrics::comparison::Unit;
+use crate::metrics::statistics::median;
+use serde::{Deserialize, Serialize};
+
+/// A figure that is compared with a baseline.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Figure {
+    /// The fraction of the operations that got a reply, 0 to 1.
+    Availability,
+    /// The median recovery time after the faults and heals of a run, in milliseconds.
+    RecoveryMs,
+    /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
+    P99Ms,
+}
+
+impl Figure {
+    /// All figures.
+    pub const ALL: [Self; 3] = [Self::Availability, Self::RecoveryMs, Self::P99Ms];
+
+    /// The name in reports.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Availability => "availability",
+            Self::RecoveryMs => "recovery",
+            Self::P99Ms => "p99 latency",
+        }
+    }
+
+    /// The value in a run. `None` if the run does not have it.
+    pub fn of(self, figures: &Figures) -> Option<f64> {
+        match self {
+            Self::Availability => {
+                (figures.ok + figures.fail + figures.info > 0).then_some(figures.availability)
+            }
+            Self::RecoveryMs => {
+                let recoveries = figures.after.iter().filter_map(|after| after.recovery_ms);
+                median(&recoveries.collect::<Vec<_>>())
+            }
+            Self::P99Ms => Some(figures.latency?.invocation.p99_us / 1000.0),
+        }
+    }
+
+    /// By how much `now` is worse than `before`, in the figure's unit. Negative if it is better.
+    pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
+        match self {
+            Self::Availability => before - now,
+            Self::RecoveryMs | Self::P99Ms => now - before,
+        }
+    }
+
+    /// The minimum change that is reported, given the value before. Smaller changes are ignored, even if they are
+    /// significant.
+    pub(crate) fn min_change(self, before: f64) -> f64 {
+        match self {
+            Self::Availability => 0.02,
+            Self::RecoveryMs => (before * 0.25).max(200.0),
+            Self::P99Ms => (before * 0.25).max(5.0),
+        }
+    }
+
+    /// Formats a value with its unit.
+    pub fn text(self, value: f64) -> String {
+        match self {
+            Self::Availability => Unit::Fraction.text(value),
+            Self::RecoveryMs | Self::P99Ms => Unit::Milliseconds.text(value),
+        }
+    }
+}

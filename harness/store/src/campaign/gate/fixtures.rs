@@ -1,0 +1,97 @@
+//! Plans, summaries and baselines for tests.
+
+use std::collections::BTreeMap;
+
+use crate::campaign::{
+    Cell, Complaint, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary, Worked,
+};
+use crate::metrics::Figures;
+use crate::plan::{Mode, TestPlan};
+use ordalia_history::verdict::Verdict;
+
+use crate::campaign::gate::baseline::{Baseline, VERSION};
+use crate::campaign::gate::compare::Concern;
+
+pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
+    let plan = TestPlan {
+        mode,
+        target: "raft-kv".to_owned(),
+        workload: Some("register".to_owned()),
+        time_limit: Some(std::time::Duration::from_secs(10)),
+        seeds: seeds.iter().copied().collect(),
+        ..TestPlan::default()
+    };
+    Cell { name: name.to_owned(), plan }
+}
+
+pub fn plan(cells: Vec<Cell>) -> Plan {
+    Plan {
+        demand_points: false,
+        name: "ci".to_owned(),
+        jobs: None,
+        real_jobs: 1,
+        budget: None,
+        stop_early: StopEarly::Never,
+        cells,
+    }
+}
+
+pub fn baseline() -> Baseline {
+    Baseline {
+        version: VERSION,
+        campaign: "ci.toml".to_owned(),
+        plan: "01234567".to_owned(),
+        ordalia: "0.1.0".to_owned(),
+        machine: "2 processors".to_owned(),
+        repetitions: 3,
+        cells: BTreeMap::new(),
+    }
+}
+
+/// A run with this availability and complaint.
+pub fn run(cell: &str, seed: u64, availability: f64, complaint: Option<(&str, Verdict)>) -> Run {
+    let complaints: Vec<Complaint> = complaint
+        .map(|(checker, verdict)| Complaint {
+            checker: checker.to_owned(),
+            verdict,
+            why: "key k1 is stale".to_owned(),
+        })
+        .into_iter()
+        .collect();
+    let result = JobResult {
+        not_reached: None,
+        verdict: complaints.first().map_or(Verdict::Valid, |complaint| complaint.verdict),
+        complaints,
+        folder: None,
+        repeat: format!("ordalia sim raft-kv --seed {seed}"),
+        wall_ms: 10,
+        figures: Some(Figures { ok: 100, availability, ..Figures::default() }),
+    };
+    Run { cell: cell.to_owned(), seed, result }
+}
+
+/// The summary of a campaign with these cells and runs.
+pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
+    let plan = plan(cells);
+    let record = PlanRecord {
+        name: "ci".to_owned(),
+        checksum: "01234567".to_owned(),
+        version: "0.1.0".to_owned(),
+        binary: "0".to_owned(),
+        started: String::new(),
+        cells: plan.cells.clone(),
+    };
+    let job = |run: &Run| plan.cells.iter().position(|cell| cell.name == run.cell);
+    let done =
+        runs.into_iter().filter_map(|run| Some((Job { cell: job(&run)?, seed: run.seed }, run.result)));
+    Summary::of(&plan, &record, &Worked { done: done.collect(), ended: Ended::All })
+}
+
+/// A new violation with seed 7, in one of 3 runs.
+pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
+    let repeat = "ordalia sim raft-kv --seed 7".to_owned();
+    let first = First { seed: 7, why: why.to_owned(), repeat, folder: None };
+    let (checker, verdict) = (checker.to_owned(), Verdict::Invalid);
+    let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
+    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, runs: 3 }
+}

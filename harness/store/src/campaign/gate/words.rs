@@ -1,0 +1,75 @@
+//! The text of concerns.
+
+use ordalia_history::verdict::text::{many, shorten};
+
+use crate::campaign::gate::compare::Concern;
+use crate::campaign::gate::figure::Figure;
+
+/// The text of a concern.
+pub(crate) struct Words {
+    /// What is wrong, in a few words.
+    pub title: String,
+    /// The details, in a sentence.
+    pub why: String,
+    /// The command that repeats it, if there is one.
+    pub repeat: Option<String>,
+}
+
+impl Words {
+    pub(crate) fn of(concern: &Concern) -> Self {
+        match concern {
+            Concern::NewFinding { finding, runs, .. } => {
+                let what = match finding.verdict {
+                    ordalia_history::verdict::Verdict::Invalid => "found a violation",
+                    _ => "could not decide",
+                };
+                let first = &finding.first;
+                let why = format!(
+                    "{} (seed {}, {} of {})",
+                    first.why,
+                    first.seed,
+                    finding.count,
+                    many(*runs, "run")
+                );
+                Self { title: format!("{} {what}", finding.checker), why, repeat: Some(first.repeat.clone()) }
+            }
+            Concern::Worse { figure, worsening, .. } => {
+                let text = |value| figure.text(value);
+                let why = format!(
+                    "{} before, {} now: worse by {}; the limit is {}",
+                    text(worsening.before),
+                    text(worsening.now),
+                    difference(*figure, (worsening.before - worsening.now).abs()),
+                    difference(*figure, worsening.allowed)
+                );
+                Self { title: format!("{} got worse", figure.name()), why, repeat: None }
+            }
+            Concern::MissingFinding { checker, reason, runs, .. } => {
+                let why = format!(
+                    "{checker} has a known finding here ({reason}), but did not find it in {}. If the defect was \
+                     fixed, run with --update. Otherwise the check does not work any more",
+                    many(*runs, "run")
+                );
+                Self { title: "a known finding is missing".to_owned(), why, repeat: None }
+            }
+            Concern::NotRun { .. } => Self {
+                title: "not run".to_owned(),
+                why: "no run was completed within the time limit".to_owned(),
+                repeat: None,
+            },
+        }
+    }
+}
+
+/// Formats a difference of a figure with its unit.
+fn difference(figure: Figure, value: f64) -> String {
+    match figure {
+        Figure::Availability => format!("{:.2} percentage points", value * 100.0),
+        Figure::RecoveryMs | Figure::P99Ms => figure.text(value),
+    }
+}
+
+/// The text on one line, with at most `most` characters.
+pub(crate) fn short(text: &str, most: usize) -> String {
+    shorten(&text.split_whitespace().collect::<Vec<_>>().join(" "), most)
+}

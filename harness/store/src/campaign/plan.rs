@@ -1,0 +1,98 @@
+//! The plan of a campaign: all cells, and how they are run.
+
+use std::time::Duration;
+
+use crate::plan::Mode;
+use serde::{Deserialize, Serialize};
+
+use crate::campaign::{Cell, Job};
+
+/// The estimated time of a real test beyond its load: start, heal, final phase.
+const REAL_EXTRA: Duration = Duration::from_secs(10);
+
+/// Whether a campaign ends early after a failure.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum StopEarly {
+    /// Never.
+    #[default]
+    Never,
+    /// Each cell ends at its first invalid run, and the others go on.
+    Cell,
+    /// At the first run that is not valid.
+    Unknown,
+    /// At the first run that is invalid.
+    Invalid,
+}
+
+/// A parsed and validated matrix.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Plan {
+    /// The campaign's name: letters a to z, digits and hyphens.
+    pub name: String,
+    /// The number of simulated tests that run in parallel. Absent for the number of processors.
+    pub jobs: Option<usize>,
+    /// The number of real tests that run in parallel.
+    pub real_jobs: usize,
+    /// No test begins after this time.
+    pub budget: Option<Duration>,
+    /// Whether the campaign ends early after a failure.
+    pub stop_early: StopEarly,
+    /// Whether it is valid only if its runs together reach every place that the nodes say must be reached.
+    pub demand_points: bool,
+    /// The cells, in the order of the file's lists, at least one.
+    pub cells: Vec<Cell>,
+}
+
+impl Plan {
+    /// A checksum over the cells, as eight hexadecimal digits. It is equal for all files that define the same tests.
+    pub fn checksum(&self) -> String {
+        // Cells can always be written as JSON.
+        let cells = serde_json::to_vec(&self.cells).unwrap_or_default();
+        format!("{:08x}", crc32fast::hash(&cells))
+    }
+
+    /// All jobs in the order in which they begin: first the simulated ones, because they are fast. In each mode, the
+    /// first seed of every cell comes first, then the second, so that early results cover all cells.
+    pub fn jobs_in_order(&self) -> Vec<Job> {
+        let mut jobs = Vec::new();
+        for mode in [Mode::Sim, Mode::Real] {
+            let cells = || self.cells.iter().enumerate().filter(move |(_, cell)| cell.plan.mode == mode);
+            let most = cells().map(|(_, cell)| cell.plan.seeds.len()).max().unwrap_or(0);
+            for turn in 0..most {
+                let seeds = cells().filter_map(|(at, cell)| Some((at, cell.plan.seeds.get(turn)?)));
+                jobs.extend(seeds.map(|(cell, seed)| Job { cell, seed }));
+            }
+        }
+        jobs
+    }
+
+    /// The part of a budget that is left for real tests: enough for one of each cell, and at most half.
+    pub fn reserve(&self, budget: Duration) -> Duration {
+        let real = self.cells.iter().filter(|cell| cell.plan.mode == Mode::Real);
+        let once: Duration = real.map(|cell| cell.plan.time_limit() + REAL_EXTRA).sum();
+        once.min(budget / 2)
+    }
+
+    /// The cell of a job, if it belongs to this plan.
+    pub fn cell(&self, job: Job) -> Option<&Cell> {
+        self.cells.get(job.cell)
+    }
+}
+
+/// The content of `plan.json`: the plan, and the program that runs it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PlanRecord {
+    /// The campaign's name.
+    pub name: String,
+    /// [`Plan::checksum`].
+    pub checksum: String,
+    /// The version of Ordalia.
+    pub version: String,
+    /// The checksum of the executable.
+    pub binary: String,
+    /// When the campaign began, RFC 3339 in UTC.
+    pub started: String,
+    /// The cells.
+    pub cells: Vec<Cell>,
+}

@@ -1,0 +1,75 @@
+//! The result of a job.
+
+use crate::metrics::Figures;
+use ordalia_history::verdict::{TestVerdict, Verdict};
+use serde::{Deserialize, Serialize};
+
+/// The complaint of one checker about a run.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Complaint {
+    /// The name of the checker. `harness` if the test could not be completed.
+    pub checker: String,
+    /// Unknown or invalid.
+    pub verdict: Verdict,
+    /// Its first reason. Empty if it gave none.
+    pub why: String,
+}
+
+/// The result of a job.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct JobResult {
+    /// The verdict.
+    pub verdict: Verdict,
+    /// The complaints, the worst first. Empty if the run is valid.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub complaints: Vec<Complaint>,
+    /// The run's folder, relative to the folder of results. Absent if the run was not stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub folder: Option<String>,
+    /// The command that repeats it.
+    pub repeat: String,
+    /// Its duration in milliseconds of real time.
+    pub wall_ms: u64,
+    /// Its figures. Absent if the test could not be completed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub figures: Option<Figures>,
+    /// The places in the code of the nodes that it did not reach. Only if the campaign demands them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_reached: Option<Vec<String>>,
+}
+
+impl JobResult {
+    /// The result of a test that the harness could not complete. Its verdict is unknown.
+    pub fn failed(why: String, folder: Option<String>, repeat: String, wall_ms: u64) -> Self {
+        let complaint = Complaint { checker: "harness".to_owned(), verdict: Verdict::Unknown, why };
+        Self {
+            verdict: Verdict::Unknown,
+            complaints: vec![complaint],
+            folder,
+            repeat,
+            wall_ms,
+            figures: None,
+            not_reached: None,
+        }
+    }
+}
+
+/// The complaints of the checkers about a run, the worst first, then by name.
+pub fn complaints(verdict: &TestVerdict) -> Vec<Complaint> {
+    let not_valid = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
+    let mut complaints: Vec<Complaint> = not_valid
+        .map(|(checker, judgement)| Complaint {
+            checker: checker.clone(),
+            verdict: judgement.valid,
+            why: judgement.main_finding().map(ToString::to_string).unwrap_or_default(),
+        })
+        .collect();
+    complaints.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
+    complaints
+}
+
+/// The figures, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.
+pub fn storable(figures: Figures) -> Option<Figures> {
+    let text = serde_json::to_string(&figures).ok()?;
+    serde_json::from_str::<Figures>(&text).is_ok().then_some(figures)
+}

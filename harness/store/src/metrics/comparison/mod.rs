@@ -1,0 +1,227 @@
+//! Compares the figures of several sides: runs of different systems with the same seeds and the same faults.
+//!
+//! [`compare`] takes new or stored runs, and refuses those that cannot be compared. The result is written to
+//! `compare.json`. All other sides are compared with the first one.
+
+mod alike;
+mod table;
+
+use crate::record::{RunInfo, TargetSettings};
+use ordalia_history::verdict::{TestVerdict, Verdict};
+use ordalia_nemesis::Schedule;
+use serde::{Deserialize, Serialize};
+
+use crate::metrics::Figures;
+use crate::metrics::statistics::{Difference, median};
+
+pub use alike::Unlike;
+pub use ordalia_history::verdict::{Better, Unit};
+pub use table::{FIGURES, FigureInfo};
+
+/// The version of `compare.json`.
+pub const COMPARISON_VERSION: u32 = 1;
+
+/// One run of one side.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// The side, by its position.
+    pub side: usize,
+    /// Its settings.
+    pub info: RunInfo,
+    /// Its faults.
+    pub schedule: Schedule,
+    /// The verdict.
+    pub verdict: TestVerdict,
+    /// Its figures.
+    pub figures: Figures,
+    /// Its folder, as the page and `compare.json` name it.
+    pub folder: String,
+}
+
+/// The comparison of several sides: `compare.json`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Comparison {
+    /// The version of the format, 1.
+    pub version: u32,
+    /// The time of the comparison, RFC 3339 in UTC.
+    pub made: String,
+    /// The command that repeats it.
+    pub command: String,
+    /// The worst verdict of all sides.
+    pub verdict: Verdict,
+    /// The common settings of all runs.
+    pub conditions: Conditions,
+    /// The sides. All others are compared with the first.
+    pub sides: Vec<Side>,
+    /// All runs, by seed and then by side.
+    pub runs: Vec<ComparedRun>,
+    /// The figures of a run as a whole, one row each.
+    pub rows: Vec<Row>,
+    /// The figures after faults, one row for each kind of fault, mark and figure.
+    pub after_faults: Vec<Row>,
+    /// Notes for the reader, such as excluded faults and skipped sides.
+    pub notes: Vec<String>,
+}
+
+/// The common settings of all runs of a comparison.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Conditions {
+    /// The workload.
+    pub workload: String,
+    /// The number of nodes.
+    pub nodes: u16,
+    /// The number of clients.
+    pub concurrency: usize,
+    /// Operations per second. `None` for no rate limit.
+    pub rate: Option<f64>,
+    /// The length of the load, in milliseconds.
+    pub time_limit_ms: u64,
+    /// How long a client waits for a reply, in milliseconds.
+    pub client_timeout_ms: u64,
+    /// Whether the runs were simulated.
+    pub simulated: bool,
+    /// The seeds. For each seed, all sides have the same fault schedule and the same operations.
+    pub seeds: Vec<u64>,
+}
+
+/// One side.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Side {
+    /// The target as text: `kv --reads lease`.
+    pub name: String,
+    /// The target with its options.
+    pub target: TargetSettings,
+    /// The worst verdict of its runs.
+    pub verdict: Verdict,
+    /// The number of valid runs.
+    pub valid: u64,
+    /// The number of runs with an unknown verdict.
+    pub unknown: u64,
+    /// The number of invalid runs.
+    pub invalid: u64,
+    /// Why it is not valid: the checker and the reason of its worst run. Empty if it is valid.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub why: String,
+}
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ComparedRun {
+    /// The side, by its position.
+    pub side: usize,
+    /// The seed.
+    pub seed: u64,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// Why it is not valid: the worst checker and its first reason. Empty if it is valid.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub why: String,
+    /// Its folder, if possible relative to that of `compare.json`.
+    pub folder: String,
+    /// The command that repeats it.
+    pub repeat: String,
+    /// Its figures.
+    pub figures: Figures,
+}
+
+/// One figure of all sides.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Row {
+    /// Its name: `ok_per_s`, `unavailable_ms/kill/start`, …
+    pub figure: String,
+    /// The title.
+    pub title: String,
+    /// Its unit.
+    pub unit: Unit,
+    /// Whether higher or lower values are better.
+    pub better: Better,
+    /// The summary of each side's runs, in the order of the sides.
+    pub sides: Vec<Middle>,
+    /// The difference between each further side and the first, in their order.
+    pub differences: Vec<Difference>,
+}
+
+/// A summary of the runs of one side.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Middle {
+    /// The number of runs that have the figure.
+    pub runs: usize,
+    /// The median. `None` if no run has the figure.
+    pub median: Option<f64>,
+    /// The minimum.
+    pub least: Option<f64>,
+    /// The maximum.
+    pub greatest: Option<f64>,
+}
+
+impl Middle {
+    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
+        let values: Vec<f64> = values.collect();
+        Self {
+            runs: values.len(),
+            median: median(&values),
+            least: values.iter().copied().reduce(f64::min),
+            greatest: values.iter().copied().reduce(f64::max),
+        }
+    }
+}
+
+/// Compares runs. `names` are the names of the sides, in their order. The caller sets `made` and `command`.
+///
+/// # Errors
+/// The runs cannot be compared. The error names two of them and the reason.
+pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, Unlike> {
+    entries.sort_by_key(|entry| (entry.info.seed, entry.side));
+    let conditions = alike::conditions(names, &entries)?;
+    let sides: Vec<Side> = names.iter().enumerate().map(|(at, name)| side(at, name, &entries)).collect();
+    let (rows, after_faults) = table::rows(sides.len(), &entries);
+    Ok(Comparison {
+        version: COMPARISON_VERSION,
+        made: String::new(),
+        command: String::new(),
+        verdict: sides.iter().map(|side| side.verdict).max().unwrap_or(Verdict::Unknown),
+        conditions,
+        rows,
+        after_faults,
+        runs: entries.into_iter().map(compared).collect(),
+        sides,
+        notes: Vec::new(),
+    })
+}
+
+fn side(at: usize, name: &str, entries: &[Entry]) -> Side {
+    let own: Vec<&Entry> = entries.iter().filter(|entry| entry.side == at).collect();
+    let count = |verdict| own.iter().filter(|entry| entry.verdict.valid == verdict).count() as u64;
+    let worst = own.iter().rev().max_by_key(|entry| entry.verdict.valid);
+    Side {
+        name: name.to_owned(),
+        target: own.first().map(|entry| entry.info.target.clone()).unwrap_or_default(),
+        verdict: worst.map_or(Verdict::Unknown, |entry| entry.verdict.valid),
+        valid: count(Verdict::Valid),
+        unknown: count(Verdict::Unknown),
+        invalid: count(Verdict::Invalid),
+        why: worst.map_or_else(|| "it has no run".to_owned(), |entry| why(&entry.verdict)),
+    }
+}
+
+fn compared(entry: Entry) -> ComparedRun {
+    ComparedRun {
+        side: entry.side,
+        seed: entry.info.seed,
+        verdict: entry.verdict.valid,
+        why: why(&entry.verdict),
+        folder: entry.folder,
+        repeat: entry.info.command,
+        figures: entry.figures,
+    }
+}
+
+/// The worst checker with its first reason. Empty if all are valid.
+pub(crate) fn why(verdict: &TestVerdict) -> String {
+    let worst = verdict.checkers.iter().filter(|(_, judged)| judged.valid != Verdict::Valid);
+    let worst = worst.max_by_key(|(_, judged)| judged.valid);
+    worst.map_or_else(String::new, |(checker, judged)| match judged.main_finding() {
+        Some(reason) => format!("{checker}: {reason}"),
+        None => checker.clone(),
+    })
+}

@@ -1,0 +1,161 @@
+//! Curves: how the figures of several sides change with one setting, such as the number of nodes.
+
+use ordalia_history::verdict::{Better, Figure, Unit, Verdict};
+use serde::Serialize;
+
+use crate::metrics::comparison::{Entry, FIGURES, Middle, why};
+
+/// The general figures that get a curve, after those of the workload.
+const GENERAL: [&str; 6] =
+    ["ok_per_s", "p50_us", "p99_us", "unavailable_ms", "recovery_start_ms", "messages_per_op"];
+
+/// A comparison over the values of a setting: its `compare.json`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct Curves {
+    /// The time of the comparison, RFC 3339 in UTC.
+    pub made: String,
+    /// The command that repeats it.
+    pub command: String,
+    /// The worst verdict of all runs.
+    pub verdict: Verdict,
+    /// The workload.
+    pub workload: String,
+    /// Whether the runs were simulated.
+    pub simulated: bool,
+    /// The setting: `nodes`, or an option of targets.
+    pub setting: String,
+    /// Its values, ascending.
+    pub values: Vec<u64>,
+    /// The names of the sides.
+    pub sides: Vec<String>,
+    /// Two figures that are drawn against each other: the horizontal one, then the vertical one.
+    pub trade_off: Option<[String; 2]>,
+    /// One curve for each figure.
+    pub curves: Vec<Curve>,
+    /// All runs.
+    pub runs: Vec<CurveRun>,
+    /// Notes for the reader.
+    pub notes: Vec<String>,
+}
+
+/// One figure of all sides.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Curve {
+    /// The name of the figure.
+    pub figure: String,
+    /// Its title.
+    pub title: String,
+    /// Its unit.
+    pub unit: Unit,
+    /// Which way is better.
+    pub better: Better,
+    /// One line for each side, in their order.
+    pub lines: Vec<Line>,
+}
+
+/// One figure of one side.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Line {
+    /// The summary of the runs with each value of the setting.
+    pub measured: Vec<Middle>,
+    /// What theory predicts.
+    pub theory: Option<Predicted>,
+}
+
+/// What theory predicts for a line.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct Predicted {
+    /// The formula.
+    pub formula: String,
+    /// Its result for each value of the setting.
+    pub values: Vec<f64>,
+}
+
+/// One run.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct CurveRun {
+    /// The side, by its position.
+    pub side: usize,
+    /// The value of the setting.
+    pub value: u64,
+    /// The seed.
+    pub seed: u64,
+    /// The verdict.
+    pub verdict: Verdict,
+    /// Why it is not valid. Empty if it is.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub why: String,
+    /// Its folder, relative to that of `compare.json`. Empty if the run was not stored.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub folder: String,
+    /// Its figures.
+    pub figures: Vec<Figure>,
+}
+
+impl CurveRun {
+    /// A run with this value of the setting.
+    pub fn new(value: u64, entry: Entry) -> Self {
+        let why = why(&entry.verdict);
+        let Entry { side, info, verdict, figures, folder, .. } = entry;
+        let general = FIGURES.iter().filter(|info| GENERAL.contains(&info.name)).filter_map(|info| {
+            Some(Figure {
+                better: info.better,
+                ..Figure::cost(info.name, info.title, info.unit, (info.of)(&figures)?)
+            })
+        });
+        let figures = verdict.figures.into_iter().chain(general).collect();
+        Self { side, value, seed: info.seed, verdict: verdict.valid, why, folder, figures }
+    }
+}
+
+impl Curves {
+    /// Computes the verdict and the curves from the runs. `theory` gets a side and the name of a figure.
+    pub fn summarize(&mut self, theory: impl Fn(usize, &str) -> Option<Predicted>) {
+        self.verdict = self.runs.iter().map(|run| run.verdict).max().unwrap_or(Verdict::Unknown);
+        for Figure { name, title, unit, better, .. } in self.runs.iter().flat_map(|run| &run.figures) {
+            if self.curve(name).is_none() {
+                let line = |side| Line { measured: self.measured(side, name), theory: theory(side, name) };
+                let lines = (0..self.sides.len()).map(line).collect();
+                self.curves.push(Curve {
+                    figure: name.clone(),
+                    title: title.clone(),
+                    unit: *unit,
+                    better: *better,
+                    lines,
+                });
+            }
+        }
+        self.curves.sort_by_key(|curve| GENERAL.contains(&curve.figure.as_str()));
+    }
+
+    /// The curve of a figure, if a run has it.
+    pub fn curve(&self, figure: &str) -> Option<&Curve> {
+        self.curves.iter().find(|curve| curve.figure == figure)
+    }
+
+    /// A curve as text: a header with the values of the setting, a row for each side, and one for each theory.
+    pub fn table(&self, curve: &Curve) -> Vec<Vec<String>> {
+        let row = |name: String, cells: Vec<String>| [vec![name], cells].concat();
+        let text = |value: Option<f64>| value.map_or("–".to_owned(), |value| curve.unit.text(value));
+        let mut rows = vec![row(self.setting.clone(), self.values.iter().map(u64::to_string).collect())];
+        for (name, line) in self.sides.iter().zip(&curve.lines) {
+            rows.push(row(name.clone(), line.measured.iter().map(|middle| text(middle.median)).collect()));
+            if let Some(Predicted { formula, values }) = &line.theory {
+                rows.push(row(
+                    format!("· theory: {formula}"),
+                    values.iter().map(|value| text(Some(*value))).collect(),
+                ));
+            }
+        }
+        rows
+    }
+
+    fn measured(&self, side: usize, name: &str) -> Vec<Middle> {
+        let at = |value: &u64| {
+            let runs = self.runs.iter().filter(|run| run.side == side && run.value == *value);
+            let figures = runs.flat_map(|run| &run.figures).filter(|figure| figure.name == name);
+            Middle::of(figures.map(|figure| figure.value))
+        };
+        self.values.iter().map(at).collect()
+    }
+}

@@ -1,0 +1,146 @@
+//! The figures of one run.
+
+use std::time::Duration;
+
+use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
+use ordalia_history::verdict::{Answers, Gap, gaps};
+use ordalia_history::{FaultWindow, Operation, Outcome};
+use serde::{Deserialize, Serialize};
+
+use crate::metrics::faults::{AfterFault, after};
+use crate::metrics::latency::{Latency, latency};
+use crate::metrics::load::Load;
+
+/// The minimum length of an unavailable time span. Verdicts use half a second, but most elections are shorter, and
+/// figures must show them.
+pub const MIN_GAP: Duration = Duration::from_millis(100);
+
+/// The parts of a recorded run from which the figures are computed.
+#[derive(Clone, Copy, Debug)]
+pub struct RunRecord<'a> {
+    /// Its settings and phases.
+    pub info: &'a RunInfo,
+    /// All operations, in order of invocation. Node events are left out of all figures.
+    pub operations: &'a [Operation],
+    /// The time spans of its faults, in order of their start.
+    pub faults: &'a [FaultWindow],
+    /// The status of the nodes, in order of time. May be empty.
+    pub status: &'a [StatusSample],
+    /// The totals of its links. Empty if unknown.
+    pub links: &'a [LinkTotals],
+    /// The totals of its disks. Empty if unknown.
+    pub disks: &'a [DiskTotals],
+    /// The number of elections during the load, if it was counted directly. Otherwise it is derived from `status`.
+    pub elections: Option<u64>,
+}
+
+/// The figures of one run. Unless stated otherwise, they are about the client operations of the load, without the
+/// final phase.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Figures {
+    /// Operations that succeeded.
+    pub ok: u64,
+    /// Operations that certainly had no effect.
+    pub fail: u64,
+    /// Operations with an unknown outcome.
+    pub info: u64,
+    /// The length of the load in seconds: the time limit, unless the load ended before.
+    pub load_s: f64,
+    /// `ok` over `load_s`.
+    pub ok_per_s: f64,
+    /// The latency of the ok operations. `None` if there were none.
+    pub latency: Option<Latency>,
+    /// The total unavailable time, in milliseconds: the sum of all spans of at least [`MIN_GAP`] in which a client
+    /// waited and none got a reply. A refusal because of the object's state counts as a reply.
+    pub unavailable_ms: u64,
+    /// The longest unavailable time span, in milliseconds. 0 if there was none.
+    pub longest_outage_ms: u64,
+    /// The fraction of the operations that got a reply, 0 to 1. 0 if there were no operations.
+    pub availability: f64,
+    /// Unavailability and recovery after each fault and each heal, in order of time.
+    pub after: Vec<AfterFault>,
+    /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
+    /// before.
+    pub heal_ms: Option<u64>,
+    /// Messages between the nodes per ok operation, over the whole run. If the run has counted its traffic, that of
+    /// nodes and services per invoked operation.
+    pub messages_per_op: Option<f64>,
+    /// Bytes between the nodes per ok operation, over the whole run.
+    pub bytes_per_op: Option<f64>,
+    /// Fsyncs of all nodes per ok operation, over the whole run.
+    pub fsyncs_per_op: Option<f64>,
+    /// Whether the number of fsyncs is a lower bound, because a node was killed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fsyncs_at_least: bool,
+    /// The increase of the highest term during the load, which is the number of elections that began. `None` for
+    /// systems without terms.
+    pub elections: Option<u64>,
+}
+
+/// The figures of a run.
+pub fn figures(run: &RunRecord<'_>) -> Figures {
+    let load = Load::of(run.info, run.operations);
+    let operations = &*load.operations;
+    let count = |outcome| operations.iter().filter(|one| one.outcome == outcome).count() as u64;
+    let ok = count(Outcome::Ok);
+    let load_s = load.length_ns as f64 / 1e9;
+    let answered = operations.iter().filter(|one| one.is_answered()).count();
+    let outages = gaps(operations, run.faults, MIN_GAP);
+    let lengths = || outages.iter().map(Gap::length_ns);
+    let per_op = PerOp::of(run);
+    Figures {
+        ok,
+        fail: count(Outcome::Fail),
+        info: count(Outcome::Info),
+        load_s,
+        ok_per_s: ok as f64 / load_s,
+        latency: latency(operations.iter()),
+        unavailable_ms: lengths().sum::<u64>() / 1_000_000,
+        longest_outage_ms: lengths().max().unwrap_or(0) / 1_000_000,
+        availability: answered as f64 / operations.len().max(1) as f64,
+        after: after(run.faults, &Answers::new(&answerable(run)), &outages, load.length_ns),
+        heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
+        messages_per_op: match run.info.traffic {
+            Some(traffic) => traffic.of_servers_per_op(),
+            None => per_op.of_all(run.links.iter().map(|link| link.messages).sum()),
+        },
+        bytes_per_op: per_op.of_all(run.links.iter().map(|link| link.bytes).sum()),
+        fsyncs_per_op: per_op.of_all(run.disks.iter().map(|disk| disk.fsyncs).sum()),
+        fsyncs_at_least: run.disks.iter().any(|disk| disk.at_least),
+        elections: run.elections.or_else(|| elections(run.info, run.status)),
+    }
+}
+
+/// The client operations of the whole run. The last faults are healed after the load, and the final phase shows the
+/// recovery.
+fn answerable(run: &RunRecord<'_>) -> Vec<Operation> {
+    run.operations.iter().filter(|one| one.is_client()).cloned().collect()
+}
+
+/// Divides totals of a whole run by its ok operations.
+struct PerOp {
+    ok: u64,
+}
+
+impl PerOp {
+    fn of(run: &RunRecord<'_>) -> Self {
+        let ok = |one: &&Operation| one.is_client() && one.outcome == Outcome::Ok;
+        Self { ok: run.operations.iter().filter(ok).count() as u64 }
+    }
+
+    /// A total of 0 means that it was not counted.
+    fn of_all(&self, total: u64) -> Option<f64> {
+        (total > 0 && self.ok > 0).then(|| total as f64 / self.ok as f64)
+    }
+}
+
+/// The increase of the highest term during the load, according to the status of the nodes.
+fn elections(info: &RunInfo, status: &[StatusSample]) -> Option<u64> {
+    let end_ns = info.phases.iter().find(|phase| phase.name == "load").map_or(u64::MAX, |phase| phase.end_ns);
+    let of_load = || status.iter().take_while(|sample| sample.time <= end_ns);
+    let term = |sample: &StatusSample| sample.status.as_ref()?.term;
+    // Use the first status of every node: one node may not know the latest term yet.
+    let nodes = usize::from(info.nodes);
+    let at_first = of_load().filter_map(term).take(nodes).max()?;
+    of_load().filter_map(term).max().map(|at_last| at_last - at_first)
+}

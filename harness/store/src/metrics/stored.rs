@@ -1,0 +1,61 @@
+//! The figures of a stored run.
+
+use std::path::PathBuf;
+
+use crate::record::{
+    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
+    read_json, read_json_lines,
+};
+use ordalia_history::{PairError, fault_windows, pair};
+use serde::de::DeserializeOwned;
+use thiserror::Error;
+
+use crate::metrics::{Figures, RunRecord, figures};
+
+/// Why the figures of a stored run cannot be computed.
+#[derive(Debug, Error)]
+pub enum MeasureError {
+    /// A file of the run could not be read.
+    #[error(transparent)]
+    Record(#[from] RecordError),
+    /// The history is not valid.
+    #[error("{}: {source}", path.display())]
+    Pairing {
+        /// The history.
+        path: PathBuf,
+        /// Where and why.
+        source: PairError,
+    },
+}
+
+/// The figures of a stored run. The files `links.json`, `disks.json` and `status.jsonl` may be absent.
+///
+/// # Errors
+/// A file cannot be read, or the history is not valid.
+pub fn figures_of(folder: &RunFolder) -> Result<Figures, MeasureError> {
+    let info: RunInfo = read_json(&folder.run_json(), "the settings of a run")?;
+    let path = folder.history();
+    let events = read_history(&path).map_err(RecordError::from)?.events;
+    let operations =
+        pair(&events).map_err(|source| MeasureError::Pairing { path: path.path().to_owned(), source })?;
+    let status: Vec<StatusSample> = read_json_lines(&folder.status(), "a node's status")?;
+    let links: Vec<LinkTotals> = read_list(&folder.links(), "a list of link totals")?;
+    let disks: Vec<DiskTotals> = read_list(&folder.disks(), "a list of disk totals")?;
+    Ok(figures(&RunRecord {
+        info: &info,
+        operations: &operations,
+        faults: &fault_windows(&events),
+        status: &status,
+        links: &links,
+        disks: &disks,
+        elections: None,
+    }))
+}
+
+/// Reads a file with a list. An absent file is an empty list.
+fn read_list<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    expected: &'static str,
+) -> Result<Vec<T>, RecordError> {
+    if path.exists() { read_json(path, expected) } else { Ok(Vec::new()) }
+}

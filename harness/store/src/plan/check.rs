@@ -1,0 +1,101 @@
+//! Which values of a plan are possible.
+
+use std::fmt::Display;
+use std::ops::RangeInclusive;
+use std::str::FromStr;
+
+use crate::plan::{Concurrency, Mode, PlanError, Rate, TestPlan, bytes, span};
+
+impl TestPlan {
+    /// The possible numbers of nodes.
+    pub const SIZES: RangeInclusive<u16> = 1..=1000;
+
+    /// A cluster with more nodes is large. Only the simulator runs it, and it records neither its trace nor its links.
+    pub const MOST_PROCESSES: u16 = 99;
+
+    /// Checks all values, whether they are from the command line, from the file of a campaign or from a stored run:
+    /// each must be one that the command line accepts. So no time overflows, and no number asks for all memory.
+    ///
+    /// # Errors
+    /// The first value that is not possible. The message names the setting, and says what was expected.
+    pub fn check(&self) -> Result<(), PlanError> {
+        if let Some(nodes) = self.nodes.filter(|nodes| !Self::SIZES.contains(nodes)) {
+            let why = format!("expected {} to {}", Self::SIZES.start(), Self::SIZES.end());
+            return Err(PlanError::new("nodes", format!("nodes: {why}, found {nodes}")));
+        }
+        if let Some(nodes) =
+            self.nodes.filter(|nodes| self.mode == Mode::Real && *nodes > Self::MOST_PROCESSES)
+        {
+            let why = format!("expected at most {} real processes, found {nodes}", Self::MOST_PROCESSES);
+            return Err(PlanError::new("nodes", format!("nodes: {why}; the simulator runs larger clusters")));
+        }
+        for (setting, span) in [
+            ("time-limit", self.time_limit),
+            ("client-timeout", self.client_timeout),
+            ("fault-interval", self.fault_interval),
+            ("liveness", self.liveness),
+            ("check-time", self.check_time),
+        ] {
+            accepted(setting, span.map(span::text), span::parse)?;
+        }
+        accepted("concurrency", self.concurrency, Concurrency::from_str)?;
+        accepted("rate", self.rate, Rate::from_str)?;
+        accepted("check-memory", self.check_memory, bytes::parse)
+    }
+}
+
+/// Checks a value as text, as if it were given on the command line.
+fn accepted<T>(
+    setting: &'static str,
+    value: Option<impl Display>,
+    parse: impl Fn(&str) -> Result<T, String>,
+) -> Result<(), PlanError> {
+    let parsed = value.map(|value| parse(&value.to_string())).transpose();
+    parsed.map(drop).map_err(|why| PlanError::new(setting, format!("{setting}: {why}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn impossible_values_are_named() {
+        let most = Some(Duration::MAX);
+        let plan = TestPlan::default;
+        for (plan, expected) in [
+            (TestPlan { nodes: Some(0), ..plan() }, "nodes: expected 1 to 1000, found 0"),
+            (TestPlan { nodes: Some(u16::MAX), ..plan() }, "nodes: expected 1 to 1000"),
+            (TestPlan { time_limit: Some(Duration::ZERO), ..plan() }, "time-limit: expected a duration"),
+            (TestPlan { time_limit: most, ..plan() }, "time-limit: expected a duration"),
+            (TestPlan { client_timeout: most, ..plan() }, "client-timeout: expected a duration"),
+            (TestPlan { liveness: most, ..plan() }, "liveness: expected a duration"),
+            (TestPlan { check_time: most, ..plan() }, "check-time: expected a duration"),
+            (TestPlan { check_memory: Some(0), ..plan() }, "check-memory: expected bytes"),
+            (
+                TestPlan { concurrency: Some(Concurrency::Total(usize::MAX)), ..plan() },
+                "concurrency: expected 1 to 10000 clients",
+            ),
+            (TestPlan { rate: Some(Rate(Some(f64::NAN))), ..plan() }, "rate: expected operations per second"),
+            (TestPlan { rate: Some(Rate(Some(-1.0))), ..plan() }, "rate: expected operations per second"),
+        ] {
+            let error = plan.check().unwrap_err().to_string();
+            assert!(error.starts_with(expected), "{error}");
+        }
+    }
+
+    #[test]
+    fn possible_values_are_accepted() {
+        assert_eq!(TestPlan::default().check(), Ok(()));
+        let plan = TestPlan {
+            // The shrinker divides time limits, so they need not be whole milliseconds.
+            time_limit: Some(Duration::from_nanos(1_234_567_891)),
+            client_timeout: Some(Duration::from_millis(300)),
+            check_memory: Some(u64::MAX),
+            nodes: Some(99),
+            ..TestPlan::default()
+        };
+        assert_eq!(plan.with_real_defaults().check(), Ok(()));
+    }
+}

@@ -1,0 +1,115 @@
+//! A target as text, as on the command line and in files: `kv --reads lease --bug NAME`.
+
+use std::path::PathBuf;
+
+use crate::plan::TestPlan;
+
+/// The flags after a target's name that are not options of the target.
+const BUG: &str = "bug";
+const EXECUTABLE: &str = "executable";
+
+impl TestPlan {
+    /// The same plan for another target, given as text. This does not check whether the target and its options exist.
+    ///
+    /// # Errors
+    /// The text has another format. The error says what is expected.
+    pub fn with_target(&self, text: &str) -> Result<Self, String> {
+        let words = shlex::split(text).ok_or_else(|| format!("a quote is not closed in {text:?}"))?;
+        let mut words = words.into_iter();
+        let example = "expected a target such as \"NAME --option VALUE\"";
+        let target = words.next().filter(|word| !word.starts_with('-') && !word.is_empty());
+        let target = target.ok_or_else(|| format!("{example}, found {text:?}"))?;
+        let mut plan =
+            Self { target, options: [].into(), bugs: Vec::new(), executable: None, ..self.clone() };
+        while let Some(word) = words.next() {
+            let flag = word.strip_prefix("--").filter(|flag| !flag.is_empty());
+            let flag = flag.ok_or_else(|| {
+                format!("expected an option such as --reads after the target's name, found {word:?}")
+            })?;
+            let (name, value) = match flag.split_once('=') {
+                Some((name, value)) => (name, Some(value.to_owned())),
+                None => (flag, words.next()),
+            };
+            plan.take(name, value.ok_or_else(|| format!("expected a value after --{name}"))?)?;
+        }
+        plan.bugs.sort();
+        plan.bugs.dedup();
+        Ok(plan)
+    }
+
+    fn take(&mut self, name: &str, value: String) -> Result<(), String> {
+        let previous = match name {
+            BUG => {
+                self.bugs.push(value);
+                None
+            }
+            EXECUTABLE => self.executable.replace(PathBuf::from(value)).map(|_| ()),
+            _ => self.options.insert(name.to_owned(), value).map(|_| ()),
+        };
+        previous.map_or(Ok(()), |()| Err(format!("--{name} is given twice")))
+    }
+
+    /// Whether the name of a target is the path of a file that describes it.
+    pub fn is_file(target: &str) -> bool {
+        target.ends_with(".toml")
+    }
+
+    /// The same plan with the usual load and fault interval of a target, where it has none of its own.
+    #[must_use]
+    pub fn or_usual(self, usual: &Self) -> Self {
+        Self {
+            concurrency: self.concurrency.or(usual.concurrency),
+            rate: self.rate.or(usual.rate),
+            keys: self.keys.or(usual.keys),
+            client_timeout: self.client_timeout.or(usual.client_timeout),
+            fault_interval: self.fault_interval.or(usual.fault_interval.filter(|_| self.schedule.is_none())),
+            faults: self.faults.or(usual.faults.clone().filter(|_| self.schedule.is_none())),
+            ..self
+        }
+    }
+
+    /// The target as text, with its options in the order of their names.
+    pub fn target_words(&self) -> String {
+        let mut words = crate::plan::Command::new([self.target.as_str()]);
+        self.write_target(&mut words);
+        words.to_string()
+    }
+
+    /// Adds the options and bugs of the target, and its executable.
+    pub(crate) fn write_target(&self, command: &mut crate::plan::Command) {
+        self.options.iter().for_each(|(name, value)| command.flag(&format!("--{name}"), value));
+        self.bugs.iter().for_each(|bug| command.flag(&format!("--{BUG}"), bug));
+        let executable = self.executable.as_ref().map(|path| path.display());
+        command.flag_if(&format!("--{EXECUTABLE}"), executable);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_formatted_target_is_parsed_again() {
+        let text =
+            "raft-kv --reads lease --snapshot-every 7 --bug lost-session --executable 'old build/ordalia'";
+        let plan = TestPlan::default().with_target(text).unwrap();
+        assert_eq!((plan.options["reads"].as_str(), plan.bugs[0].as_str()), ("lease", "lost-session"));
+        assert_eq!(plan.target_words(), text);
+        assert_eq!(
+            TestPlan::default().with_target("raft-kv --reads=lease").unwrap().options["reads"],
+            "lease"
+        );
+    }
+
+    #[test]
+    fn errors_say_what_is_wrong() {
+        let refused = |text: &str| TestPlan::default().with_target(text).unwrap_err();
+        assert!(
+            refused(" ").contains("expected a target") && refused("--reads x").contains("expected a target")
+        );
+        assert!(refused("raft-kv 'x").contains("not closed"));
+        assert!(refused("raft-kv -t 10s").contains("found \"-t\""));
+        assert!(refused("raft-kv --reads").contains("expected a value after --reads"));
+        assert!(refused("raft-kv --reads a --reads b").contains("--reads is given twice"));
+    }
+}

@@ -1,0 +1,125 @@
+//! Compression of the large files of a run.
+
+use std::io::{self, BufRead, Write};
+
+use ordalia_history::{Sink, decompress};
+
+use crate::record::{ConfinedPath, RecordError, RunFolder};
+
+/// The sizes before and after compression.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Saved {
+    /// The bytes of the files before.
+    pub before: u64,
+    /// The bytes of the files after.
+    pub after: u64,
+}
+
+/// The path with `.zst` appended.
+fn compressed(path: &ConfinedPath) -> ConfinedPath {
+    let mut name = path.path().file_name().unwrap_or_default().to_owned();
+    name.push(".zst");
+    path.with_file_name(name)
+}
+
+/// The path of the file, or of its compressed form if only that exists.
+pub fn plain_or_compressed(plain: ConfinedPath) -> ConfinedPath {
+    let packed = compressed(&plain);
+    if !plain.exists() && packed.exists() { packed } else { plain }
+}
+
+impl RunFolder {
+    /// Compresses the history and the trace to `history.jsonl.zst` and `trace.jsonl.zst`. The plain file is removed
+    /// only after the compressed file was synced and compared with it.
+    ///
+    /// # Errors
+    /// A file cannot be read or written, or the compressed file differs. The plain file is kept. Nothing is done if the
+    /// run is still under way.
+    pub fn compress(&self) -> Result<Saved, RecordError> {
+        let (folder, mut saved) = (self.locked()?, Saved::default());
+        for name in ["history.jsonl", "trace.jsonl"] {
+            let path = folder.file(name);
+            if path.exists() {
+                let (before, after) = compress(&path).map_err(RecordError::at(&path))?;
+                saved.before += before;
+                saved.after += after;
+            }
+        }
+        Ok(saved)
+    }
+}
+
+/// Compresses one file; returns the bytes before and after.
+fn compress(path: &ConfinedPath) -> io::Result<(u64, u64)> {
+    let packed = compressed(path);
+    // Readers prefer the plain file as long as it exists.
+    let sizes = packed.replace(|file| {
+        let mut sink = Sink::zstd(file.try_clone()?);
+        let before = io::copy(&mut path.open()?, &mut sink)?;
+        sink.finish()?;
+        file.sync_all()?;
+        Ok((before, file.metadata()?.len()))
+    })?;
+    if !same(path, &packed)? {
+        packed.remove()?;
+        return Err(io::Error::other("the compressed file differs from the original"));
+    }
+    path.remove()?;
+    Ok(sizes)
+}
+
+/// Whether a plain and a compressed file have the same content.
+fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
+    let mut one = io::BufReader::new(plain.open()?);
+    let mut other = decompress(packed.open()?)?;
+    loop {
+        let (left, right) = (one.fill_buf()?, other.fill_buf()?);
+        let length = left.len().min(right.len());
+        if length == 0 {
+            return Ok(left.is_empty() && right.is_empty());
+        }
+        if left[..length] != right[..length] {
+            return Ok(false);
+        }
+        one.consume(length);
+        other.consume(length);
+    }
+}
+
+/// Appends a JSON value as a line to a file, which is created if needed. The line is durable when this returns.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn append_line(path: &ConfinedPath, line: &impl serde::Serialize) -> Result<(), RecordError> {
+    let io_error = RecordError::at(path);
+    let mut text = serde_json::to_vec(line).map_err(io::Error::from).map_err(io_error)?;
+    text.push(b'\n');
+    let mut file = path.open_to_append().map_err(io_error)?;
+    file.write_all(&text).and_then(|()| file.sync_all()).map_err(io_error)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::record::read_json_lines;
+
+    #[test]
+    fn a_compressed_run_can_be_read() {
+        let results = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(results.path(), "t.w", "20260102T030405Z", 7).unwrap();
+        fs::write(folder.run_json(), "{}").unwrap();
+        let lines: String = (0..200_000).map(|number| format!("{number}\n")).collect();
+        fs::write(folder.history(), &lines).unwrap();
+        fs::write(folder.trace(), "1\n2\n").unwrap();
+        let saved = folder.compress().unwrap();
+        assert!(saved.after * 2 < saved.before, "{saved:?}");
+        assert_eq!(folder.history().path().file_name().unwrap(), "history.jsonl.zst");
+        assert!(RunFolder::open(folder.root()).is_ok());
+        assert_eq!(read_json_lines::<u64>(&folder.history(), "a number").unwrap().len(), 200_000);
+        assert_eq!(read_json_lines::<u64>(&folder.trace(), "a number").unwrap(), [1, 2]);
+        assert_eq!(folder.compress().unwrap(), Saved::default());
+        assert_eq!(fs::read_dir(folder.root()).unwrap().count(), 4, "three files and a lock");
+    }
+}

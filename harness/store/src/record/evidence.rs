@@ -1,0 +1,199 @@
+//! Checks that the faults of a test took effect. A test without effective faults proves nothing.
+//!
+//! One rule holds for real and simulated runs: **if a fault had no effect, the run is unknown**, and the reason names the
+//! fault. Only faults that were drawn from a seed may miss, because their times and nodes are random: another fault has
+//! stopped their nodes already, no node has their role or reaches their trigger in time, or by chance they affect no
+//! message and no write. Then others must have had an effect:
+//!
+//! - one of each kind, except for kinds that only wait for triggers of the target, which may never fire;
+//! - in the simulator, where each test of a sweep draws its kinds too, one of any kind.
+//!
+//! A drawn schedule has its `seed`. It has no fault that is due after the load, so such a fault was added by hand, and
+//! may not miss.
+
+use std::collections::BTreeMap;
+
+use ordalia_history::verdict::{Judgement, Verdict};
+use ordalia_nemesis::{FaultKind, Schedule, TimedFault};
+
+use crate::record::{FaultRecord, RunInfo};
+
+/// How many faults without effect are named.
+const NAMED: usize = 10;
+
+/// Judges the evidence of the faults in a schedule.
+///
+/// If the run did not come to its end, the faults after that are not missed. Such a run is not valid anyway.
+pub fn judge_faults(info: &RunInfo, schedule: &Schedule, records: &[FaultRecord]) -> Judgement {
+    let mut judgement = Judgement::new(Verdict::Valid);
+    let mut shown: BTreeMap<u64, bool> = BTreeMap::new();
+    for record in records {
+        let Some(effective) = record.effective else { continue };
+        *shown.entry(record.fault).or_insert(true) &= effective;
+        if !effective {
+            judgement.unknown("no-effect", describe(record));
+        }
+    }
+    let mut effective: BTreeMap<FaultKind, u64> = BTreeMap::new();
+    for fault in &schedule.faults {
+        *effective.entry(fault.fault.kind()).or_default() += u64::from(shown.get(&fault.id) == Some(&true));
+    }
+    if info.heal.is_some() && info.ended_early.is_none() {
+        let may_miss = |fault: &TimedFault| schedule.seed.is_some() && fault.at_ms < info.time_limit_ms;
+        let missed = |fault: &&TimedFault| !shown.contains_key(&fault.id) && !may_miss(fault);
+        name_missed(schedule.faults.iter().filter(missed), records, &mut judgement);
+    }
+    if schedule.seed.is_some() {
+        // A fault that is shown to have had no effect has a better reason already.
+        let is_refuted = |kind| {
+            schedule.faults.iter().any(|one| one.fault.kind() == kind && shown.get(&one.id) == Some(&false))
+        };
+        let open = effective.iter().filter(|(kind, count)| **count > 0 || !is_refuted(**kind));
+        judge_kinds(info, schedule, &open.map(|(kind, count)| (*kind, *count)).collect(), &mut judgement);
+    }
+    judgement.detail("scheduled", schedule.faults.len());
+    judgement.detail("effective", effective);
+    judgement
+}
+
+/// Names the faults that had no effect, if they are few, and counts the others.
+fn name_missed<'a>(
+    mut missed: impl Iterator<Item = &'a TimedFault>,
+    records: &[FaultRecord],
+    judgement: &mut Judgement,
+) {
+    for fault in missed.by_ref().take(NAMED) {
+        let of_fault: Vec<&FaultRecord> = records.iter().filter(|record| record.fault == fault.id).collect();
+        let why = match of_fault.iter().find_map(|record| record.error.as_ref()) {
+            Some(error) => format!(": {error}"),
+            None if of_fault.is_empty() => ": the load ended before it could begin".to_owned(),
+            None => format!("; missing: {}", fault.fault.kind().evidence()),
+        };
+        let reason = format!("fault {} ({}) had no effect{why}", fault.id, fault.label(None));
+        judgement.unknown("no-effect", reason);
+    }
+    match missed.count() {
+        0 => {}
+        more => judgement.unknown("no-effect", format!("{more} more of the faults had no effect")),
+    }
+}
+
+/// Judges drawn faults, of which some may miss. `effective` has the number of faults that did not, by kind.
+fn judge_kinds(
+    info: &RunInfo,
+    schedule: &Schedule,
+    effective: &BTreeMap<FaultKind, u64>,
+    judgement: &mut Judgement,
+) {
+    let none = effective.values().all(|count| *count == 0);
+    let is_certain = |fault: &TimedFault| fault.target_trigger().is_none();
+    for (kind, _) in effective.iter().filter(|(_, count)| **count == 0) {
+        let mut of_kind = schedule.faults.iter().filter(|fault| fault.fault.kind() == *kind);
+        if none || !info.simulated && of_kind.any(is_certain) {
+            let why = format!("no {kind} fault is shown to have taken effect; missing: {}", kind.evidence());
+            judgement.unknown("no-effect", why);
+        }
+    }
+}
+
+/// Describes a fault that did not take effect.
+fn describe(record: &FaultRecord) -> String {
+    let why = record.error.clone().unwrap_or_else(|| record.evidence.to_string());
+    format!("fault {} ({}) had no effect: {why}", record.fault, record.label)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::HealInfo;
+    use ordalia_history::FaultPhase;
+    use ordalia_nemesis::{Kill, Pause, Targets};
+    use ordalia_node::NodeId;
+    use serde_json::Value;
+
+    fn kill(at_ms: u64) -> TimedFault {
+        TimedFault::new(at_ms, 1, Kill { targets: Targets::Nodes(vec![NodeId::new(1)]) })
+    }
+
+    fn pause(at_ms: u64) -> TimedFault {
+        TimedFault::new(at_ms, 1, Pause { targets: Targets::Nodes(vec![NodeId::new(1)]) })
+    }
+
+    fn record(fault: u64, effective: Option<bool>) -> FaultRecord {
+        FaultRecord {
+            time: 0,
+            fault,
+            kind: "kill".into(),
+            phase: FaultPhase::Started,
+            label: "kill n1".into(),
+            resolved: Value::Null,
+            effective,
+            evidence: Value::Null,
+            error: None,
+        }
+    }
+
+    /// The reasons in a simulated run and in a real one, each with a load of 100 ms. `seed`: that of a drawn schedule.
+    fn reasons(seed: Option<u64>, faults: &[TimedFault], records: &[FaultRecord]) -> [Vec<String>; 2] {
+        let schedule = Schedule::new(3, seed, faults.to_vec());
+        [true, false].map(|simulated| {
+            let heal = Some(HealInfo::default());
+            let info = RunInfo { simulated, heal, time_limit_ms: 100, ..RunInfo::default() };
+            let judgement = judge_faults(&info, &schedule, records);
+            assert_eq!(judgement.valid == Verdict::Valid, judgement.reasons().is_empty());
+            judgement.reasons()
+        })
+    }
+
+    fn counts(reasons: &[Vec<String>; 2]) -> [usize; 2] {
+        [reasons[0].len(), reasons[1].len()]
+    }
+
+    #[test]
+    fn only_effects_with_evidence_count() {
+        let judged = |records: &[FaultRecord]| counts(&reasons(None, &[kill(1)], records));
+        assert_eq!(judged(&[record(0, Some(true)), record(0, None)]), [0, 0]);
+        assert_eq!(judged(&[record(0, None)]), [1, 1]);
+        assert_eq!(judged(&[record(0, Some(true)), record(0, Some(false))]), [1, 1]);
+        assert_eq!(judged(&[]), [1, 1]);
+        assert_eq!(counts(&reasons(None, &[], &[])), [0, 0], "a test without faults needs no evidence");
+    }
+
+    #[test]
+    fn each_fault_without_effect_is_named_in_real_and_simulated_runs() {
+        let left_alone = [record(0, Some(true)), record(1, None), record(2, Some(true))];
+        for reasons in reasons(None, &[kill(1), pause(2), pause(3)], &left_alone) {
+            assert_eq!(
+                reasons,
+                ["fault 1 (pause n1) had no effect; missing: a process in the state \"stopped\""]
+            );
+        }
+        for seed in [None, Some(7)] {
+            for reasons in reasons(seed, &[pause(1), pause(100)], &[record(0, Some(true))]) {
+                assert_eq!(
+                    reasons,
+                    ["fault 1 (pause n1) had no effect: the load ended before it could begin"]
+                );
+            }
+        }
+        let many: Vec<TimedFault> = (1..50).map(kill).collect();
+        let [named, _] = reasons(None, &many, &[]);
+        assert_eq!((named.len(), named[NAMED].as_str()), (11, "39 more of the faults had no effect"));
+    }
+
+    #[test]
+    fn drawn_faults_may_miss_if_others_had_an_effect() {
+        let two = [kill(1), pause(2)];
+        let judged = |records: &[FaultRecord]| counts(&reasons(Some(7), &two, records));
+        assert_eq!(judged(&[record(0, Some(true)), record(1, Some(true))]), [0, 0]);
+        assert_eq!(judged(&[record(0, Some(true)), record(1, None)]), [0, 1], "a sweep draws the kinds too");
+        assert_eq!(judged(&[record(0, None), record(1, None)]), [2, 2]);
+        let triggered = [kill(1), pause(2).on("snapshot", 0)];
+        assert_eq!(counts(&reasons(Some(7), &triggered, &[record(0, Some(true))])), [0, 0]);
+        assert_eq!(
+            counts(&reasons(Some(7), &triggered[1..], &[record(0, None)])),
+            [1, 1],
+            "nothing happened"
+        );
+    }
+}

@@ -1,0 +1,350 @@
+//! The folder of a run: paths of its files, and functions to read and write them.
+
+use std::fs::{self, File};
+use std::io::{self, BufWriter, Write};
+use std::path::{Component, Path, PathBuf};
+use std::sync::Arc;
+
+use ordalia_history::verdict::{LINEARIZATION, MINIMAL};
+use ordalia_history::{Event, jsonl};
+use ordalia_node::NodeId;
+use serde::Serialize;
+use thiserror::Error;
+
+use crate::record::compress::plain_or_compressed;
+use crate::record::latest::{followed, link_latest};
+use crate::record::{ConfinedPath, FolderLock};
+
+/// Why a file of a run could not be read or written.
+#[derive(Debug, Error)]
+pub enum RecordError {
+    /// An I/O error.
+    #[error("{}: {source}", path.display())]
+    Io {
+        /// The file or folder.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// The file does not have the expected content.
+    #[error("{}:{line}: expected {expected}: {source}", path.display())]
+    Shape {
+        /// The file.
+        path: PathBuf,
+        /// The line, from 1.
+        line: usize,
+        /// What was expected.
+        expected: &'static str,
+        /// The error of the parser.
+        source: serde_json::Error,
+    },
+    /// The file, or one of its lines, is larger than what is read.
+    #[error("{}: expected {expected}, found more", path.display())]
+    TooLarge {
+        /// The file.
+        path: PathBuf,
+        /// What was expected.
+        expected: String,
+    },
+    /// A file names a folder that is not one of the results.
+    #[error("expected a folder in {}, found {name:?}", results.display())]
+    Outside {
+        /// The folder of results.
+        results: PathBuf,
+        /// What the file names.
+        name: String,
+    },
+    /// The history could not be read.
+    #[error(transparent)]
+    History(#[from] jsonl::ReadError),
+    /// There is no run in the folder.
+    #[error("{} holds no run: expected a folder with run.json and history.jsonl, such as results/latest", path.display())]
+    NoRun {
+        /// The folder.
+        path: PathBuf,
+    },
+    /// Another process writes to the folder.
+    #[error("{} is still under way: another process writes to it; wait for its end", path.display())]
+    UnderWay {
+        /// The folder.
+        path: PathBuf,
+    },
+}
+
+impl RecordError {
+    /// A function that adds the path to an I/O error.
+    pub fn at(path: &ConfinedPath) -> impl Fn(io::Error) -> Self + Copy {
+        move |source| Self::Io { path: path.path().to_owned(), source }
+    }
+}
+
+/// The folder of one run.
+#[derive(Clone, Debug)]
+pub struct RunFolder {
+    pub(crate) root: PathBuf,
+    pub(crate) lock: Option<Arc<FolderLock>>,
+}
+
+impl RunFolder {
+    /// Makes `results/TARGET.WORKLOAD/STAMP-SEED/` and the link `results/latest` to it. If a run of the
+    /// same name exists already (two began in the same second with the same seed), a number is added. Nobody else
+    /// writes to the folder until this value and its clones are dropped.
+    ///
+    /// # Errors
+    /// The folder cannot be made.
+    pub fn create(results: &Path, test: &str, stamp: &str, seed: u64) -> Result<Self, RecordError> {
+        let name = create_folder(&ConfinedPath::new(results).join(test), &format!("{stamp}-{seed}"))?;
+        let inside = Path::new(test).join(name);
+        let root = results.join(&inside);
+        let lock = Some(Arc::new(FolderLock::new(&root)?));
+        link_latest(results, &inside)?;
+        Ok(Self { root, lock })
+    }
+
+    /// The folder of a stored run, for reading. [`RunFolder::locked`] is for those who change it.
+    ///
+    /// # Errors
+    /// There is no run in it, or its settings or its history are not regular files.
+    pub fn open(root: &Path) -> Result<Self, RecordError> {
+        let folder = Self { root: followed(root), lock: None };
+        for file in [folder.run_json(), folder.history()] {
+            if !file.exists() {
+                return Err(RecordError::NoRun { path: root.to_owned() });
+            }
+            file.open().map_err(RecordError::at(&file))?;
+        }
+        Ok(folder)
+    }
+
+    /// The path of the folder, for messages and commands.
+    pub fn root(&self) -> &Path {
+        &self.root
+    }
+
+    /// A file or folder of the run, by its relative path.
+    pub fn file(&self, name: impl AsRef<Path>) -> ConfinedPath {
+        ConfinedPath::new(&self.root).join(name)
+    }
+
+    /// `run.json`
+    pub fn run_json(&self) -> ConfinedPath {
+        self.file("run.json")
+    }
+
+    /// `schedule.json`
+    pub fn schedule(&self) -> ConfinedPath {
+        self.file("schedule.json")
+    }
+
+    /// `history.jsonl`, or `history.jsonl.zst` of a run that was compressed.
+    pub fn history(&self) -> ConfinedPath {
+        plain_or_compressed(self.file("history.jsonl"))
+    }
+
+    /// `faults.jsonl`
+    pub fn faults(&self) -> ConfinedPath {
+        self.file("faults.jsonl")
+    }
+
+    /// `status.jsonl`
+    pub fn status(&self) -> ConfinedPath {
+        self.file("status.jsonl")
+    }
+
+    /// `links.json`
+    pub fn links(&self) -> ConfinedPath {
+        self.file("links.json")
+    }
+
+    /// `disks.json`; absent for systems that do not count their fsync calls.
+    pub fn disks(&self) -> ConfinedPath {
+        self.file("disks.json")
+    }
+
+    /// `node-events.json`: when the load began, and whether the events of the nodes were merged into the history.
+    /// `acts.json` in runs of earlier versions.
+    pub fn node_events_json(&self) -> ConfinedPath {
+        renamed(self.file("node-events.json"), "acts.json")
+    }
+
+    /// `nodes/nI/events.jsonl`: the events of a node of a real run, in lines of
+    /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine). `acts.jsonl` in runs of earlier versions.
+    pub fn node_events(&self, node: NodeId) -> ConfinedPath {
+        renamed(self.node(node).join("events.jsonl"), "acts.jsonl")
+    }
+
+    /// `verdict.json`
+    pub fn verdict(&self) -> ConfinedPath {
+        self.file("verdict.json")
+    }
+
+    /// `linearization.json`: data to draw a history that is not linearizable; absent otherwise.
+    pub fn linearization(&self) -> ConfinedPath {
+        self.file(LINEARIZATION)
+    }
+
+    /// `sim.json`: all that is needed to repeat a simulated run exactly; absent for a real run.
+    pub fn simulation(&self) -> ConfinedPath {
+        self.file("sim.json")
+    }
+
+    /// `trace.jsonl` or `trace.jsonl.zst`: the events of a simulated run.
+    pub fn trace(&self) -> ConfinedPath {
+        plain_or_compressed(self.file("trace.jsonl"))
+    }
+
+    /// `minimal.jsonl`: a minimal history that still fails; absent if the history is linearizable.
+    pub fn minimal(&self) -> ConfinedPath {
+        self.file(MINIMAL)
+    }
+
+    /// `nodes/nI`
+    pub fn node(&self, node: NodeId) -> ConfinedPath {
+        self.file("nodes").join(node.to_string())
+    }
+
+    /// `report/`
+    pub fn report(&self) -> ConfinedPath {
+        self.file("report")
+    }
+}
+
+/// Makes a folder in another one, which is made as well if it is not there. If there is one of that name already, a
+/// number is added: the answer is the name.
+///
+/// # Errors
+/// It cannot be made.
+pub fn create_folder(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
+    parent.create_dir_all().map_err(RecordError::at(parent))?;
+    let (mut free, mut number) = (name.to_owned(), 2);
+    loop {
+        match fs::create_dir(parent.join(&free)) {
+            Ok(()) => return Ok(free),
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => free = format!("{name}.{number}"),
+            Err(source) => return Err(RecordError::at(&parent.join(free))(source)),
+        }
+        number += 1;
+    }
+}
+
+/// The names of the folders in a folder, in their order and without links; none where it is absent.
+///
+/// # Errors
+/// It cannot be read.
+pub fn folders(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
+    let entries = parent.entries().map_err(RecordError::at(parent))?;
+    Ok(entries.into_iter().filter_map(|(name, is_folder)| is_folder.then_some(name)).collect())
+}
+
+/// The path of a folder that a file names relative to the folder of results. It need not exist.
+///
+/// # Errors
+/// It is outside of the results, by its name or by a link. Files can be damaged, so nothing is written there.
+pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
+    let path = results.join(name);
+    let is_named_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
+    // The nearest folder that exists shows where links lead.
+    let existing = path.ancestors().find_map(|path| fs::canonicalize(path).ok());
+    let is_inside = existing.zip(fs::canonicalize(results).ok()).is_none_or(|(it, all)| it.starts_with(all));
+    match is_named_inside && is_inside {
+        true => Ok(path),
+        false => Err(RecordError::Outside { results: results.to_owned(), name: name.to_owned() }),
+    }
+}
+
+/// The path of a file, or its path in a run of an earlier version if only that file exists.
+fn renamed(path: ConfinedPath, old_name: &str) -> ConfinedPath {
+    let old = path.with_file_name(old_name);
+    if !path.exists() && old.exists() { old } else { path }
+}
+
+/// Writes a value as indented JSON, atomically.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), RecordError> {
+    write_whole(path, |writer| {
+        serde_json::to_writer_pretty(&mut *writer, value)?;
+        writer.write_all(b"\n")
+    })
+}
+
+/// Writes a file atomically.
+///
+/// # Errors
+/// The file cannot be written.
+pub(crate) fn write_bytes(path: &ConfinedPath, content: &[u8]) -> Result<(), RecordError> {
+    write_whole(path, |writer| writer.write_all(content))
+}
+
+/// Writes a history, one event a line, atomically.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), RecordError> {
+    write_whole(path, |writer| events.iter().try_for_each(|event| jsonl::write_event(writer, event)))
+}
+
+/// Writes a file under a temporary name, syncs it, and renames it.
+fn write_whole(
+    path: &ConfinedPath,
+    write: impl FnOnce(&mut BufWriter<&File>) -> io::Result<()>,
+) -> Result<(), RecordError> {
+    let written = path.replace(|file| {
+        let mut writer = BufWriter::new(file);
+        write(&mut writer)?;
+        writer.flush()?;
+        file.sync_all()
+    });
+    written.map_err(RecordError::at(path))
+}
+
+/// Writes one JSON value a line, atomically.
+///
+/// # Errors
+/// The file cannot be written.
+pub fn write_json_lines<T: Serialize>(
+    path: &ConfinedPath,
+    values: impl IntoIterator<Item = T>,
+) -> Result<(), RecordError> {
+    let written = path.replace(|file| {
+        let mut writer = BufWriter::new(file);
+        for value in values {
+            serde_json::to_writer(&mut writer, &value)?;
+            writer.write_all(b"\n")?;
+        }
+        writer.flush()
+    });
+    written.map_err(RecordError::at(path))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_with_the_same_time_and_seed_get_different_folders() {
+        let results = tempfile::tempdir().unwrap();
+        let first = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        let second = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        assert_ne!(first.root(), second.root());
+        let latest = fs::canonicalize(results.path().join("latest")).unwrap();
+        assert_eq!(latest, fs::canonicalize(second.root()).unwrap());
+        assert!(matches!(RunFolder::open(first.root()), Err(RecordError::NoRun { .. })));
+    }
+
+    #[test]
+    fn what_a_file_names_is_inside_of_the_results() {
+        let folder = tempfile::tempdir().unwrap();
+        let results = folder.path().join("results");
+        fs::create_dir_all(results.join("t.w/20260102T030405Z-7")).unwrap();
+        fs::create_dir(folder.path().join("victim")).unwrap();
+        std::os::unix::fs::symlink("../victim", results.join("link")).unwrap();
+        let run = "t.w/20260102T030405Z-7";
+        assert_eq!(inside(&results, run).unwrap(), results.join(run));
+        assert!(inside(&results, "t.w/removed").is_ok());
+        for outside in ["../victim", "t.w/../../victim", "/etc", "link", "link/x", "."] {
+            assert!(matches!(inside(&results, outside), Err(RecordError::Outside { .. })), "{outside}");
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Reading the history of a run.
+
+use std::path::{Path, PathBuf};
+
+use ordalia_history::{Event, Process, ReadError, Recorded, decompress, jsonl};
+
+use crate::record::numbers::MOST;
+use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
+
+/// In runs of earlier versions all processes are numbers. Numbers from here on are external services …
+const FIRST_SERVICE: u64 = 1_000_000_000;
+
+/// … and nodes from here on.
+const FIRST_NODE: u64 = 2_000_000_000;
+
+/// Reads the history of a run, `history.jsonl` of its folder.
+///
+/// # Errors
+/// The file cannot be read, or is not a history.
+pub fn read_history(file: &ConfinedPath) -> Result<Recorded, ReadError> {
+    let path = file.path();
+    let unreadable = |source| ReadError::Io { path: path.to_owned(), source };
+    let mut recorded = jsonl::read_from(file.open().and_then(decompress).map_err(unreadable)?, path)?;
+    if let Some(late) = recorded.events.iter().find(|event| event.time > MOST) {
+        let line = recorded.lines.of(late.index).unwrap_or_default();
+        let (expected, found) = ("a time up to 2^57 ns".to_owned(), late.time.to_string());
+        return Err(ReadError::Form { path: path.to_owned(), line, expected, found });
+    }
+    type_processes(path, &mut recorded.events);
+    Ok(recorded)
+}
+
+/// The path of a history that the user has named, or of its compressed form if only that exists.
+///
+/// # Errors
+/// Fails if the path names a run or a file of a run, and a file that would be read is a link, a pipe or a device. Elsewhere these
+/// are the user's own, and are allowed.
+pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
+    let path = plain_or_compressed(ConfinedPath::new(named));
+    let (directory, prefix) = match (named.is_dir(), named.parent(), named.file_name()) {
+        (false, Some(parent), Some(name)) => (ConfinedPath::new(parent), name.to_string_lossy()),
+        _ => (ConfinedPath::new(named), "".into()),
+    };
+    if directory.join("run.json").exists() {
+        let entries = directory.entries().map_err(RecordError::at(&directory))?;
+        for (name, _) in entries.iter().filter(|(name, is_folder)| !is_folder && name.starts_with(&*prefix)) {
+            let file = directory.join(name);
+            file.open().map_err(RecordError::at(&file))?;
+        }
+    }
+    Ok(path.path().to_owned())
+}
+
+/// Sets the types of the processes in a history of an earlier version, where nodes and services were numbers. `path` is
+/// the file of the history.
+///
+/// This is done only for a file in the folder of a run. In any other file all numbers are clients.
+pub fn type_processes(path: &Path, events: &mut [Event]) {
+    if !path.with_file_name("run.json").is_file() {
+        return;
+    }
+    for event in events {
+        if let Process::Client(number) = event.process {
+            event.process = match number {
+                ..FIRST_SERVICE => continue,
+                FIRST_SERVICE..FIRST_NODE => Process::Service(number - FIRST_SERVICE),
+                FIRST_NODE.. => Process::Node(number - FIRST_NODE),
+            };
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn large_process_numbers_are_nodes_only_in_the_folder_of_a_run() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(folder.path()).join("history.jsonl");
+        let line = |index: u64, process: &str| {
+            format!(r#"{{"index":{index},"time":0,"process":{process},"type":"invoke","f":"read"}}"#)
+        };
+        let processes = ["3", "1000000000", "2000000005", "\"node:1\""];
+        let lines: Vec<String> = (0..).zip(processes).map(|(index, process)| line(index, process)).collect();
+        std::fs::write(&path, lines.join("\n") + "\n").unwrap();
+        let read = || -> Vec<Process> {
+            read_history(&path).unwrap().events.iter().map(|event| event.process).collect()
+        };
+        let (client, node) = (Process::Client, Process::Node);
+        assert_eq!(read(), [client(3), client(1_000_000_000), client(2_000_000_005), node(1)]);
+        std::fs::write(folder.path().join("run.json"), "{}").unwrap();
+        assert_eq!(read(), [client(3), Process::Service(0), node(5), node(1)]);
+    }
+}

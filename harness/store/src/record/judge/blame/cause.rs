@@ -1,0 +1,205 @@
+//! The causes of missing answers that lie outside of the system, and the evidence for each.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::Operation;
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{listed, node, span};
+use ordalia_history::verdict::{Finding, History, Interval, Message, Verdict, message};
+
+use crate::record::{CLIENT_ENDED, Retry, RunInfo};
+
+const MS: u64 = 1_000_000;
+/// A stall explains what went wrong in a time span of up to so many times its length.
+const STALL_REACH: u64 = 4;
+/// Nodes are expected to meet their own deadlines despite shorter stalls, which any busy machine has.
+const LONG_STALL_NS: u64 = 1_000 * MS;
+
+/// Why the system is not to blame.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The controller was stopped or overloaded.
+    Stall,
+    /// The client program ended before it answered.
+    ClientEnded,
+    /// The clients did not wait long enough, or nothing shows that they did.
+    ShortTimeout,
+    /// A server outlived the kill of its command, so its restart started a second one.
+    Survivor,
+}
+
+/// What the record of a run shows about these causes.
+pub(super) struct Evidence<'a> {
+    info: &'a RunInfo,
+    /// The operations of clients that got no answer.
+    pub unanswered: Vec<&'a Operation>,
+    answered_kinds: BTreeSet<&'a str>,
+}
+
+impl<'a> Evidence<'a> {
+    pub fn new(info: &'a RunInfo, history: &'a History) -> Self {
+        let of_clients = history.operations.iter().filter(|op| op.is_client());
+        let (answered, unanswered): (Vec<_>, _) = of_clients.partition(|op| op.is_answered());
+        Self { info, unanswered, answered_kinds: answered.into_iter().map(|op| &*op.f).collect() }
+    }
+
+    /// The end of the last phase, in nanoseconds since the start of the load.
+    pub fn end_ns(&self) -> u64 {
+        self.info.phases.last().map_or(0, |phase| phase.end_ns)
+    }
+
+    pub fn timeout_ns(&self) -> u64 {
+        self.info.client_timeout_ms.saturating_mul(MS)
+    }
+
+    pub fn timed_out(&self, op: &Operation) -> bool {
+        op.latency_ns().is_some_and(|latency_ns| latency_ns >= self.timeout_ns())
+    }
+
+    /// Whether the controller missed a considerable part of a time span.
+    pub fn stalled_much(&self, window: Interval) -> bool {
+        let stalled_ns = self.stalled_ns(window);
+        stalled_ns > 0
+            && stalled_ns.saturating_mul(STALL_REACH) >= window.end_ns.saturating_sub(window.start_ns)
+    }
+
+    /// Whether the controller missed a considerable part of the probe, whose requests follow the history.
+    pub fn stalled_in_probe(&self) -> bool {
+        self.probe().is_some_and(|probe| self.stalled_ns(probe) >= LONG_STALL_NS && self.stalled_much(probe))
+    }
+
+    fn probe(&self) -> Option<Interval> {
+        let (start_ns, took_ns) = (self.end_ns(), self.info.probe.as_ref()?.took_ns);
+        Some(Interval { start_ns, end_ns: start_ns.saturating_add(took_ns) })
+    }
+
+    /// Whether the nodes had too little undisturbed time before that moment.
+    pub fn stalled_shortly_before(&self, end_ns: u64) -> bool {
+        let mut stalled_ns = 0_u64;
+        self.info.stalls.iter().rev().filter(|stall| stall.start_ns < end_ns).any(|stall| {
+            stalled_ns = stalled_ns.saturating_add(stall.end_ns.min(end_ns).saturating_sub(stall.start_ns));
+            stalled_ns >= LONG_STALL_NS && stalled_ns.saturating_mul(STALL_REACH) >= end_ns - stall.start_ns
+        })
+    }
+
+    /// Why the cluster or its links were not ready after the heal, or with `is_late` why they were ready only late.
+    pub fn explain_heal(&self, is_late: bool) -> Option<Cause> {
+        let phase = self.info.phases.iter().find(|phase| phase.name == "heal")?;
+        let window = Interval { start_ns: phase.start_ns, end_ns: phase.end_ns };
+        let own_ms = self.info.heal.as_ref()?.took_ms.saturating_sub(self.stalled_ns(window) / MS);
+        let was_in_time = is_late && self.info.liveness_ms.is_some_and(|limit_ms| own_ms <= limit_ms);
+        if was_in_time || self.stalled_much(window) {
+            return Some(Cause::Stall);
+        }
+        (!self.info.survivors.is_empty()).then_some(Cause::Survivor)
+    }
+
+    /// The most common cause of these unanswered operations, if most of them have one.
+    pub fn explain_most(&self, operations: &[&Operation]) -> Option<Cause> {
+        let causes: Vec<Cause> = operations.iter().filter_map(|op| self.explain(op)).collect();
+        let count = |cause: &Cause| causes.iter().filter(|other| *other == cause).count();
+        let most_common =
+            [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall].into_iter().max_by_key(count);
+        most_common.filter(|_| 2 * causes.len() > operations.len())
+    }
+
+    fn explain(&self, op: &Operation) -> Option<Cause> {
+        if has_client_ended(op) {
+            return Some(Cause::ClientEnded);
+        }
+        let end_ns = op.completed_ns.filter(|_| self.timed_out(op))?;
+        if self.stalled_much(Interval { start_ns: op.invoked_ns, end_ns }) {
+            return Some(Cause::Stall);
+        }
+        // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
+        // the timeout was ever long enough.
+        let was_never_enough = !self.answered_kinds.contains(&*op.f);
+        let is_alike = |retry: &&Retry| op.f == retry.f && op.node.as_deref() == Some(&retry.node);
+        let retry = self.info.retries.iter().find(is_alike)?;
+        (was_never_enough || self.is_late_answer(retry)).then_some(Cause::ShortTimeout)
+    }
+
+    /// Whether each of these nodes, of which there is at least one, answered a retry late.
+    pub fn are_slow(&self, nodes: &[String]) -> bool {
+        let is_slow = |node: &String| {
+            self.info.retries.iter().any(|retry| retry.node == *node && self.is_late_answer(retry))
+        };
+        !nodes.is_empty() && nodes.iter().all(is_slow)
+    }
+
+    fn is_late_answer(&self, retry: &Retry) -> bool {
+        retry.answered && retry.waited_ms >= self.info.client_timeout_ms
+    }
+
+    fn stalled_ns(&self, window: Interval) -> u64 {
+        let stalls = &self.info.stalls;
+        let later = &stalls[stalls.partition_point(|stall| stall.end_ns <= window.start_ns)..];
+        let overlap = |stall: &Interval| {
+            stall.end_ns.min(window.end_ns).saturating_sub(stall.start_ns.max(window.start_ns))
+        };
+        later
+            .iter()
+            .take_while(|stall| stall.start_ns < window.end_ns)
+            .map(overlap)
+            .fold(0, u64::saturating_add)
+    }
+
+    /// The finding that names a cause. It is the same for all judgements, so that it is shown once.
+    pub fn finding(&self, cause: Cause) -> Finding {
+        let (kind, message) = match cause {
+            Cause::Stall => {
+                let end_ns = self.probe().map_or(self.end_ns(), |probe| probe.end_ns);
+                let (stalled, all) = (span(self.stalled_ns(Interval { start_ns: 0, end_ns })), span(end_ns));
+                let advice = "so the timing of the system cannot be judged; use an idle machine, fewer nodes or a lower rate";
+                (
+                    "controller-stalled",
+                    message!("the controller was stopped or overloaded for {} of {}, {advice}", stalled, all),
+                )
+            }
+            Cause::ClientEnded => {
+                let requests =
+                    many(self.unanswered.iter().filter(|op| has_client_ended(op)).count(), "request");
+                (
+                    CLIENT_ENDED,
+                    message!("the client program ended during {requests}; see nodes/*/clients.log"),
+                )
+            }
+            Cause::ShortTimeout => ("client-timeout", self.describe_timeout()),
+            Cause::Survivor => {
+                let nodes = listed(self.info.survivors.iter().map(|name| node(name)));
+                (
+                    "kill-survived",
+                    message!("{} outlived a kill, so the restart of its command proves nothing", nodes),
+                )
+            }
+        };
+        Finding::new(Verdict::Unknown, kind, message)
+    }
+
+    fn describe_timeout(&self) -> Message {
+        let timeout = span(self.timeout_ns());
+        let retries = self.info.retries.iter();
+        match retries.clone().filter(|retry| self.is_late_answer(retry)).max_by_key(|retry| retry.waited_ms) {
+            Some(Retry { node: name, f, waited_ms, .. }) => message!(
+                "{} needed {} to answer a {f}, but clients give up after {}; raise --client-timeout",
+                node(name),
+                span(waited_ms.saturating_mul(MS)),
+                timeout
+            ),
+            None => {
+                let kinds =
+                    retries.map(|retry| retry.f.as_str()).filter(|f| !self.answered_kinds.contains(f));
+                let kinds = listed(kinds.collect::<BTreeSet<_>>());
+                message!(
+                    "no {} was ever answered within {}; if the system is slow, raise --client-timeout",
+                    kinds,
+                    timeout
+                )
+            }
+        }
+    }
+}
+
+fn has_client_ended(op: &Operation) -> bool {
+    op.error.as_ref().is_some_and(|error| error.kind == CLIENT_ENDED)
+}

@@ -1,0 +1,123 @@
+//! Liveness: after all faults are healed, the cluster must make progress again.
+
+use std::collections::HashMap;
+
+use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::wording::{describe, listed, of_key, span};
+use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
+use ordalia_history::{Operation, Value};
+
+use super::LIVENESS;
+use super::probe::judge_probe;
+use crate::record::{HealInfo, RunInfo};
+
+/// The kind of finding for a cluster that was not ready after the heal.
+pub(super) const NOT_SETTLED: &str = "not-settled";
+/// The kind of finding for a cluster that was ready only after the time limit.
+pub(super) const SETTLED_LATE: &str = "settled-late";
+
+/// Judges whether the cluster recovered within the time limit after the last heal. `None` for runs of earlier versions,
+/// which recorded no limit.
+pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgement> {
+    let limit_ms = info.liveness_ms?;
+    let mut judgement = Judgement::new(Verdict::Valid);
+    judgement.detail("limit_ms", limit_ms);
+    if info.findings.iter().any(|finding| finding.property == LIVENESS) {
+        // The run ended with this finding, so there is no recovery time.
+        return Some(judgement);
+    }
+    let Some(heal) = &info.heal else {
+        judgement.unknown("ended-early", "the run ended before the faults were healed");
+        return Some(judgement);
+    };
+    judgement.detail("settled_ms", heal.took_ms);
+    judge_heal(heal, limit_ms, &mut judgement);
+    if heal.problems.is_empty() {
+        judge_answers(info, limit_ms, history, &mut judgement);
+        if judgement.valid == Verdict::Valid {
+            judge_final_reads(info, history, &mut judgement);
+        }
+    }
+    if let Some(probed) = &info.probe {
+        judge_probe(probed, history, &mut judgement);
+    }
+    Some(judgement)
+}
+
+/// Checks that the nodes were up in time, and agreed on a leader if they have one.
+fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
+    let [took, limit] = [heal.took_ms, limit_ms].map(|ms| span(ms.saturating_mul(1_000_000)));
+    if !heal.problems.is_empty() {
+        judgement.broken(
+            NOT_SETTLED,
+            message!("{} after all faults were healed: {}", took, listed(&heal.problems)),
+        );
+    } else if heal.took_ms > limit_ms {
+        let why = message!(
+            "the cluster was ready only {} after all faults were healed; at most {} are allowed",
+            took,
+            limit
+        );
+        judgement.broken(SETTLED_LATE, why);
+    }
+}
+
+/// Checks that no final read failed every time that it was tried. What it would have shown is then unknown, even if other
+/// keys work.
+fn judge_final_reads(info: &RunInfo, history: &History, judgement: &mut Judgement) {
+    let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else { return };
+    let mut attempts: HashMap<Vec<Value>, Vec<&Operation>> = HashMap::new();
+    for one in history.operations.iter().filter(|one| one.is_client() && one.invoked_ns >= phase.start_ns) {
+        if let Some(keys) = objects_read(&one.f, one.key.as_ref(), &one.input) {
+            attempts.entry(keys).or_default().push(one);
+        }
+    }
+    let failed = attempts.values().filter(|all| !all.iter().any(|one| one.is_answered()));
+    let Some((last, times)) =
+        failed.filter_map(|all| Some((*all.last()?, all.len()))).min_by_key(|(last, _)| last.invoke_index)
+    else {
+        return;
+    };
+    let (key, times) = (of_key(last.key.as_ref()), many(times, "attempt"));
+    let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
+    let why = message!(
+        "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
+        key,
+        describe(last)
+    );
+    judgement.unknown("final-read-failed", why);
+}
+
+/// Checks that operations of the final phase, in which there are no faults, were answered in time.
+fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &mut Judgement) {
+    let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else {
+        return judgement.unknown("ended-early", "the run ended before its final phase");
+    };
+    let of_phase = |op: &&Operation| op.is_client() && op.invoked_ns >= phase.start_ns;
+    let mut operations = history.operations.iter().filter(of_phase).peekable();
+    // A workload may wait before its first operation. That is not the cluster's time.
+    let Some(asked_ns) = operations.peek().map(|op| op.invoked_ns) else { return };
+    let first_ns = operations.filter(|op| op.is_answered()).filter_map(|op| op.completed_ns).min();
+    let limit_ns = limit_ms.saturating_mul(1_000_000);
+    let took_ns = first_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
+    judgement.detail("answered_ms", took_ns.map(|ns| ns / 1_000_000));
+    let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
+    let waited_ms = waited_ns / 1_000_000;
+    match took_ns {
+        Some(took_ns) if took_ns <= limit_ns => {}
+        Some(took_ns) => judgement.broken(
+            "answered-late",
+            format!(
+                "with all nodes up and no fault in force, the first answer came after {} ms; at most {limit_ms} ms are allowed",
+                took_ns / 1_000_000
+            ),
+        ),
+        None if waited_ns < limit_ns => judgement.unknown("too-short",
+            format!("the final phase ended after {waited_ms} ms without an answer; the limit is {limit_ms} ms"),
+        ),
+        None => judgement.broken(
+            "not-answered",
+            format!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms"),
+        ),
+    }
+}

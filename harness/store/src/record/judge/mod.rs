@@ -1,0 +1,194 @@
+//! The verdict on a run.
+//!
+//! All verdicts come from [`judge`]: for real and simulated runs, right after the run or later, from memory or from the
+//! files of a folder ([`judge_folder`]). A verdict depends on the record of the run only, so the runner must record
+//! everything that matters for it.
+
+mod answers;
+mod blame;
+mod folder;
+mod liveness;
+mod probe;
+mod run;
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+
+use ordalia_history::fault_windows;
+use ordalia_history::verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
+use ordalia_nemesis::Schedule;
+use ordalia_node::Assertions;
+
+use crate::record::{FaultRecord, RunInfo, judge_faults};
+
+pub use folder::{JudgeError, judge_folder};
+
+/// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
+pub const JUDGEMENTS: [(&str, &str); 5] = [
+    (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
+    (
+        ASSERTIONS,
+        "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
+    ),
+    ("faults", "each fault is shown to have taken effect; of randomly drawn ones, some may miss"),
+    ("run", "the run came to its end, no node ended by itself, and the network was healed"),
+    (
+        LIVENESS,
+        "once all faults are healed, the cluster agrees on a leader, and each node serves each kind of operation again within a time limit",
+    ),
+];
+
+/// The name of the judgement of liveness.
+pub const LIVENESS: &str = "liveness";
+
+/// The name of the judgement of malformed answers; only in runs that have some.
+const ANSWERS: &str = "answers";
+
+/// The property that a share of all requests is served; only in runs that violate it.
+pub const REQUIRED_AVAILABILITY: &str = "required-availability";
+
+/// The name of the judgement of what nodes assert; only in runs whose nodes assert something.
+pub const ASSERTIONS: &str = "assertions";
+
+/// The record that a run is judged by.
+#[derive(Clone, Copy, Debug)]
+pub struct Recorded<'a> {
+    /// The settings of the run, and how it went.
+    pub info: &'a RunInfo,
+    /// The planned faults.
+    pub schedule: &'a Schedule,
+    /// What each fault did.
+    pub faults: &'a [FaultRecord],
+    /// The operations of clients and the events of nodes.
+    pub history: &'a History,
+    /// Whether the last line of the history is cut off, because its writer was killed.
+    pub is_torn: bool,
+}
+
+/// Judges a run: its history with the checkers of the workload, and whether the run itself went as planned.
+pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget) -> TestVerdict {
+    let check = |one: &dyn Checker| (one.name().to_owned(), one.check(run.history, budget));
+    conclude(run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect())
+}
+
+/// Adds what the record says of the run itself to what the checkers found.
+fn conclude(
+    run: &Recorded<'_>,
+    checkers: &[Box<dyn Checker>],
+    judgements: BTreeMap<String, Judgement>,
+) -> TestVerdict {
+    if run.info.phases.is_empty() && !run.info.unresponsive.is_empty() {
+        // There was no load, so all other judgements could only say that they have nothing to judge.
+        return TestVerdict::compose(
+            [("run".to_owned(), run::judge_start(run.info).of_property("run"))].into(),
+        );
+    }
+    let mut verdict = TestVerdict::compose(judgements);
+    if let Some(judgement) = answers::judge_malformed(run.history) {
+        verdict.add(ANSWERS, judgement);
+    }
+    verdict.figures = figures(run, checkers);
+    let mut faults = judge_faults(run.info, run.schedule, run.faults);
+    judge_traffic(run, &verdict, &mut faults);
+    verdict.add("faults", faults);
+    verdict.add("run", run::judge_run(run.info, run.is_torn));
+    if let Some(judgement) = liveness::judge_liveness(run.info, run.history) {
+        verdict.add(LIVENESS, judgement);
+    }
+    for invariant in &run.info.invariants {
+        verdict.add(invariant, Judgement::new(Verdict::Valid));
+    }
+    if !run.info.assertions.is_empty() {
+        verdict.add(ASSERTIONS, judge_assertions(&run.info.assertions));
+    }
+    add_findings(run.info, &mut verdict);
+    blame::withdraw_explained(run, checkers, &mut verdict);
+    mark_expected(run.info, &mut verdict);
+    add_context(run, &mut verdict);
+    verdict
+}
+
+/// Nodes that show each other's writes without ever sending a message share them in another way, such as a file. Faults of
+/// links cannot have touched them.
+fn judge_traffic(run: &Recorded<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
+    let is_silent = run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
+    let has_state = verdict.checkers.get("stats").is_some_and(|stats| stats.details.contains_key("writes"));
+    let hits_links = run.schedule.faults.iter().any(|one| one.fault.kind().is_of_links());
+    if is_silent && has_state && hits_links {
+        let why = "the nodes never sent a message, so the faults of their links had no effect; they may share their data in another way";
+        faults.unknown("no-traffic", why);
+    }
+}
+
+/// What the checkers measure.
+fn figures(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Figure> {
+    let RunInfo { nodes, messages, traffic, phases, .. } = run.info;
+    let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
+    let measured =
+        Measured { history: run.history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
+    let of_checkers = checkers.iter().flat_map(|checker| checker.figures(&measured));
+    let all = traffic.iter().flat_map(crate::record::Traffic::figures).chain(of_checkers);
+    all.filter(|figure| figure.value.is_finite()).collect()
+}
+
+/// How many assertions one run reached. One run need not reach them all; violations are findings.
+fn judge_assertions(assertions: &Assertions) -> Judgement {
+    let mut judgement = Judgement::new(Verdict::Valid);
+    let missing = assertions.missing().count();
+    judgement.detail("reached", assertions.iter().len() - missing);
+    judgement.detail("not_reached", missing);
+    judgement
+}
+
+/// Marks all findings as expected, if the run had faults that break an assumption of the target.
+fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
+    if info.beyond_assumptions.is_empty() {
+        return;
+    }
+    let findings = verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings);
+    for violation in findings.filter(|finding| finding.valid == Verdict::Invalid) {
+        violation.beyond_assumptions.clone_from(&info.beyond_assumptions);
+    }
+}
+
+/// Adds what only the run knows to all findings: the number of its clients, and the faults that can have caused a violation.
+fn add_context(run: &Recorded<'_>, verdict: &mut TestVerdict) {
+    let windows = LazyCell::new(|| fault_windows(&run.history.events));
+    for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
+        finding.concurrency = Some(run.info.concurrency as u64);
+        if finding.valid == Verdict::Invalid {
+            let causes = windows.iter().filter(|fault| finding.can_be_caused_by(fault));
+            finding.faults = causes.map(|fault| fault.fault).collect();
+        }
+    }
+}
+
+/// Adds the violations that were found during the run, each to the judgement of its property.
+fn add_findings(info: &RunInfo, verdict: &mut TestVerdict) {
+    for finding in &info.findings {
+        let judged = verdict.checkers.remove(&finding.property);
+        let mut judgement = judged.unwrap_or_else(|| Judgement::new(Verdict::Valid));
+        judgement.add(finding.clone());
+        verdict.add(&finding.property, judgement);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_finding_outside_of_what_is_assumed_is_told_as_expected() {
+        let mut broken = Judgement::new(Verdict::Valid);
+        broken.broken("stale", "n2 read an old value");
+        let judged = |beyond_assumptions| {
+            let info = RunInfo { beyond_assumptions, ..RunInfo::default() };
+            let mut verdict = TestVerdict::compose([("linearizable".to_owned(), broken.clone())].into());
+            mark_expected(&info, &mut verdict);
+            verdict.checkers["linearizable"].reasons()[0].clone()
+        };
+        assert_eq!(judged(Vec::new()), "n2 read an old value");
+        let expected = "outside of what the target assumes (clock), so to be expected: n2 read an old value";
+        assert_eq!(judged(vec!["clock".to_owned()]), expected);
+    }
+}

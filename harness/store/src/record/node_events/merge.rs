@@ -1,0 +1,337 @@
+//! Merges the events of the nodes into the history of a real run.
+//!
+//! Each node writes its events to a file of its own, with times of the system's monotonic clock. They are merged when
+//! the cluster has stopped, or, if the controller of the run was killed, when the run is judged. Merging is idempotent.
+
+use ordalia_history::{Event, FaultPhase, Name, OpError, Process};
+use ordalia_nemesis::Injection;
+use ordalia_node::wire::NodeEventLine;
+use ordalia_node::{NodeEventKind, NodeId, Value};
+use serde::{Deserialize, Serialize};
+
+use super::slots::event_type;
+use super::{Actor, Slots, StoredEvent};
+use crate::record::numbers::MOST;
+use crate::record::{
+    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunFolder, each_line, read_history, read_json,
+    read_json_lines, write_history, write_json,
+};
+
+/// `node-events.json`: what is needed to merge the events of the nodes into the history.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeEventsInfo {
+    /// When the load began, on the system's monotonic clock in nanoseconds.
+    pub load_start_ns: u64,
+    /// When the history ended, in nanoseconds since the start of the load. Later events belong to the probe, and are not
+    /// merged. Absent if the run did not get that far.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub end_ns: Option<u64>,
+    /// What was merged; absent before the merge.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub merged: Option<MergedNodeEvents>,
+}
+
+/// What was merged into a history.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MergedNodeEvents {
+    /// The number of events of nodes.
+    pub events: u64,
+    /// The number of lines that were skipped, because they were cut off when their writer was killed.
+    pub torn: u64,
+    /// Whether the last line of the history itself was cut off, and was removed.
+    #[serde(default)]
+    pub torn_history: bool,
+}
+
+/// One incarnation of a node, with times as in the history.
+#[derive(Debug, Default)]
+struct Incarnation {
+    begin_ns: u64,
+    events: Vec<(u64, StoredEvent)>,
+}
+
+/// Merges the events of all nodes into the history, unless this was done before. Returns `None` if the nodes wrote no
+/// events.
+///
+/// Operations that were open when an incarnation ended become `info`. An incarnation ended when a fault killed it. If
+/// it ended by itself, the time is unknown, and the time of its last event is used.
+///
+/// # Errors
+/// A file cannot be read or written, or holds something else. Or the run is still under way: then its recorder appends
+/// to the history, which must not be replaced.
+pub fn merge_node_events(
+    folder: &RunFolder,
+    deaths: &[NodeDeath],
+) -> Result<Option<MergedNodeEvents>, RecordError> {
+    let folder = &folder.locked()?;
+    let info_file = folder.node_events_json();
+    if !info_file.exists() {
+        return Ok(None);
+    }
+    let info: NodeEventsInfo = read_json(&info_file, "the time at which the load began")?;
+    if info.merged.is_some() {
+        return Ok(info.merged);
+    }
+    let (mut merged, mut stored_events) = (MergedNodeEvents::default(), Vec::new());
+    for node in nodes(folder)? {
+        let incarnations =
+            read_incarnations(&folder.node_events(node), info.load_start_ns, &mut merged.torn)?;
+        stored_events.extend(with_ends(node, incarnations, &kills(folder, node)?, deaths));
+    }
+    if stored_events.is_empty() && merged.torn == 0 {
+        // There is nothing to merge, now or later.
+        info_file.remove().map_err(RecordError::at(&info_file))?;
+        return Ok(None);
+    }
+    stored_events.retain(|(time, ..)| info.end_ns.is_none_or(|end_ns| *time <= end_ns));
+    // The sort is stable, so the events of each node keep their order.
+    stored_events.sort_by_key(|(time, ..)| *time);
+    let mut slots = Slots::default();
+    let mut events: Vec<Event> = Vec::new();
+    for (time, node, stored) in stored_events {
+        let actor = Actor::Node(node);
+        let converted = match stored {
+            Some(stored) => slots.events(actor, stored),
+            None => slots.end_incarnation(actor),
+        };
+        events.extend(converted.into_iter().map(|event| Event { time, ..event }));
+    }
+    merged.events = events.len() as u64;
+    let recorded = read_history(&folder.history())?;
+    merged.torn_history = recorded.torn_tail;
+    let is_other = |event: &Event| !matches!(event.process, Process::Node(_));
+    events.extend(recorded.events.into_iter().filter(is_other));
+    events.sort_by_key(|event| event.time);
+    for (index, event) in (0..).zip(&mut events) {
+        event.index = index;
+    }
+    write_history(&folder.history(), &events)?;
+    write_json(&info_file, &NodeEventsInfo { merged: Some(merged), ..info })?;
+    Ok(Some(merged))
+}
+
+/// The nodes that have a folder, in order.
+fn nodes(folder: &RunFolder) -> Result<Vec<NodeId>, RecordError> {
+    let path = folder.file("nodes");
+    let entries = path.entries().map_err(RecordError::at(&path))?;
+    let mut nodes: Vec<NodeId> = entries.iter().filter_map(|(name, _)| name.parse().ok()).collect();
+    nodes.sort_unstable();
+    Ok(nodes)
+}
+
+/// Reads the incarnations of a node from its file. Lines that do not parse were cut off.
+fn read_incarnations(
+    path: &ConfinedPath,
+    load_start_ns: u64,
+    torn: &mut u64,
+) -> Result<Vec<Incarnation>, RecordError> {
+    let mut incarnations: Vec<Incarnation> = Vec::new();
+    let mut last_ns = 0;
+    // A later time could not be read from the history.
+    let since_load = |time: u64| time.saturating_sub(load_start_ns).min(MOST);
+    each_line(path, |_, line| {
+        let Ok(line) = serde_json::from_slice::<NodeEventLine>(line) else {
+            *torn += u64::from(!line.trim_ascii().is_empty());
+            return Ok(());
+        };
+        match line {
+            NodeEventLine::Incarnation { time, .. } => {
+                incarnations.push(Incarnation { begin_ns: since_load(time), events: Vec::new() });
+            }
+            NodeEventLine::NodeEvent { time, slot, kind, f, key, value, error } => {
+                last_ns = since_load(time).max(last_ns);
+                let stored = stored(slot, kind, f, key.map(|key| key.0), value, error);
+                if incarnations.is_empty() {
+                    incarnations.push(Incarnation::default());
+                }
+                incarnations
+                    .last_mut()
+                    .into_iter()
+                    .for_each(|incarnation| incarnation.events.push((last_ns, stored.clone())));
+            }
+        }
+        Ok(())
+    })?;
+    Ok(incarnations)
+}
+
+fn stored(
+    slot: u16,
+    kind: NodeEventKind,
+    f: String,
+    key: Option<String>,
+    value: Value,
+    error: Option<(String, String)>,
+) -> StoredEvent {
+    let kind = event_type(kind);
+    let error = error.map(|(kind, text)| OpError::with_text(kind, text));
+    StoredEvent { slot, kind, f: Name::from(f), key: key.map(Value::String), value, error }
+}
+
+/// The events of a node, with `None` where an incarnation ended.
+fn with_ends(
+    node: NodeId,
+    incarnations: Vec<Incarnation>,
+    kills: &[u64],
+    deaths: &[NodeDeath],
+) -> Vec<(u64, NodeId, Option<StoredEvent>)> {
+    let begins: Vec<u64> =
+        incarnations.iter().skip(1).map(|incarnation| incarnation.begin_ns).chain([u64::MAX]).collect();
+    let name = node.to_string();
+    let mut all = Vec::new();
+    for (incarnation, next_ns) in incarnations.into_iter().zip(begins) {
+        let last_ns = incarnation.events.last().map_or(incarnation.begin_ns, |(time, _)| *time);
+        let killed = kills.iter().find(|time| (incarnation.begin_ns..next_ns).contains(time));
+        let died = || deaths.iter().any(|death| death.node == name && death.time >= incarnation.begin_ns);
+        all.extend(incarnation.events.into_iter().map(|(time, stored)| (time, node, Some(stored))));
+        match killed {
+            Some(time) => all.push(((*time).max(last_ns), node, None)),
+            None if next_ns < u64::MAX || died() => all.push((last_ns, node, None)),
+            None => {}
+        }
+    }
+    all
+}
+
+/// When faults began to kill a node, in order.
+fn kills(folder: &RunFolder, node: NodeId) -> Result<Vec<u64>, RecordError> {
+    let records: Vec<FaultRecord> = read_json_lines(&folder.faults(), "what a fault did")?;
+    let kills_node = |record: &FaultRecord| {
+        let injection = serde_json::from_value::<Injection>(record.resolved.clone());
+        record.phase == FaultPhase::Start
+            && matches!(injection, Ok(Injection::Kill(nodes)) if nodes.contains(&node))
+    };
+    Ok(records.into_iter().filter(kills_node).map(|record| record.time).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use ordalia_history::verdict::History;
+    use std::fs::{self, File};
+    use std::io::Write;
+
+    /// A run whose load began at 1000 ns. A client's operation took from 50 to 60 ns, and n1 was killed at 300 ns.
+    fn run(events: &[(u16, &str)]) -> (tempfile::TempDir, RunFolder) {
+        let results = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        fs::write(folder.run_json(), "{}").unwrap();
+        let line = |index: u64, time: u64, kind: &str| {
+            format!(
+                r#"{{"index":{index},"time":{time},"process":0,"type":"{kind}","f":"read","value":null}}"#
+            )
+        };
+        fs::write(folder.history(), format!("{}\n{}\n", line(0, 50, "invoke"), line(1, 60, "ok"))).unwrap();
+        let info = NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() };
+        write_json(&folder.node_events_json(), &info).unwrap();
+        let kill = r#"{"time":300,"fault":0,"kind":"kill","phase":"start","label":"kill n1","resolved":{"kill":["n1"]}}"#;
+        fs::write(folder.faults(), format!("{kill}\n")).unwrap();
+        for (node, text) in events {
+            let path = folder.node_events(NodeId::new(*node));
+            fs::create_dir_all(path.path().parent().unwrap()).unwrap();
+            File::create(path).unwrap().write_all(text.as_bytes()).unwrap();
+        }
+        (results, folder)
+    }
+
+    fn described(folder: &RunFolder) -> Vec<String> {
+        let events = read_history(&folder.history()).unwrap().events;
+        assert!(History::new(events.clone()).is_ok());
+        events
+            .iter()
+            .map(|event| format!("{} {} {:?} {}", event.time, event.process, event.kind, event.f))
+            .collect()
+    }
+
+    const N1: &str = concat!(
+        r#"{"time":900,"incarnation":77}"#,
+        "\n",
+        r#"{"time":950,"slot":2,"type":"ok","f":"session","value":7}"#,
+        "\n",
+        r#"{"time":1055,"slot":0,"type":"invoke","f":"measure","value":1}"#,
+        "\n",
+        r#"{"time":1100,"la"#,
+        "\n",
+        r#"{"time":1400,"incarnation":78}"#,
+        "\n",
+        r#"{"time":1500,"slot":0,"type":"invoke","f":"measure","value":2}"#,
+        "\n",
+    );
+
+    #[test]
+    fn node_events_are_merged_in_time_order() {
+        let (_results, folder) = run(&[(1, N1)]);
+        let merged = merge_node_events(&folder, &[]).unwrap().unwrap();
+        assert_eq!(merged, MergedNodeEvents { events: 5, torn: 1, torn_history: false });
+        let expected = [
+            "0 node:0 Invoke session",
+            "0 node:0 Ok session",
+            "50 0 Invoke read",
+            "55 node:1 Invoke measure",
+            "60 0 Ok read",
+            "300 node:1 Info measure",
+            "500 node:2 Invoke measure",
+        ];
+        assert_eq!(described(&folder), expected);
+        assert_eq!(merge_node_events(&folder, &[]).unwrap(), Some(merged), "a second time changes nothing");
+        assert_eq!(described(&folder), expected);
+        // The same state as after a crash of the controller between the writes of the two files.
+        write_json(
+            &folder.node_events_json(),
+            &NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() },
+        )
+        .unwrap();
+        merge_node_events(&folder, &[]).unwrap();
+        assert_eq!(described(&folder), expected);
+    }
+
+    #[test]
+    fn a_killed_run_is_merged_once_however_many_try() {
+        let (_results, folder) = run(&[(1, N1)]);
+        let mut history = fs::read(folder.history()).unwrap();
+        history.extend_from_slice(b"{\"index\":2,\"ti");
+        fs::write(folder.history(), history).unwrap();
+        let root = folder.root().to_owned();
+        assert!(merge_node_events(&RunFolder::open(&root).unwrap(), &[]).is_err(), "it is under way");
+        drop(folder);
+        let merge = || merge_node_events(&RunFolder::open(&root).unwrap(), &[]).unwrap().unwrap();
+        let merged: Vec<_> = std::thread::scope(|scope| {
+            let threads: Vec<_> = (0..8).map(|_| scope.spawn(merge)).collect();
+            threads.into_iter().map(|thread| thread.join().unwrap()).collect()
+        });
+        assert_eq!(merged, [MergedNodeEvents { events: 5, torn: 1, torn_history: true }; 8]);
+        assert_eq!(described(&RunFolder::open(&root).unwrap()).len(), 7);
+    }
+
+    #[test]
+    fn a_node_that_ended_by_itself_crashed_after_its_last_event() {
+        let text = N1.lines().take(3).collect::<Vec<_>>().join("\n");
+        let (_results, folder) = run(&[(2, &text)]);
+        let death = NodeDeath { time: 900, node: "n2".to_owned(), ..NodeDeath::default() };
+        merge_node_events(&folder, &[death]).unwrap();
+        assert!(
+            described(&folder).contains(&"55 node:1 Info measure".to_owned()),
+            "{:?}",
+            described(&folder)
+        );
+    }
+
+    #[test]
+    fn files_of_earlier_versions_are_read() {
+        let (_results, folder) = run(&[]);
+        fs::rename(folder.node_events_json(), folder.root().join("acts.json")).unwrap();
+        let node = folder.node(NodeId::new(1));
+        fs::create_dir_all(&node).unwrap();
+        let text = N1.replace("\"slot\"", "\"lane\"").replace("\"incarnation\"", "\"life\"");
+        fs::write(node.join("acts.jsonl"), text).unwrap();
+        assert_eq!(merge_node_events(&folder, &[]).unwrap().unwrap().events, 5);
+    }
+
+    #[test]
+    fn a_run_without_node_events_is_not_changed() {
+        let (_results, folder) = run(&[]);
+        let before = fs::read(folder.history()).unwrap();
+        assert_eq!(merge_node_events(&folder, &[]).unwrap(), None);
+        assert_eq!(fs::read(folder.history()).unwrap(), before);
+    }
+}

@@ -1,0 +1,130 @@
+//! What `run.json` says about nodes that ended, were slow, or never answered.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+/// The most logs that are shown with an error.
+const SHOWN_LOGS: usize = 5;
+
+/// How a process ended by itself.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ending {
+    /// It exited with this status.
+    Status(i32),
+    /// It was ended by the signal with this name: `SIGSEGV`.
+    Signal(String),
+    /// A simulated node panicked.
+    Panic {
+        /// The file, line and column, if they are known.
+        place: Option<String>,
+        /// The message of the panic.
+        message: String,
+    },
+    /// A simulated node refused to start, for this reason.
+    StartFailed(String),
+    /// Only a description is known, as in the runs of earlier versions.
+    #[serde(untagged)]
+    Described(String),
+}
+
+impl Default for Ending {
+    fn default() -> Self {
+        Self::Described("ended in an unknown way".to_owned())
+    }
+}
+
+impl Ending {
+    /// The kind of finding. It is the same in all runs in which a node ends for the same reason.
+    pub fn kind(&self) -> String {
+        match self {
+            Self::Status(status) => format!("exit-status-{status}"),
+            Self::Signal(name) => format!("signal-{}", name.to_lowercase()),
+            Self::Panic { place: Some(place), .. } => format!("panic-at-{place}"),
+            Self::Panic { place: None, .. } => "panic".to_owned(),
+            Self::StartFailed(_) => "start-failed".to_owned(),
+            Self::Described(_) => "node-ended".to_owned(),
+        }
+    }
+}
+
+impl fmt::Display for Ending {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Status(status) => write!(f, "ended with status {status}"),
+            Self::Signal(name) => write!(f, "ended by {name}"),
+            Self::Panic { place: Some(place), message } => write!(f, "it panicked at {place}: {message}"),
+            Self::Panic { place: None, message } => write!(f, "it panicked: {message}"),
+            Self::StartFailed(why) => write!(f, "it did not start: {why}"),
+            Self::Described(text) => f.write_str(text),
+        }
+    }
+}
+
+/// A request that had timed out, and was sent again with more time after the end of the history.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retry {
+    /// The name of the node that was asked.
+    pub node: String,
+    /// The name of the operation: `write`.
+    pub f: String,
+    /// The time until the reply, or until the controller gave up, in milliseconds.
+    pub waited_ms: u64,
+    /// Whether the node answered.
+    pub answered: bool,
+}
+
+/// The parts of a node's log that may explain why it does not work.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NodeLog {
+    /// The name of the node.
+    pub node: String,
+    /// The lines of its first traceback; empty if it has none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub traceback: Vec<String>,
+    /// Its last lines.
+    #[serde(default)]
+    pub tail: Vec<String>,
+}
+
+impl NodeLog {
+    /// What is wrong with the nodes in [`RunInfo::unresponsive`](crate::record::RunInfo::unresponsive).
+    pub const UNRESPONSIVE: &str = "the nodes accept connections and never answer";
+
+    /// The first few logs as indented lines: all their tracebacks, and then their ends.
+    pub fn describe_all(logs: &[Self]) -> String {
+        let shown = || logs.iter().take(SHOWN_LOGS);
+        let part = |title: String, lines: &[String]| format!("  {title}:\n    {}", lines.join("\n    "));
+        let tracebacks = shown()
+            .filter(|log| !log.traceback.is_empty())
+            .map(|log| part(format!("the first traceback of {}", log.node), &log.traceback));
+        let tails = shown().filter_map(|log| match log.tail.as_slice() {
+            [] => Some(format!("  the log of {} is empty", log.node)),
+            tail if log.traceback.ends_with(tail) => None,
+            tail => Some(part(format!("the end of the log of {}", log.node), tail)),
+        });
+        tracebacks.chain(tails).collect::<Vec<_>>().join("\n")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::NodeDeath;
+
+    #[test]
+    fn the_ending_of_an_earlier_version_is_kept_as_a_description() {
+        let death: NodeDeath =
+            serde_json::from_str(r#"{"time":1,"node":"n1","how":"ended with status 3"}"#).unwrap();
+        assert_eq!(
+            (death.how.to_string().as_str(), death.how.kind().as_str()),
+            ("ended with status 3", "node-ended")
+        );
+        for ending in
+            [Ending::Status(3), Ending::Panic { place: None, message: "a: b".to_owned() }, death.how]
+        {
+            assert_eq!(serde_json::from_value::<Ending>(serde_json::json!(ending)).unwrap(), ending);
+        }
+    }
+}

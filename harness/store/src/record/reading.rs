@@ -1,0 +1,212 @@
+//! The one reader of stored files.
+//!
+//! A file may be damaged, or come from somewhere else. So it is never read without a limit: a few kilobytes can
+//! decompress to gigabytes.
+
+use std::io::{BufRead, Read, Seek, SeekFrom};
+use std::path::Path;
+
+use serde::de::DeserializeOwned;
+
+use crate::record::{ConfinedPath, RecordError};
+
+/// The largest file that is read as a whole, after decompression, in MiB. The trace of a usual simulated run has 15.
+const MOST_MIB: u64 = 256;
+
+/// The environment variable that replaces this limit.
+const MOST_MIB_VARIABLE: &str = "ORDALIA_MAX_FILE_MIB";
+
+/// The longest line, in MiB; the same as in histories.
+const LONGEST_LINE_MIB: u64 = 32;
+
+/// The limit for a whole file, in MiB.
+fn most_mib() -> u64 {
+    std::env::var(MOST_MIB_VARIABLE).ok().and_then(|text| text.parse().ok()).unwrap_or(MOST_MIB)
+}
+
+fn bytes(mib: u64) -> u64 {
+    mib.saturating_mul(1 << 20)
+}
+
+fn too_large(path: &ConfinedPath) -> RecordError {
+    let expected = format!("at most {} MiB ({MOST_MIB_VARIABLE} replaces this limit)", most_mib());
+    RecordError::TooLarge { path: path.path().to_owned(), expected }
+}
+
+pub(crate) fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
+    let (most, mut text) = (bytes(most_mib()), Vec::new());
+    let read = path.open().and_then(|file| file.take(most.saturating_add(1)).read_to_end(&mut text));
+    match read.map_err(RecordError::at(path))? {
+        length if length as u64 > most => Err(too_large(path)),
+        _ => Ok(text),
+    }
+}
+
+/// Reads a text file that the user has named.
+///
+/// # Errors
+/// The file cannot be read, is too large, or is not UTF-8.
+pub fn read_text(path: &Path) -> Result<String, RecordError> {
+    let path = &ConfinedPath::new(path);
+    String::from_utf8(read_bytes(path)?).map_err(|error| {
+        let source = std::io::Error::new(std::io::ErrorKind::InvalidData, error.utf8_error());
+        RecordError::Io { path: path.path().to_owned(), source }
+    })
+}
+
+/// Reads a JSON file; `expected` describes its content for error messages.
+///
+/// # Errors
+/// The file cannot be read, is too large, or has other content.
+pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static str) -> Result<T, RecordError> {
+    serde_json::from_slice(&read_bytes(path)?).map_err(|source| {
+        let line = source.line();
+        RecordError::Shape { path: path.path().to_owned(), line, expected, source }
+    })
+}
+
+/// Reads a file with one JSON value a line, compressed or not. A missing file counts as empty. A last line that is cut
+/// off, because its writer was killed, is skipped.
+///
+/// # Errors
+/// The file cannot be read, is too large, or a line has other content.
+pub fn read_json_lines<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    expected: &'static str,
+) -> Result<Vec<T>, RecordError> {
+    let (mut values, mut left) = (Vec::new(), bytes(most_mib()));
+    each_line(path, |line, text| {
+        left = left.checked_sub(text.len() as u64).ok_or_else(|| too_large(path))?;
+        values.extend(parse_line(path, line, text, expected)?);
+        Ok(())
+    })?;
+    Ok(values)
+}
+
+/// Reads the same kind of file, and passes each value to `take`. Only one line is in memory at a time, so the file may
+/// have any size.
+///
+/// # Errors
+/// The file cannot be read, or a line is too long or has other content.
+pub fn each_json_line<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    expected: &'static str,
+    mut take: impl FnMut(T),
+) -> Result<(), RecordError> {
+    each_line(path, |line, text| {
+        parse_line::<T>(path, line, text, expected)?.into_iter().for_each(&mut take);
+        Ok(())
+    })
+}
+
+/// The value of a line. `None` for a last line that is cut off.
+fn parse_line<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    line: usize,
+    text: &[u8],
+    expected: &'static str,
+) -> Result<Option<T>, RecordError> {
+    match serde_json::from_slice(text) {
+        Ok(value) => Ok(Some(value)),
+        Err(_) if text.last() != Some(&b'\n') => Ok(None),
+        Err(source) => Err(RecordError::Shape { path: path.path().to_owned(), line, expected, source }),
+    }
+}
+
+/// Passes each line of a file to `take`, with its number from 1 and with its newline. The file may be compressed, and
+/// may have any size. A missing file has no lines.
+///
+/// # Errors
+/// The file cannot be read, a line is too long, or `take` failed.
+pub fn each_line(
+    path: &ConfinedPath,
+    mut take: impl FnMut(usize, &[u8]) -> Result<(), RecordError>,
+) -> Result<(), RecordError> {
+    let io_error = RecordError::at(path);
+    let mut reader = match path.open() {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
+        file => file.and_then(ordalia_history::decompress).map_err(io_error)?,
+    };
+    let (mut text, mut line, longest) = (Vec::new(), 0, bytes(LONGEST_LINE_MIB));
+    loop {
+        text.clear();
+        let length = reader.by_ref().take(longest + 1).read_until(b'\n', &mut text).map_err(io_error)?;
+        if length == 0 {
+            return Ok(());
+        }
+        if length as u64 > longest {
+            let expected = format!("lines of at most {LONGEST_LINE_MIB} MiB");
+            return Err(RecordError::TooLarge { path: path.path().to_owned(), expected });
+        }
+        line += 1;
+        take(line, &text)?;
+    }
+}
+
+/// The last lines of a file before the byte `end`, from at most its last megabyte.
+///
+/// # Errors
+/// The file cannot be read.
+pub fn last_lines(path: &ConfinedPath, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
+    let mut tail = Vec::new();
+    let read = path.open().and_then(|mut file| {
+        let end = end.min(file.metadata()?.len());
+        let start = file.seek(SeekFrom::Start(end.saturating_sub(bytes(1))))?;
+        file.take(end - start).read_to_end(&mut tail)
+    });
+    read.map_err(RecordError::at(path))?;
+    let mut last: Vec<String> =
+        String::from_utf8_lossy(&tail).lines().rev().take(lines).map(str::to_owned).collect();
+    last.reverse();
+    Ok(last)
+}
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+
+    #[test]
+    fn errors_name_the_file_and_the_line() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(folder.path()).join("faults.jsonl");
+        fs::write(&path, "1\nx\n3\n").unwrap();
+        let error = read_json_lines::<u64>(&path, "a number").unwrap_err().to_string();
+        assert!(error.contains("faults.jsonl:2: expected a number"), "{error}");
+        fs::write(&path, "1\n2\n{\"to").unwrap();
+        assert_eq!(read_json_lines::<u64>(&path, "a number").unwrap(), [1, 2]);
+        assert_eq!(
+            read_json_lines::<u64>(&ConfinedPath::new(folder.path()).join("absent"), "a number").unwrap(),
+            [0; 0]
+        );
+    }
+
+    #[test]
+    fn files_and_lines_without_an_end_are_refused() {
+        // The kernel's zeros have no end and no newline.
+        let zeros = Path::new("/dev/zero");
+        let whole = read_text(zeros).unwrap_err().to_string();
+        assert!(whole.contains("/dev/zero: expected at most 256 MiB (ORDALIA_MAX_FILE_MIB"), "{whole}");
+        let line = each_line(&ConfinedPath::new(zeros), |_, _| Ok(())).unwrap_err().to_string();
+        assert_eq!(line, "/dev/zero: expected lines of at most 32 MiB, found more");
+    }
+
+    /// A block of a zstd frame (RFC 8878, section 3.1.1.2).
+    fn block(kind: u32, size: u32, content: &[u8]) -> Vec<u8> {
+        let header = (size << 3 | kind << 1).to_le_bytes();
+        [&header[..3], content].concat()
+    }
+
+    #[test]
+    fn a_few_kilobytes_do_not_become_gigabytes() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(folder.path()).join("trace.jsonl.zst");
+        let frame = [0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3];
+        // Each line has 20 MiB of blanks, in blocks that repeat a single byte.
+        let line = [block(1, 1 << 17, b" ").repeat(160), block(0, 2, b"1\n")].concat();
+        fs::write(&path, [&frame[..], &line.repeat(100)].concat()).unwrap();
+        assert!(fs::metadata(&path).unwrap().len() < 100_000);
+        let error = read_json_lines::<u64>(&path, "a number").unwrap_err().to_string();
+        assert!(error.contains("trace.jsonl.zst: expected at most 256 MiB"), "{error}");
+    }
+}

@@ -1,0 +1,128 @@
+//! Samples and totals that are recorded in addition to the history.
+
+use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
+use ordalia_nemesis::Injection;
+use ordalia_node::{NodeId, Status};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::record::numbers::bounded;
+
+/// The status that a node reported at one time: a line of `status.jsonl`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct StatusSample {
+    /// Nanoseconds since the start of the load.
+    #[serde(deserialize_with = "bounded")]
+    pub time: u64,
+    /// The node.
+    pub node: NodeId,
+    /// The status; absent if the node did not answer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<Status>,
+}
+
+/// What a fault did: a line of `faults.jsonl`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FaultRecord {
+    /// Nanoseconds since the start of the load.
+    #[serde(deserialize_with = "bounded")]
+    pub time: u64,
+    /// The fault's number in the schedule.
+    pub fault: u64,
+    /// `kill`, `partition`, …
+    pub kind: String,
+    /// Whether it starts or ends.
+    pub phase: FaultPhase,
+    /// A description with resolved roles: `kill leader (n2)`.
+    pub label: String,
+    /// The fault with resolved targets, for an exact replay.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub resolved: Value,
+    /// Whether it took effect, if this phase shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective: Option<bool>,
+    /// The evidence: exit signals, counters before and after.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub evidence: Value,
+    /// Why it could not be injected.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+impl FaultRecord {
+    /// Its event in the history. The recorder sets the index and the time.
+    pub fn event(&self) -> Event {
+        let mut value = fault_event_value(self.fault, self.phase, &self.label);
+        let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
+        let injection = is_resolved.then(|| Injection::deserialize(&self.resolved).ok()).flatten();
+        if let Some(nodes) = injection.as_ref().and_then(Injection::nodes) {
+            value["nodes"] = serde_json::json!(nodes);
+        }
+        let (process, kind, f) = (Process::Nemesis, EventType::Info, self.kind.as_str().into());
+        Event {
+            index: 0,
+            time: 0,
+            process,
+            kind,
+            f,
+            key: None,
+            value,
+            error: None,
+            node: None,
+            intended: None,
+        }
+    }
+}
+
+/// The totals of one directed link over a run: an element of `links.json`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LinkTotals {
+    /// The sender, by name.
+    pub from: String,
+    /// The receiver, by name.
+    pub to: String,
+    /// Forwarded messages.
+    #[serde(deserialize_with = "bounded")]
+    pub messages: u64,
+    /// Forwarded bytes.
+    #[serde(deserialize_with = "bounded")]
+    pub bytes: u64,
+    /// Messages dropped by faults.
+    pub dropped: u64,
+    /// Messages duplicated by faults.
+    pub duplicated: u64,
+    /// Connections through the link.
+    pub connections: u64,
+}
+
+/// The number of fsync calls of a node: an element of `disks.json`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DiskTotals {
+    /// The node, by name.
+    pub node: String,
+    /// The fsync calls of all its incarnations. A real run counts each call, also for folders; a simulated run counts
+    /// commits.
+    #[serde(deserialize_with = "bounded")]
+    pub fsyncs: u64,
+    /// Whether there may have been more, because a process was killed after it last reported the number.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub at_least: bool,
+}
+
+/// The length of a node's log at a time. One is written whenever the log has grown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LogMark {
+    /// Nanoseconds since the start of the load.
+    pub time: u64,
+    /// The node.
+    pub node: NodeId,
+    /// The length.
+    pub bytes: u64,
+}
+
+impl LogMark {
+    /// Their file in the folder of a run.
+    pub const FILE: &str = "logs.jsonl";
+    /// The time between two looks at a log.
+    pub const PERIOD_NS: u64 = 100_000_000;
+}

@@ -1,0 +1,167 @@
+//! The format of `trace.jsonl`, the events of a simulated run.
+
+use ordalia_node::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::record::numbers::bounded;
+
+/// An event of a simulated run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct TraceEvent {
+    /// Nanoseconds of virtual time since the start of the simulation.
+    #[serde(deserialize_with = "bounded")]
+    pub at: u64,
+    /// What happened.
+    #[serde(flatten)]
+    pub what: Happened,
+}
+
+/// What can happen. The numbers of messages and requests connect their events.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "what", rename_all = "kebab-case")]
+pub enum Happened {
+    /// A process started.
+    Up {
+        /// The node.
+        node: NodeId,
+    },
+    /// A process ended.
+    Down {
+        /// The node.
+        node: NodeId,
+        /// The reason, for people.
+        why: String,
+    },
+    /// A process was paused.
+    Paused {
+        /// The node.
+        node: NodeId,
+    },
+    /// A process was resumed.
+    Resumed {
+        /// The node.
+        node: NodeId,
+    },
+    /// A message was sent.
+    Sent {
+        /// The sender.
+        node: NodeId,
+        /// The receiver.
+        to: NodeId,
+        /// The message's number.
+        message: u64,
+        /// The message as text.
+        text: String,
+    },
+    /// A message was received.
+    Received {
+        /// The receiver.
+        node: NodeId,
+        /// The sender.
+        from: NodeId,
+        /// The message's number.
+        message: u64,
+    },
+    /// A message was lost, or delayed by a partition.
+    Lost {
+        /// The sender.
+        node: NodeId,
+        /// The receiver.
+        to: NodeId,
+        /// The message's number.
+        message: u64,
+    },
+    /// A timer fired.
+    Timer {
+        /// The node.
+        node: NodeId,
+        /// The timer's name.
+        timer: String,
+    },
+    /// A write became durable.
+    Synced {
+        /// The node.
+        node: NodeId,
+    },
+    /// The node wrote a trace event.
+    #[serde(alias = "told")]
+    Traced {
+        /// The node.
+        node: NodeId,
+        /// A name from a small set.
+        event: String,
+        /// Details.
+        detail: String,
+        /// The term of the node at that time, if it has terms. Earlier versions did not record it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        term: Option<u64>,
+    },
+    /// The node added an event to the history.
+    #[serde(alias = "acted")]
+    NodeEvent {
+        /// The node.
+        node: NodeId,
+        /// Its slot.
+        #[serde(alias = "lane")]
+        slot: u16,
+        /// The type of the event, and the operation: `invoke post`.
+        text: String,
+    },
+    /// The node sent an HTTP call to the external service.
+    #[serde(alias = "posted")]
+    HttpCall {
+        /// The node.
+        node: NodeId,
+        /// The node's number for the call.
+        call: u64,
+        /// The URL.
+        url: String,
+    },
+    /// A client sent a request.
+    Asked {
+        /// The node that the request was sent to.
+        node: NodeId,
+        /// The client thread.
+        thread: usize,
+        /// The request's number.
+        call: u64,
+        /// The request as text.
+        text: String,
+    },
+    /// A node received the request.
+    Heard {
+        /// The node.
+        node: NodeId,
+        /// The request's number.
+        call: u64,
+    },
+    /// A node replied.
+    Replied {
+        /// The node.
+        node: NodeId,
+        /// The request's number.
+        call: u64,
+        /// The reply as text.
+        text: String,
+    },
+    /// The client's operation ended.
+    Ended {
+        /// The client thread.
+        thread: usize,
+        /// The request's number.
+        call: u64,
+        /// The outcome `Ok`, `Fail` or `Info`, and the error.
+        text: String,
+        /// Whether the reply of the node ended it. After a timeout or a broken connection the client does not know what
+        /// the node did.
+        #[serde(default)]
+        replied: bool,
+    },
+    /// A fault started, ended, or had no effect.
+    Fault {
+        /// The fault's number in the schedule.
+        fault: u64,
+        /// The fault, and its phase.
+        text: String,
+    },
+}

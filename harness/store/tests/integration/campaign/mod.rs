@@ -1,0 +1,3 @@
+//! Tests of the module `campaign`.
+
+mod work;

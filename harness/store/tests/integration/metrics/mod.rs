@@ -1,0 +1,3 @@
+//! Tests of the module `metrics`.
+
+mod figures;
