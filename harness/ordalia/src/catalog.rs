@@ -12,10 +12,10 @@ use ordalia_host::HostSettings;
 use ordalia_node::{BugInfo, Claim, Node, NodeInfo, OptionInfo, Topology};
 use ordalia_report::Section;
 use ordalia_runner::BuiltIn;
+use ordalia_runner::target::{Backing, MakeClient, System, Target};
 use ordalia_sim::Simulate;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::TargetSettings;
-use ordalia_target::{Backing, MakeClient, System, Target};
 
 use crate::exit::Failure;
 

@@ -3,11 +3,11 @@
 //! A client program that breaks its protocol ends the run at once. Other errors are suspect only as long as no answer has
 //! shown that the clients work ([`Fits`]). After that, the verdict judges them.
 
+use crate::target::ClientKind;
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
-use ordalia_target::ClientKind;
 
 use crate::clients::Job;
 use crate::world::World;

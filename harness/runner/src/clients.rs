@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use crate::target::Client;
 use ordalia_generator::{Op, Reply, Thread};
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
-use ordalia_target::Client;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
+use crate::target::NodeReport;
 use ordalia_node::NodeId;
 use ordalia_store::record::DiskTotals;
-use ordalia_target::NodeReport;
 
 /// The latest count of each process, by node and process id.
 #[derive(Debug, Default)]

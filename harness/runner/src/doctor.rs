@@ -4,13 +4,13 @@ use std::error::Error;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use ordalia_cluster::{Cluster, LaunchSpec};
-use ordalia_namespaces::{End, Path, Router, Rule};
+use crate::network::namespaces::{End, Path, Router, Rule};
+use crate::network::proxy::{Mode, Network};
+use crate::placement::{Cluster, LaunchSpec};
 use ordalia_node::NodeId;
-use ordalia_proxy::{Mode, Network};
 use tokio::net::TcpListener;
 
-pub use ordalia_namespaces::acquire;
+pub use crate::network::namespaces::acquire;
 
 const ONE: NodeId = NodeId::new(1);
 const TWO: NodeId = NodeId::new(2);
@@ -35,7 +35,11 @@ pub async fn proxies() -> Diagnosis {
     network.set_upstream(TWO, receiver.local_addr()?)?;
     let passes = || network.is_passable(ONE, TWO, Duration::from_secs(5));
     let before = passes().await?;
-    network.set_rule(ONE, TWO, ordalia_proxy::Rule { mode: Mode::Reject, ..ordalia_proxy::Rule::pass() })?;
+    network.set_rule(
+        ONE,
+        TWO,
+        crate::network::proxy::Rule { mode: Mode::Reject, ..crate::network::proxy::Rule::pass() },
+    )?;
     match (before, passes().await?) {
         (true, false) => Ok("a connection passed before a cut, and not during it".to_owned()),
         _ => Err("connections on 127.0.0.1 do not behave as expected; is there a firewall?".into()),

@@ -4,9 +4,9 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_cluster::{ClusterError, Exit};
+use crate::network::proxy::ProxyError;
+use crate::placement::{ClusterError, Exit};
 use ordalia_node::NodeId;
-use ordalia_proxy::ProxyError;
 use ordalia_store::record::{NodeLog, RecordError};
 use thiserror::Error;
 

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::network::proxy::Network;
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::listed;
 use ordalia_node::NodeId;
-use ordalia_proxy::Network;
 use ordalia_store::plan::span;
 use ordalia_store::record::HealInfo;
 use tokio::time::sleep;

@@ -1,7 +1,7 @@
 //! One test against real processes: set-up, load, faults, heal, final phase.
 //!
 //! [`run_test`] runs a test and records it in a folder. Then [`judge_folder`](ordalia_store::record::judge_folder) reaches a
-//! verdict from that folder alone. The system under test is a [`Target`](ordalia_target::Target), the operations come
+//! verdict from that folder alone. The system under test is a [`Target`](crate::target::Target), the operations come
 //! from a [`Workload`](ordalia_generator::Workload). This crate depends on no particular target or workload.
 //!
 //! | part | content |
@@ -35,13 +35,16 @@ mod load;
 mod logs;
 mod monitor;
 mod nemesis;
+pub mod network;
 mod node_state;
 mod observer;
+pub mod placement;
 mod recorder;
 mod settings;
 mod stalls;
 mod stamp;
 mod stopped;
+pub mod target;
 mod test;
 mod timeouts;
 mod unresponsive;

@@ -3,10 +3,10 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use crate::target::{Client, Target};
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
 use ordalia_store::record::RunFolder;
-use ordalia_target::{Client, Target};
 
 use crate::stopped::GRACE;
 use crate::world::World;

@@ -1,6 +1,6 @@
 //! Closes the holes that the cap has left in the logs of a run, so that they are small in an archive too.
 
-use ordalia_cluster::{LogGaps, copy_log, is_capped};
+use crate::placement::{LogGaps, copy_log, is_capped};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines,

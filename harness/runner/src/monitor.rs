@@ -8,11 +8,11 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::target::{NodeReport, Target};
 use futures_util::future::join_all;
 use ordalia_nemesis::{ClusterView, Leader, Roles};
 use ordalia_node::{NodeId, Status, Trigger};
 use ordalia_store::record::{LogMark, RunFolder, StatusSample};
-use ordalia_target::{NodeReport, Target};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::Recorder;

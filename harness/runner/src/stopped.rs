@@ -8,9 +8,9 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use crate::target::{ClientKind, Target};
 use futures_util::future::join_all;
 use ordalia_node::{Body, NodeId};
-use ordalia_target::{ClientKind, Target};
 use tokio::time::sleep;
 
 use crate::world::World;
@@ -145,7 +145,7 @@ impl World<'_> {
         match is_killed {
             true => self.accepts_connections(node).await,
             // The sockets of another network namespace are not visible.
-            false => self.router.is_none() && ordalia_cluster::has_running_listener(self.addresses[&node]),
+            false => self.router.is_none() && crate::placement::has_running_listener(self.addresses[&node]),
         }
     }
 }

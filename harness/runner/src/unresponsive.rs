@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use crate::placement::first_traceback;
 use futures_util::future::join_all;
-use ordalia_cluster::first_traceback;
 use ordalia_node::NodeId;
 use ordalia_store::record::{NodeLog, Retry};
 use tokio::net::TcpStream;

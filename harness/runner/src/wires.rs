@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
-use ordalia_cluster::{PortBlock, own_address, reserve_port};
-use ordalia_namespaces::Router;
+use crate::network::namespaces::Router;
+use crate::network::proxy::Network;
+use crate::placement::{PortBlock, own_address, reserve_port};
+use crate::target::{Companion, Ports, Target, Transport, Wiring};
 use ordalia_node::NodeId;
-use ordalia_proxy::Network;
-use ordalia_target::{Companion, Ports, Target, Transport, Wiring};
 
 use crate::{RunError, TestSettings};
 
@@ -59,7 +59,7 @@ impl Wires {
     fn reserve(&mut self, node: NodeId, nodes: usize, ports: Ports) -> io::Result<SocketAddr> {
         if self.router.is_some() {
             let port = if let Ports::Fixed(port) = ports { port } else { USUAL_PORT };
-            return Ok((ordalia_namespaces::address(node), port).into());
+            return Ok((crate::network::namespaces::address(node), port).into());
         }
         if ports == Ports::Block {
             let block = PortBlock::reserve()?;
@@ -83,7 +83,7 @@ impl Wires {
     }
 
     fn insert_proxies(&mut self, nodes: &[NodeId], wiring: Wiring, seed: u64) -> Result<(), RunError> {
-        ordalia_cluster::allow_many_files();
+        crate::placement::allow_many_files();
         let proxies = Network::start_where(nodes, seed, |from, to| self.peers[&from].contains_key(&to))?;
         if wiring.transport == Transport::Streams {
             proxies.carry_streams();

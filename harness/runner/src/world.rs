@@ -6,12 +6,12 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use ordalia_cluster::{Cluster, Exit, LaunchSpec};
-use ordalia_namespaces::Router;
+use crate::network::namespaces::Router;
+use crate::network::proxy::Network;
+use crate::placement::{Cluster, Exit, LaunchSpec};
+use crate::target::{ClientKind, Companion, NodePlace, Target};
 use ordalia_node::{Group, NodeId};
-use ordalia_proxy::Network;
 use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
-use ordalia_target::{ClientKind, Companion, NodePlace, Target};
 use tokio::sync::RwLock;
 use tokio::time::sleep;
 

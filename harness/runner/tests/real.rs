@@ -18,10 +18,10 @@ use ordalia_node::{
     Body, Effects, Env, ExternalService, Group, Input, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId,
     NodeInfo, Recovered, ServiceReply, StartError, Status, Topology, Value,
 };
+use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSettings, read_json};
-use ordalia_target::Target;
 use tokio::sync::watch;
 
 /// The number of nodes that serve clients. The others make HTTP calls.

@@ -8,9 +8,9 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use ordalia_cluster::{LaunchSpec, copy_log};
 use ordalia_node::NodeId;
-use ordalia_target::NodePlace;
+use ordalia_runner::placement::{LaunchSpec, copy_log};
+use ordalia_runner::target::NodePlace;
 
 use crate::file::{Description, List, Role, Words};
 use crate::template::{Values, render};

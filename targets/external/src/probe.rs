@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ordalia_cluster::{RESTART_MARK, copy_log};
+use ordalia_runner::placement::{RESTART_MARK, copy_log};
 use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -4,8 +4,8 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use ordalia_cluster::{Cluster, ClusterError, LaunchSpec};
 use ordalia_node::NodeId;
+use ordalia_runner::placement::{Cluster, ClusterError, LaunchSpec};
 use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::sync::mpsc;
@@ -22,7 +22,7 @@ pub(crate) fn in_folder(words: impl IntoIterator<Item = String>, folder: &Path) 
     let program = words.next().unwrap_or_default();
     let program = match program.contains('/') {
         true => folder.join(program.trim_start_matches("./")),
-        false => ordalia_cluster::installed_program(&program).unwrap_or_else(|| program.into()),
+        false => ordalia_runner::placement::installed_program(&program).unwrap_or_else(|| program.into()),
     };
     LaunchSpec {
         program,

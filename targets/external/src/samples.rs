@@ -1,7 +1,7 @@
 //! The requests that `ordalia target check` sends.
 
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_target::{Sample, Samples};
+use ordalia_runner::target::{Sample, Samples};
 use serde_json::json;
 
 use crate::file::{Description, Protocol};

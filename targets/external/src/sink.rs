@@ -5,9 +5,9 @@ use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use ordalia_cluster::{LaunchSpec, PortBlock, installed_program};
 use ordalia_node::{ExternalService, ServiceReply, Value};
-use ordalia_target::Async;
+use ordalia_runner::placement::{LaunchSpec, PortBlock, installed_program};
+use ordalia_runner::target::Async;
 
 use crate::clients::{encode, plain};
 use crate::process::Process;

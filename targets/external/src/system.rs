@@ -4,10 +4,10 @@
 
 use std::path::{Path, PathBuf};
 
-use ordalia_cluster::installed_program;
 use ordalia_node::{NodeInfo, OptionInfo};
+use ordalia_runner::placement::installed_program;
+use ordalia_runner::target::{Samples, System, Target};
 use ordalia_store::plan::{Rate, TestPlan};
-use ordalia_target::{Samples, System, Target};
 use ordalia_vocabulary::txn;
 
 use crate::file::{Description, OptionSpec, Source};

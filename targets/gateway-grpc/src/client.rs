@@ -6,7 +6,7 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::Body;
-use ordalia_target::{Async, Client};
+use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::kv::{Guarantee, Qualified};
 use tonic::transport::Channel;
 

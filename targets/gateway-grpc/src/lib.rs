@@ -35,7 +35,7 @@ const LONGEST_MESSAGE: usize = 32 << 20;
 
 /// The gRPC address of the node that listens on this one.
 fn grpc_address(listen: SocketAddr) -> SocketAddr {
-    (ordalia_cluster::own_address(listen), PORT).into()
+    (ordalia_runner::placement::own_address(listen), PORT).into()
 }
 
 /// Runs a node with its sidecar, until the node ends. Its log has the gRPC address.

@@ -7,11 +7,11 @@ use std::net::SocketAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use ordalia_cluster::LaunchSpec;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
+use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
 use ordalia_store::record::TargetSettings;
-use ordalia_target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
 use ordalia_vocabulary::coordination::CoordinationRequest;
 
 use crate::bridge::{Bridge, EndpointPlace};

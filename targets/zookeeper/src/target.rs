@@ -5,9 +5,9 @@ use std::net::{SocketAddr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ordalia_cluster::{LaunchSpec, Listeners, installed_program, own_address};
 use ordalia_node::{NodeId, Status};
-use ordalia_target::{Async, NodePlace, NodeReport};
+use ordalia_runner::placement::{LaunchSpec, Listeners, installed_program, own_address};
+use ordalia_runner::target::{Async, NodePlace, NodeReport};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;

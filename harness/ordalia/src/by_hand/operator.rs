@@ -8,9 +8,9 @@ use ordalia_generator::Op;
 use ordalia_history::{Event, Value};
 use ordalia_nemesis::{ClusterView, Fault, FaultKind};
 use ordalia_node::NodeId;
+use ordalia_runner::target::canonical;
 use ordalia_runner::{Done, Health, NodeState, Order, Remote};
 use ordalia_store::plan::{span, unknown};
-use ordalia_target::canonical;
 use serde::{Deserialize, Serialize};
 
 use crate::args::{Action, At};

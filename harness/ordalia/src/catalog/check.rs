@@ -75,7 +75,7 @@ mod tests {
     use std::process::ExitCode;
 
     use ordalia_node::NodeInfo;
-    use ordalia_target::{Samples, System, Target};
+    use ordalia_runner::target::{Samples, System, Target};
 
     use super::*;
     use crate::exit::code;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use ordalia_node::NodeInfo;
 use ordalia_runner::BuiltIn;
+use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
-use ordalia_target::Target;
 
 use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
 use crate::exit::Failure;

@@ -16,11 +16,11 @@ use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_history::pair;
 use ordalia_history::verdict::text::many;
 use ordalia_nemesis::Schedule;
+use ordalia_runner::target::Target;
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_store::metrics::{quantiles, statistics};
 use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 use ordalia_store::record::{RunFolder, RunInfo, read_history, read_json};
-use ordalia_target::Target;
 use serde::Serialize;
 use tokio::sync::watch;
 

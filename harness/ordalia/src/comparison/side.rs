@@ -2,8 +2,8 @@
 
 use ordalia_nemesis::{Scope, Subject};
 use ordalia_node::{FaultModel, Group, Theory, Trigger};
+use ordalia_runner::target::Target;
 use ordalia_store::plan::{Mode, TestPlan};
-use ordalia_target::Target;
 
 use super::Sides;
 use crate::Catalog;

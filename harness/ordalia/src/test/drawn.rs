@@ -4,9 +4,9 @@
 //! bursts of operations, and some faults.
 
 use ordalia_nemesis::{Schedule, Scope, TimedFault};
+use ordalia_runner::target::Target;
 use ordalia_sim::SimSettings;
 use ordalia_store::plan::{Concurrency, Rate, TestPlan};
-use ordalia_target::Target;
 
 use super::SimTests;
 use crate::Catalog;

@@ -7,10 +7,10 @@ use ordalia_checker::TestVerdict;
 use ordalia_generator::Workload;
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
+use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{RunFolder, judge_folder};
-use ordalia_target::{Target, Transport};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 

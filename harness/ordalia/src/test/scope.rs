@@ -3,8 +3,8 @@
 
 use ordalia_nemesis::{FaultKind, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId};
+use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
-use ordalia_target::Target;
 
 use crate::catalog::TargetEntry;
 use crate::exit::Failure;

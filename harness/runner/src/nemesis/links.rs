@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use crate::network::proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
+use crate::target::Transport;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
-use ordalia_proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
-use ordalia_target::Transport;
 use serde_json::{Value, json};
 
 use super::Effect;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use ordalia_namespaces::{End, Packets, Path, Router, Rule};
+use crate::network::namespaces::{End, Packets, Path, Router, Rule};
 use ordalia_nemesis::{CutMode, Injection, LinkChange, compose};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;

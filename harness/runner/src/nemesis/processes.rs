@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
+use crate::placement::ClusterError;
 use futures_util::future::join_all;
-use ordalia_cluster::ClusterError;
 use ordalia_history::verdict::text::many;
 use ordalia_node::NodeId;
 use serde::Serialize;

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use crate::target::Target;
 use ordalia_generator::{
     Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
 };
@@ -14,7 +15,6 @@ use ordalia_store::record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, RunFolder, RunInfo, merge_node_events, read_assertions,
     write_json,
 };
-use ordalia_target::Target;
 use tokio::sync::watch;
 
 use crate::audit::Audit;

@@ -6,16 +6,16 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use ordalia_cluster::LaunchSpec;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::OpError;
 use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{FaultKind, Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Body, NodeId, Status};
+use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target};
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
-use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
 use tokio::sync::watch;
 
 /// A node that responds half a second after its start.

@@ -3,16 +3,16 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ordalia_cluster::LaunchSpec;
 use ordalia_generator::Workload;
 use ordalia_history::verdict::Budget;
 use ordalia_nemesis::{FaultKind, Schedule};
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
 };
+use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target};
 use ordalia_runner::{BuiltIn, TestSettings};
 use ordalia_store::record::{RunInfo, TargetSettings, judge_folder, read_json};
-use ordalia_target::{Async, Client, NodePlace, NodeReport, Target};
 
 use super::{Writes, run, settings};
 

@@ -6,8 +6,8 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, Value};
+use ordalia_runner::target::canonical;
 use ordalia_store::record::ACCESS_DENIED;
-use ordalia_target::canonical;
 use serde_json::json;
 
 use super::{Outcome, refused};

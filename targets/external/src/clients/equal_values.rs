@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId, Value};
-use ordalia_target::{Async, Client, canonical};
+use ordalia_runner::target::{Async, Client, canonical};
 
 use crate::lock;
 

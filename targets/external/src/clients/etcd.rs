@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_node::{ErrorCode, Key, Refusal, Status, Value};
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde_json::json;
 use tokio::time::timeout;

@@ -9,7 +9,7 @@ use hyper::body::Bytes;
 use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper::header::LOCATION;
 use hyper_util::rt::TokioIo;
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use tokio::task::JoinSet;
 
 use super::{Answer, Call, Connection, Outcome, connect};

@@ -3,10 +3,10 @@
 use std::io::{self, ErrorKind};
 use std::time::Duration;
 
-use ordalia_cluster::LaunchSpec;
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_target::Async;
+use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::target::Async;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};

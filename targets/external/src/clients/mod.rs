@@ -22,7 +22,7 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
-use ordalia_target::{Async, Client};
+use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::kv::KvAnswer;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};

@@ -4,7 +4,7 @@ use std::io;
 use std::net::SocketAddr;
 
 use ordalia_node::{ErrorCode, Value};
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 

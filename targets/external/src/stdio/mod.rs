@@ -19,12 +19,12 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
-use ordalia_cluster::Pipes;
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
+use ordalia_runner::placement::Pipes;
+use ordalia_runner::target::{Async, Client, NodePlace};
 use ordalia_store::record::{Finding, Traffic};
-use ordalia_target::{Async, Client, NodePlace};
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::net::{TcpListener, TcpStream};

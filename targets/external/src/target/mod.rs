@@ -9,13 +9,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use ordalia_checker::transactions::Level;
-use ordalia_cluster::LaunchSpec;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
-use ordalia_store::record::{Finding, TargetSettings, Traffic};
-use ordalia_target::{
+use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::target::{
     Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
 };
+use ordalia_store::record::{Finding, TargetSettings, Traffic};
 
 use crate::clients::{CLIENT_LOG, Caller, EqualValues, Spellings, etcd, nats};
 use crate::deployment::{Deployment, Member};

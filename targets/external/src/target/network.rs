@@ -1,7 +1,7 @@
 //! Chooses between proxies and namespaces, and with that the faults that are possible.
 
 use ordalia_nemesis::FaultKind::{self, Bandwidth, Byzantine, Delay, Loss, Partition};
-use ordalia_target::Transport;
+use ordalia_runner::target::Transport;
 
 use crate::file::{Description, Network};
 
@@ -13,7 +13,7 @@ pub(super) fn choose(file: &Description, option: &str) -> Result<Links, String> 
     let is_told = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns =
         file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
-    let userns = || ordalia_namespaces::acquire().map(|()| Transport::Packets);
+    let userns = || ordalia_runner::network::namespaces::acquire().map(|()| Transport::Packets);
     match option {
         "userns" if file.client.stdio => Err("--network userns: these nodes talk over standard input and output, not over a network".to_owned()),
         _ if file.client.stdio => Ok(Ok(Transport::Datagrams)),

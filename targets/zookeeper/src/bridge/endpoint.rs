@@ -5,10 +5,10 @@ use std::net::SocketAddrV4;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_cluster::Listeners;
 use ordalia_coordination::Message;
 use ordalia_node::wire::{ReplyBody, RequestBody, StatusBody};
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
+use ordalia_runner::placement::Listeners;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 use serde::Deserialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};

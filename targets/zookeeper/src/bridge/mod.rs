@@ -43,9 +43,9 @@ use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
 use std::thread;
 
-use ordalia_cluster::Listeners;
 use ordalia_node::NodeId;
 use ordalia_node::wire::peer_head;
+use ordalia_runner::placement::Listeners;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};

@@ -82,7 +82,8 @@ pub fn expect_in(folder: &Path, command: &str, expected: i32, text: &str) -> Str
 
 /// Whether these programs are installed. If not, the test is [skipped](skip).
 pub fn has(programs: &[&str]) -> bool {
-    let missing = programs.iter().find(|program| ordalia_cluster::installed_program(program).is_none());
+    let missing =
+        programs.iter().find(|program| ordalia_runner::placement::installed_program(program).is_none());
     missing.inspect(|program| skip(&format!("{program} is not installed"))).is_none()
 }
 

@@ -5,9 +5,9 @@ mod stdio;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 
-use ordalia_cluster::{PortReservation, reserve_port};
 use ordalia_host::HostSettings;
 use ordalia_node::{NodeConfig, NodeId};
+use ordalia_runner::placement::{PortReservation, reserve_port};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt;

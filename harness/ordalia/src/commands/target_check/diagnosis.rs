@@ -5,8 +5,8 @@ use std::time::Duration;
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_node::{Body, Value};
+use ordalia_runner::target::{ClientKind, Expected, Sample};
 use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, MALFORMED_ANSWER};
-use ordalia_target::{ClientKind, Expected, Sample};
 
 /// Why a reply is not the expected one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

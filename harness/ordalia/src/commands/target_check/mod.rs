@@ -10,10 +10,10 @@ use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_node::{Body, NodeId};
+use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target};
 use ordalia_runner::{Live, RunError};
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunFolder;
-use ordalia_target::{Client, ClientKind, Sample, Samples, Target};
 use tokio::time::sleep;
 
 use crate::Catalog;

@@ -10,7 +10,7 @@ use std::io;
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Value};
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::txn::{MicroOp, Txn, TxnOk, Verb};
 

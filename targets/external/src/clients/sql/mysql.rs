@@ -2,7 +2,7 @@
 
 use std::io;
 
-use ordalia_target::Async;
+use ordalia_runner::target::Async;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 
-use ordalia_cluster::{PortReservation, reserve_port};
 use ordalia_node::NodeId;
+use ordalia_runner::placement::{PortReservation, reserve_port};
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};

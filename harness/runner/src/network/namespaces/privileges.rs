@@ -1,0 +1,66 @@
+//! The right to make networks. An ordinary user gets it in a user namespace; see `user_namespaces(7)`.
+
+use std::sync::OnceLock;
+use std::{fs, io};
+
+use caps::{CapSet, Capability};
+use nix::sched::{CloneFlags, unshare};
+use nix::unistd::{getegid, geteuid};
+
+use crate::network::namespaces::tools::{find, run};
+
+/// Settings of the kernel that forbid user namespaces: the name, the value that forbids, and one that allows.
+const SWITCHES: [(&str, &str, &str); 3] = [
+    ("kernel.apparmor_restrict_unprivileged_userns", "1", "0"),
+    ("kernel.unprivileged_userns_clone", "0", "1"),
+    ("user.max_user_namespaces", "0", "15000"),
+];
+
+/// Lets this process make a [`Router`](crate::network::namespaces::Router). The first call must come before it starts threads. It keeps its user
+/// id, its files and its network.
+///
+/// # Errors
+/// This machine does not allow it. The text says why, and how to change that.
+pub fn acquire() -> Result<(), String> {
+    static ACQUIRED: OnceLock<Result<(), String>> = OnceLock::new();
+    ACQUIRED.get_or_init(|| try_acquire().map_err(|error| error.to_string())).clone()
+}
+
+fn try_acquire() -> io::Result<()> {
+    let (nft, ip) = (find("nft")?, find("ip")?);
+    let has = |right| caps::has_cap(None, CapSet::Effective, right).unwrap_or(false);
+    let is_root = has(Capability::CAP_SYS_ADMIN) && has(Capability::CAP_NET_ADMIN);
+    // A process cannot leave a user namespace that turns out to be useless. So another one tries first.
+    let flags = if is_root { "-n" } else { "-Urn" };
+    run("unshare", &[flags, "true"], "").map_err(|error| forbidden(&error))?;
+    let no_module = |error| io::Error::other(format!("{error}; try: sudo modprobe -a veth nf_tables"));
+    run("unshare", &[flags, &ip.to_string_lossy(), "link", "add", "type", "veth"], "").map_err(no_module)?;
+    run("unshare", &[flags, &nft.to_string_lossy(), "add table inet test"], "").map_err(no_module)?;
+    if is_root {
+        Ok(())
+    } else {
+        enter().map_err(|error| io::Error::other(format!("cannot enter a user namespace: {error}")))
+    }
+}
+
+fn enter() -> io::Result<()> {
+    let (user, group) = (geteuid(), getegid());
+    unshare(CloneFlags::CLONE_NEWUSER)?;
+    // The same ids as outside, because many databases refuse to run as root.
+    fs::write("/proc/self/setgroups", "deny")?;
+    fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
+    fs::write("/proc/self/gid_map", format!("{group} {group} 1"))?;
+    // Otherwise ip and nft would start without it.
+    let pass_on = |set| caps::raise(None, set, Capability::CAP_NET_ADMIN).map_err(io::Error::other);
+    [CapSet::Inheritable, CapSet::Ambient].into_iter().try_for_each(pass_on)
+}
+
+fn forbidden(error: &io::Error) -> io::Error {
+    let value =
+        |name: &str| fs::read_to_string(format!("/proc/sys/{}", name.replace('.', "/"))).unwrap_or_default();
+    let remedy = match SWITCHES.iter().find(|(name, forbids, _)| value(name).trim() == *forbids) {
+        Some((name, _, allows)) => format!("allow them with: sudo sysctl {name}={allows}"),
+        None => "in Docker, allow them with: docker run --privileged".to_owned(),
+    };
+    io::Error::other(format!("user namespaces are forbidden here ({error}); {remedy}"))
+}

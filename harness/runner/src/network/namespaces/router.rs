@@ -1,0 +1,115 @@
+//! The namespaces of one cluster.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::net::{Ipv4Addr, UdpSocket};
+use std::sync::Arc;
+use std::time::Duration;
+use std::{io, thread};
+
+use nix::sched::{CloneFlags, unshare};
+use nix::unistd::{Pid, gettid};
+use ordalia_node::NodeId;
+use tokio::task::spawn_blocking;
+
+use crate::network::namespaces::rules::{self, Packets, Path, Rule};
+use crate::network::namespaces::tools::run;
+
+/// How long a test packet may take.
+const TEST_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// The address of a node, for up to 255 nodes.
+pub fn address(node: NodeId) -> Ipv4Addr {
+    Ipv4Addr::new(10, 77, node.number() as u8, 2)
+}
+
+fn router_address(node: NodeId) -> Ipv4Addr {
+    Ipv4Addr::new(10, 77, node.number() as u8, 1)
+}
+
+/// The network of a cluster. Use it only in the thread that made it.
+#[derive(Debug)]
+pub struct Router {
+    hosts: BTreeMap<NodeId, Host>,
+}
+
+#[derive(Debug)]
+struct Host {
+    namespace: Arc<File>,
+    /// A socket inside, for test packets.
+    socket: UdpSocket,
+}
+
+impl Router {
+    /// Makes the network, and moves this thread into it **for good**, with all threads and processes that it starts later.
+    ///
+    /// # Errors
+    /// [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
+    pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
+        unshare(CloneFlags::CLONE_NEWNET)?;
+        fs::write("/proc/sys/net/ipv4/ip_forward", "1")?;
+        let (router, mut hosts, mut commands) = (gettid(), BTreeMap::new(), "link set lo up\n".to_owned());
+        for &node in nodes {
+            let made = thread::Builder::new().spawn(move || Host::enter(node, router))?.join();
+            hosts.insert(node, made.map_err(|_| io::Error::other("a thread panicked"))??);
+            commands +=
+                &format!("address add {}/24 dev {node}\nlink set dev {node} up\n", router_address(node));
+        }
+        run("ip", &["-batch", "-"], &commands)?;
+        run("nft", &["-f", "-"], &rules::table(nodes))?;
+        Ok(Self { hosts })
+    }
+
+    /// The namespace in which a node must run.
+    pub fn namespace(&self, node: NodeId) -> Option<Arc<File>> {
+        self.hosts.get(&node).map(|host| Arc::clone(&host.namespace))
+    }
+
+    /// Replaces the rules of some paths, all at the same moment.
+    ///
+    /// # Errors
+    /// nft refuses them.
+    pub async fn set(&self, rules: &[(Path, Rule)]) -> io::Result<()> {
+        let script: String = rules.iter().map(|(path, rule)| rule.script(*path)).collect();
+        spawn_blocking(move || run("nft", &["-f", "-"], &script)).await?.map(drop)
+    }
+
+    /// The packets of these paths so far.
+    ///
+    /// # Errors
+    /// nft does not list them.
+    pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<Packets>> {
+        let listing = spawn_blocking(|| run("nft", &["list", "counters"], "")).await??;
+        let of = |path: &Path| {
+            Packets::of(*path, &listing)
+                .ok_or_else(|| io::Error::other(format!("nft has no counters of {path}")))
+        };
+        paths.iter().map(of).collect()
+    }
+
+    /// Whether a test packet gets from one node to another. It blocks for 100 ms if not.
+    pub fn passes(&self, from: NodeId, to: NodeId) -> bool {
+        let Some((from, to)) = self.hosts.get(&from).zip(self.hosts.get(&to)) else { return false };
+        let sent = to.socket.local_addr().and_then(|to| from.socket.send_to(&[0], to));
+        sent.and_then(|_| to.socket.recv_from(&mut [0]))
+            .is_ok_and(|(_, sender)| from.socket.local_addr().ok() == Some(sender))
+    }
+}
+
+impl Host {
+    /// Moves this thread into a new namespace, and connects it to that of another thread.
+    fn enter(node: NodeId, router: Pid) -> io::Result<Self> {
+        unshare(CloneFlags::CLONE_NEWNET)?;
+        let commands = [
+            "link set lo up".to_owned(),
+            format!("link add name eth0 type veth peer name {node} netns {router}"),
+            format!("address add {}/24 dev eth0", address(node)),
+            "link set eth0 up".to_owned(),
+            format!("route add default via {}\n", router_address(node)),
+        ];
+        run("ip", &["-batch", "-"], &commands.join("\n"))?;
+        let socket = UdpSocket::bind((address(node), 0))?;
+        socket.set_read_timeout(Some(TEST_TIMEOUT))?;
+        Ok(Self { namespace: Arc::new(File::open("/proc/thread-self/ns/net")?), socket })
+    }
+}

@@ -1,0 +1,121 @@
+//! The rules of the router, in the language of `nft(8)`. Each path has a chain and two counters.
+
+use std::fmt;
+
+use ordalia_node::NodeId;
+
+use crate::network::namespaces::address;
+
+const TABLE: &str = "inet ordalia";
+
+/// A sender or receiver of packets.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum End {
+    /// A node.
+    Node(NodeId),
+    /// All clients.
+    Clients,
+}
+
+/// One direction: the sender, and the receiver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Path(pub End, pub End);
+
+/// What happens to the packets of a path.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub enum Rule {
+    /// They pass.
+    Pass,
+    /// Each is dropped with this probability.
+    Lose(f64),
+    /// They are dropped.
+    Drop,
+    /// They are dropped, and the sender is told: TCP connections are reset.
+    Reject,
+}
+
+/// The counters of a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Packets {
+    /// Packets that passed.
+    pub passed: u64,
+    /// Packets that a rule dropped or rejected.
+    pub dropped: u64,
+}
+
+impl fmt::Display for End {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            End::Node(node) => node.fmt(f),
+            End::Clients => f.write_str("clients"),
+        }
+    }
+}
+
+impl fmt::Display for Path {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}→{}", self.0, self.1)
+    }
+}
+
+impl Path {
+    fn name(self) -> String {
+        format!("{}_{}", self.0, self.1)
+    }
+
+    /// The commands that make its chain, and send these packets of a hook to it.
+    fn script(self, hook: &str, packets: &str) -> String {
+        let name = self.name();
+        format!(
+            "add chain {TABLE} {name}\nadd counter {TABLE} passed_{name}\nadd counter {TABLE} dropped_{name}\n\
+             add rule {TABLE} {hook} {packets} jump {name}\n\
+             add rule {TABLE} {hook} {packets} counter name passed_{name} accept\n"
+        )
+    }
+}
+
+/// The commands that make the table, in which all packets pass.
+pub(crate) fn table(nodes: &[NodeId]) -> String {
+    let mut script = format!("add table {TABLE}\n");
+    for hook in ["forward", "input", "output"] {
+        script += &format!("add chain {TABLE} {hook} {{ type filter hook {hook} priority 0; }}\n");
+    }
+    for &node in nodes {
+        let (end, own) = (End::Node(node), address(node));
+        script += &Path(end, End::Clients).script("input", &format!("ip saddr {own}"));
+        script += &Path(End::Clients, end).script("output", &format!("ip daddr {own}"));
+        for &peer in nodes.iter().filter(|peer| **peer != node) {
+            script += &Path(end, End::Node(peer))
+                .script("forward", &format!("ip saddr {own} ip daddr {}", address(peer)));
+        }
+    }
+    script
+}
+
+impl Rule {
+    /// The commands that give a path this rule.
+    pub(crate) fn script(self, path: Path) -> String {
+        let name = path.name();
+        let rule = |packets: &str, action: &str| {
+            format!("add rule {TABLE} {name} {packets} counter name dropped_{name} {action}\n")
+        };
+        let rules = match self {
+            Rule::Pass => String::new(),
+            Rule::Lose(chance) => rule(&format!("numgen random mod 10001 < {:.0}", chance * 1e4), "drop"),
+            Rule::Drop => rule("", "drop"),
+            Rule::Reject => rule("meta l4proto tcp", "reject with tcp reset") + &rule("", "reject"),
+        };
+        format!("flush chain {TABLE} {name}\n{rules}")
+    }
+}
+
+impl Packets {
+    /// Finds them in the output of `nft list counters`: `counter NAME { packets 3 bytes 180 }`.
+    pub(crate) fn of(path: Path, listing: &str) -> Option<Self> {
+        let counter = |kind: &str| {
+            let (_, rest) = listing.split_once(&format!("counter {kind}_{} {{", path.name()))?;
+            rest.split_whitespace().nth(1)?.parse().ok()
+        };
+        Some(Self { passed: counter("passed")?, dropped: counter("dropped")? })
+    }
+}

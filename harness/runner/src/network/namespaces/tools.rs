@@ -1,0 +1,28 @@
+//! The programs that configure networks.
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+
+use crate::placement::installed_program;
+
+pub(crate) fn find(name: &str) -> io::Result<PathBuf> {
+    let missing =
+        || format!("{name} is not installed; on Debian: sudo apt-get install iproute2 nftables util-linux");
+    installed_program(name).ok_or_else(|| io::Error::other(missing()))
+}
+
+/// Runs a program in the network of this thread, and returns its output.
+pub(crate) fn run(name: &str, args: &[&str], input: &str) -> io::Result<String> {
+    let mut command = Command::new(find(name)?);
+    let mut child =
+        command.args(args).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+    // If it does not read, its own error says more.
+    let _ = child.stdin.take().map(|mut stdin| stdin.write_all(input.as_bytes()));
+    let output = child.wait_with_output()?;
+    if !output.status.success() {
+        let said = String::from_utf8_lossy(&output.stderr);
+        return Err(io::Error::other(format!("{name} failed: {}", said.lines().next().unwrap_or_default())));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}

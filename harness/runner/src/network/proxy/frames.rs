@@ -1,0 +1,282 @@
+//! Splits the stream into messages at newlines, and drops, delays, duplicates or reorders them.
+//!
+//! This applies to complete messages only. If the beginning of a message was already forwarded under an earlier rule,
+//! the rest is forwarded unchanged. The same is true for a message that is longer than [`MAX_MESSAGE`].
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::{Duration, Instant};
+
+use memchr::memmem;
+use ordalia_node::MessageTypes;
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use crate::network::proxy::Rule;
+use crate::network::proxy::counters::Counters;
+use crate::network::proxy::queue::Queue;
+
+/// The maximum length in bytes up to which the proxy waits for the end of a message.
+const MAX_MESSAGE: usize = 16 * 1024 * 1024;
+
+/// How long a message that is to be reordered waits for the next one.
+const REORDER_TIMEOUT: Duration = Duration::from_millis(50);
+
+/// The most messages that are held. Further ones are forwarded.
+const HELD: usize = 4096;
+
+/// Copies are kept for later only up to this number of held messages. So they are old ones.
+const REPLAYED: usize = 16;
+
+/// The body of a ping, with which a host keeps an idle link alive.
+const PING: &[u8] = br#"{"type":"ping"}"#;
+
+/// The number of messages that end in these bytes.
+pub(crate) fn count_messages(bytes: &[u8]) -> u64 {
+    memchr::memchr_iter(b'\n', bytes).count() as u64
+}
+
+/// A message that waits for the next one, to be sent after it.
+#[derive(Debug)]
+struct Postponed {
+    bytes: Vec<u8>,
+    release_at: Instant,
+}
+
+/// Applies a rule to messages.
+pub(crate) struct Shaper<'a> {
+    pub rule: &'a Rule,
+    pub rng: &'a mut ChaCha8Rng,
+    pub counters: &'a Counters,
+    pub now: Instant,
+}
+
+impl Shaper<'_> {
+    fn happens(&mut self, probability: f64) -> bool {
+        probability > 0.0 && self.rng.random_bool(probability)
+    }
+
+    fn due(&mut self) -> Instant {
+        let jitter = match self.rule.jitter {
+            Duration::ZERO => Duration::ZERO,
+            most => most.mul_f64(self.rng.random_range(0.0..=1.0)),
+        };
+        self.now + self.rule.delay + jitter
+    }
+}
+
+/// The state of splitting the stream between two reads.
+#[derive(Debug, Default)]
+pub(crate) struct Frames {
+    /// The beginning of an incomplete message.
+    partial: Vec<u8>,
+    /// Whether the last forwarded bytes end inside a message.
+    inside: bool,
+    postponed: Option<Postponed>,
+    /// Messages that are kept until the rule ends.
+    held: Vec<Vec<u8>>,
+    types: MessageTypes,
+}
+
+/// The body of a message, without its sender and receiver.
+fn body(line: &[u8]) -> &[u8] {
+    const BODY: &[u8] = br#""body":"#;
+    memmem::find(line, BODY).map_or(line, |at| &line[at + BODY.len()..])
+}
+
+impl Frames {
+    /// Records bytes that are forwarded without splitting them.
+    pub fn passed(&mut self, bytes: &[u8]) {
+        if let Some(last) = bytes.last() {
+            self.inside = *last != b'\n';
+        }
+    }
+
+    /// Splits bytes into messages, applies the rule, and queues the result.
+    pub fn split(&mut self, mut bytes: &[u8], shaper: &mut Shaper<'_>, queue: &mut Queue) {
+        while let Some(end) = memchr::memchr(b'\n', bytes) {
+            let (head, tail) = bytes.split_at(end + 1);
+            bytes = tail;
+            let mut message = std::mem::take(&mut self.partial);
+            message.extend_from_slice(head);
+            if std::mem::take(&mut self.inside) {
+                queue.push(shaper.due(), message);
+            } else {
+                self.decide(message, shaper, queue);
+            }
+        }
+        self.partial.extend_from_slice(bytes);
+        if self.inside || self.partial.len() > MAX_MESSAGE {
+            self.flush_partial(shaper.due(), queue);
+        }
+    }
+
+    fn decide(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
+        if shaper.rule.held_types != 0 && self.is_held(body(&message), shaper.rule.held_types) {
+            return self.held.push(message);
+        }
+        if shaper.happens(shaper.rule.loss) {
+            shaper.counters.held.subtract(1, message.len());
+            shaper.counters.dropped.add(1, message.len());
+            return;
+        }
+        if self.postponed.is_none() && shaper.happens(shaper.rule.reorder) {
+            let release_at = shaper.now + REORDER_TIMEOUT;
+            self.postponed = Some(Postponed { bytes: message, release_at });
+            return;
+        }
+        self.queue_copies(message, shaper, queue);
+        if let Some(late) = self.postponed.take() {
+            shaper.counters.reordered.fetch_add(1, Relaxed);
+            self.queue_copies(late.bytes, shaper, queue);
+        }
+    }
+
+    fn is_held(&mut self, body: &[u8], types: u16) -> bool {
+        self.held.len() < HELD && !body.starts_with(PING) && self.types.is_selected(body, types)
+    }
+
+    fn queue_copies(&mut self, message: Vec<u8>, shaper: &mut Shaper<'_>, queue: &mut Queue) {
+        let due = shaper.due();
+        if shaper.happens(shaper.rule.duplicate) {
+            shaper.counters.held.add(1, message.len());
+            shaper.counters.duplicated.add(1, message.len());
+            queue.push(due, message.clone());
+        }
+        if self.held.len() < REPLAYED && shaper.happens(shaper.rule.replay) {
+            shaper.counters.held.add(1, message.len());
+            shaper.counters.duplicated.add(1, message.len());
+            self.held.push(message.clone());
+        }
+        queue.push(due, message);
+    }
+
+    /// Queues the held messages, because the rule does not hold messages any more. If a message that is too long is
+    /// only partly forwarded, they wait for the next change.
+    pub fn release_held(&mut self, due: Instant, queue: &mut Queue) {
+        if !self.inside {
+            self.types.clear();
+            self.held.drain(..).for_each(|message| queue.push(due, message));
+        }
+    }
+
+    /// When the postponed message is sent if no other message arrives.
+    pub fn next_release(&self) -> Option<Instant> {
+        self.postponed.as_ref().map(|late| late.release_at)
+    }
+
+    /// Queues the postponed message if its time is up.
+    pub fn release(&mut self, shaper: &mut Shaper<'_>, queue: &mut Queue) {
+        if let Some(late) = self.postponed.take_if(|late| late.release_at <= shaper.now) {
+            self.queue_copies(late.bytes, shaper, queue);
+        }
+    }
+
+    /// Queues all waiting bytes, because the stream ends or the rule no longer applies to messages.
+    pub fn flush(&mut self, due: Instant, queue: &mut Queue) {
+        self.release_held(due, queue);
+        if let Some(late) = self.postponed.take() {
+            queue.push(due, late.bytes);
+        }
+        self.flush_partial(due, queue);
+    }
+
+    fn flush_partial(&mut self, due: Instant, queue: &mut Queue) {
+        if !self.partial.is_empty() {
+            self.inside = true;
+            queue.push(due, std::mem::take(&mut self.partial));
+        }
+    }
+
+    /// All waiting bytes, for counting.
+    pub fn remaining(&self) -> impl Iterator<Item = &[u8]> {
+        let late = self.postponed.iter().map(|late| late.bytes.as_slice());
+        let held = self.held.iter().map(Vec::as_slice);
+        late.chain(held).chain(std::iter::once(self.partial.as_slice()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use rand::SeedableRng;
+
+    /// Splits chunks, each with its rule, and returns the queued bytes.
+    fn split(frames: &mut Frames, chunks: &[(&[u8], Rule)]) -> Vec<u8> {
+        let (mut rng, counters) = (ChaCha8Rng::seed_from_u64(1), Counters::default());
+        let (mut queue, now) = (Queue::default(), Instant::now());
+        for (bytes, rule) in chunks {
+            counters.held.add(count_messages(bytes), bytes.len());
+            let mut shaper = Shaper { rule, rng: &mut rng, counters: &counters, now };
+            frames.split(bytes, &mut shaper, &mut queue);
+        }
+        queue.remaining().flatten().copied().collect()
+    }
+
+    fn drop_all() -> Rule {
+        Rule { loss: 1.0, ..Rule::pass() }
+    }
+
+    fn keep_all() -> Rule {
+        Rule { delay: Duration::from_nanos(1), ..Rule::pass() }
+    }
+
+    #[test]
+    fn complete_messages_are_dropped_for_any_chunks() {
+        let chunks: [(&[u8], Rule); 4] =
+            [(b"a\nbb", keep_all()), (b"b", keep_all()), (b"b\nc\nd", drop_all()), (b"d\ne\n", keep_all())];
+        assert_eq!(split(&mut Frames::default(), &chunks), b"a\ndd\ne\n");
+    }
+
+    #[test]
+    fn a_message_whose_beginning_was_forwarded_is_not_dropped() {
+        let mut frames = Frames::default();
+        frames.passed(b"x\nbegin");
+        assert_eq!(split(&mut frames, &[(b"ni", drop_all()), (b"ng\nlost\n", drop_all())]), b"ning\n");
+    }
+
+    #[test]
+    fn a_message_that_is_too_long_is_forwarded() {
+        let long = vec![b'x'; MAX_MESSAGE + 1];
+        let passed = split(&mut Frames::default(), &[(&long, drop_all()), (b"y\nlost\n", drop_all())]);
+        assert_eq!((passed.len(), &passed[MAX_MESSAGE + 1..]), (MAX_MESSAGE + 3, &b"y\n"[..]));
+    }
+
+    #[test]
+    fn pairs_of_messages_are_swapped_at_probability_one() {
+        let rule = Rule { reorder: 1.0, ..Rule::pass() };
+        assert_eq!(split(&mut Frames::default(), &[(b"1\n2\n3\n4\n", rule)]), b"2\n1\n4\n3\n");
+    }
+
+    #[test]
+    fn a_duplicate_follows_its_original() {
+        let rule = Rule { duplicate: 1.0, ..Rule::pass() };
+        assert_eq!(split(&mut Frames::default(), &[(b"1\n2\n", rule)]), b"1\n1\n2\n2\n");
+    }
+
+    /// The lines that are queued when the held messages are released.
+    fn released(frames: &mut Frames) -> Vec<u8> {
+        let mut queue = Queue::default();
+        frames.release_held(Instant::now(), &mut queue);
+        queue.remaining().flatten().copied().collect()
+    }
+
+    #[test]
+    fn one_type_is_held_until_it_is_released() {
+        let rule = Rule { held_types: 0b10, ..Rule::pass() };
+        let line = |kind: &str| format!("{{\"src\":\"n1\",\"body\":{{\"type\":\"{kind}\"}}}}\n");
+        let lines = |kinds: &[&str]| kinds.iter().map(|kind| line(kind)).collect::<String>().into_bytes();
+        let mut frames = Frames::default();
+        let passed = split(&mut frames, &[(&lines(&["ping", "vote", "append", "vote", "append"]), rule)]);
+        assert_eq!(passed, lines(&["ping", "vote", "vote"]));
+        assert_eq!(released(&mut frames), lines(&["append", "append"]));
+        assert_eq!(released(&mut frames), b"");
+    }
+
+    #[test]
+    fn the_first_messages_are_replayed() {
+        let rule = Rule { replay: 1.0, ..Rule::pass() };
+        let (mut frames, text) = (Frames::default(), "0\n1\n2\n3\n4\n5\n6\n7\n8\n9\n".repeat(2));
+        assert_eq!(split(&mut frames, &[(text.as_bytes(), rule)]), text.as_bytes());
+        assert_eq!(released(&mut frames), &text.as_bytes()[..2 * REPLAYED]);
+    }
+}

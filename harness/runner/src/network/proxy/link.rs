@@ -1,0 +1,174 @@
+//! The state of a link, and opening and closing its connections.
+
+use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+
+use ordalia_node::NodeId;
+use rand::SeedableRng;
+use rand_chacha::ChaCha8Rng;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::watch;
+
+use crate::network::proxy::bucket::Bucket;
+use crate::network::proxy::counters::Counters;
+use crate::network::proxy::pump::{self, Ending};
+use crate::network::proxy::{Mode, Rule};
+
+/// The pause after an error in accepting a connection, for example if there are no file descriptors left.
+const ACCEPT_RETRY: Duration = Duration::from_millis(10);
+
+/// The real address of a node, once it is known.
+pub(crate) type Upstream = Arc<Mutex<Option<SocketAddr>>>;
+
+/// The shared state of the connections of a link.
+#[derive(Debug)]
+pub(crate) struct Link {
+    pub from: NodeId,
+    pub to: NodeId,
+    pub upstream: Upstream,
+    pub counters: Counters,
+    /// Whether its bytes are not lines, so that none may wait for the end of one.
+    pub is_stream: AtomicBool,
+    rng: Mutex<ChaCha8Rng>,
+    bucket: Mutex<Option<Bucket>>,
+}
+
+/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+impl Link {
+    /// A link. Its random numbers depend only on the seed and the two nodes.
+    pub fn new(from: NodeId, to: NodeId, upstream: Upstream, seed: u64) -> Self {
+        let mut rng = ChaCha8Rng::seed_from_u64(seed);
+        rng.set_stream(u64::from(from.number()) << 16 | u64::from(to.number()));
+        let bucket = Mutex::new(None);
+        Self {
+            from,
+            to,
+            upstream,
+            counters: Counters::default(),
+            is_stream: AtomicBool::new(false),
+            rng: Mutex::new(rng),
+            bucket,
+        }
+    }
+
+    pub fn rng(&self) -> MutexGuard<'_, ChaCha8Rng> {
+        lock(&self.rng)
+    }
+
+    /// Forgets the token bucket, because the bandwidth was not limited until now.
+    pub fn reset_bucket(&self) {
+        *lock(&self.bucket) = None;
+    }
+
+    /// Calls a function with the token bucket of the link. If the rate has changed, the bucket is new. A new bucket is
+    /// empty for the time `jam`.
+    pub fn with_bucket<T>(
+        &self,
+        rate: u64,
+        jam: Duration,
+        now: Instant,
+        work: impl FnOnce(&mut Bucket) -> T,
+    ) -> T {
+        let mut slot = lock(&self.bucket);
+        let bucket = match slot.take() {
+            Some(bucket) if bucket.rate() == rate => slot.insert(bucket),
+            _ => slot.insert(Bucket::jammed(rate, jam, now)),
+        };
+        work(bucket)
+    }
+}
+
+/// Accepts connections until the network is dropped.
+pub(crate) async fn serve(link: Arc<Link>, listener: TcpListener, mut rules: watch::Receiver<Rule>) {
+    loop {
+        tokio::select! {
+            changed = rules.changed() => if changed.is_err() { return },
+            accepted = listener.accept() => match accepted {
+                Ok((from, _)) => {
+                    link.counters.accepted.fetch_add(1, Relaxed);
+                    tokio::spawn(handle(Arc::clone(&link), from, rules.clone()));
+                }
+                Err(error) => {
+                    tracing::warn!(from = %link.from, to = %link.to, %error, "cannot accept");
+                    tokio::time::sleep(ACCEPT_RETRY).await;
+                }
+            },
+        }
+    }
+}
+
+/// Counts an open connection until this is dropped.
+struct Open<'a>(&'a Counters);
+
+impl<'a> Open<'a> {
+    fn new(counters: &'a Counters) -> Self {
+        counters.open.fetch_add(1, Relaxed);
+        Self(counters)
+    }
+}
+
+impl Drop for Open<'_> {
+    fn drop(&mut self) {
+        self.0.open.fetch_sub(1, Relaxed);
+    }
+}
+
+/// Handles an accepted connection until it ends.
+async fn handle(link: Arc<Link>, from: TcpStream, mut rules: watch::Receiver<Rule>) {
+    let _open = Open::new(&link.counters);
+    // If this fails, the connection still works.
+    let _ = from.set_nodelay(true);
+    let to = match reach(&link, &mut rules).await {
+        Ok(to) => to,
+        Err(ending) => return end(&link, ending, &[&from]),
+    };
+    let _ = to.set_nodelay(true);
+    let ending = tokio::select! {
+        ending = pump::forward(&link, rules.clone(), &from, &to) => ending,
+        ending = pump::backward(&link, rules.clone(), &from, &to) => ending,
+    };
+    end(&link, ending, &[&from, &to]);
+}
+
+/// Connects to the receiver as soon as the rule allows it. If the rule changes meanwhile, the attempt continues,
+/// because the receiver may have accepted the connection already.
+async fn reach(link: &Link, rules: &mut watch::Receiver<Rule>) -> Result<TcpStream, Ending> {
+    rules.wait_for(|rule| rule.mode != Mode::Drop).await.map_err(|_| Ending::Shutdown)?;
+    tokio::select! {
+        // `biased`, so that a link that rejects does not even try to connect.
+        biased;
+        rejected = rules.wait_for(|rule| rule.mode == Mode::Reject) => {
+            Err(rejected.map_or(Ending::Shutdown, |_| Ending::Rejected))
+        }
+        to = connect(link) => to,
+    }
+}
+
+async fn connect(link: &Link) -> Result<TcpStream, Ending> {
+    let address = *lock(&link.upstream);
+    let Some(address) = address else { return Err(Ending::Unreachable) };
+    TcpStream::connect(address).await.map_err(|error| {
+        tracing::debug!(from = %link.from, to = %link.to, %address, %error, "receiver not reachable");
+        Ending::Unreachable
+    })
+}
+
+/// Prepares the streams for a reset if necessary. Dropping them closes the connection.
+fn end(link: &Link, ending: Ending, streams: &[&TcpStream]) {
+    match ending {
+        Ending::Rejected => link.counters.rejected.fetch_add(1, Relaxed),
+        Ending::Unreachable => link.counters.unreachable.fetch_add(1, Relaxed),
+        Ending::Broken => 0,
+        Ending::Closed | Ending::Shutdown => return,
+    };
+    for stream in streams {
+        // This fails only if the socket is already closed.
+        let _ = stream.set_zero_linger();
+    }
+}

@@ -1,0 +1,148 @@
+//! The links of a cluster.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener as StdListener};
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
+
+use ordalia_node::NodeId;
+use tokio::net::TcpListener;
+use tokio::runtime::Handle;
+use tokio::sync::watch;
+
+use crate::network::proxy::link::{self, Link, Upstream, lock};
+use crate::network::proxy::{LinkCounters, ProxyError, Rule};
+
+/// All links of a cluster. Dropping it closes every listener and every connection.
+#[derive(Debug)]
+pub struct Network {
+    links: BTreeMap<(NodeId, NodeId), Entry>,
+    upstreams: BTreeMap<NodeId, Upstream>,
+}
+
+#[derive(Debug)]
+struct Entry {
+    link: Arc<Link>,
+    address: SocketAddr,
+    /// The tasks of the link end when this is dropped.
+    rules: watch::Sender<Rule>,
+}
+
+impl Network {
+    /// Opens a listener on a free port of 127.0.0.1 for each ordered pair of nodes. All links start with [`Rule::pass`]
+    /// and without the address of the receiver. The tasks run in the current tokio runtime. The random numbers of a
+    /// link depend on the seed and the link.
+    ///
+    /// # Errors
+    /// There is no runtime, a node is listed twice, or a listener cannot be opened.
+    pub fn start(nodes: &[NodeId], seed: u64) -> Result<Network, ProxyError> {
+        Self::start_where(nodes, seed, |_, _| true)
+    }
+
+    /// Like [`start`](Network::start), but only with the links for which `exists(from, to)` is true.
+    ///
+    /// # Errors
+    /// As [`start`](Network::start).
+    pub fn start_where(
+        nodes: &[NodeId],
+        seed: u64,
+        exists: impl Fn(NodeId, NodeId) -> bool,
+    ) -> Result<Network, ProxyError> {
+        let runtime = Handle::try_current().map_err(|_| ProxyError::NoRuntime)?;
+        let mut network = Network { links: BTreeMap::new(), upstreams: BTreeMap::new() };
+        for node in nodes {
+            if network.upstreams.insert(*node, Arc::new(Mutex::new(None))).is_some() {
+                return Err(ProxyError::Duplicate(*node));
+            }
+        }
+        for (&to, upstream) in &network.upstreams {
+            for &from in network.upstreams.keys().filter(|from| **from != to && exists(**from, to)) {
+                let (listener, address) =
+                    listen().map_err(|source| ProxyError::Listen { from, to, source })?;
+                let link = Arc::new(Link::new(from, to, Arc::clone(upstream), seed));
+                let (rules, seen) = watch::channel(Rule::pass());
+                runtime.spawn(link::serve(Arc::clone(&link), listener, seen));
+                network.links.insert((from, to), Entry { link, address, rules });
+            }
+        }
+        Ok(network)
+    }
+
+    /// Lets all links carry any protocol, not only lines. Cuts, delays and limits of the bandwidth then keep it intact.
+    pub fn carry_streams(&self) {
+        self.links.values().for_each(|entry| entry.link.is_stream.store(true, Relaxed));
+    }
+
+    /// The address that node `from` must use for node `to`.
+    ///
+    /// # Errors
+    /// There is no such link.
+    pub fn address(&self, from: NodeId, to: NodeId) -> Result<SocketAddr, ProxyError> {
+        Ok(self.entry(from, to)?.address)
+    }
+
+    /// Sets the real address of a node. It applies to new connections.
+    ///
+    /// # Errors
+    /// There is no such node.
+    pub fn set_upstream(&self, to: NodeId, address: SocketAddr) -> Result<(), ProxyError> {
+        let upstream = self.upstreams.get(&to).ok_or(ProxyError::UnknownNode(to))?;
+        *lock(upstream) = Some(address);
+        Ok(())
+    }
+
+    /// Replaces the rule of a link. When this returns, the rule is in force for all connections, including open ones.
+    /// Messages that are already queued are delayed at most as long as the new rule says.
+    ///
+    /// # Errors
+    /// There is no such link, or the rule is invalid. The old rule stays in force.
+    pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
+        let entry = self.entry(from, to)?;
+        rule.check().map_err(|source| ProxyError::Rule { from, to, source })?;
+        if entry.rules.borrow().bandwidth.is_none() {
+            entry.link.reset_bucket();
+        }
+        entry.rules.send_replace(rule);
+        Ok(())
+    }
+
+    /// The current rule of a link.
+    ///
+    /// # Errors
+    /// There is no such link.
+    pub fn rule(&self, from: NodeId, to: NodeId) -> Result<Rule, ProxyError> {
+        Ok(*self.entry(from, to)?.rules.borrow())
+    }
+
+    /// Sets all links to [`Rule::pass`].
+    pub fn heal(&self) {
+        for entry in self.links.values() {
+            entry.rules.send_replace(Rule::pass());
+        }
+    }
+
+    /// The counters of a link. Takes no lock.
+    ///
+    /// # Errors
+    /// There is no such link.
+    pub fn counters(&self, from: NodeId, to: NodeId) -> Result<LinkCounters, ProxyError> {
+        Ok(self.entry(from, to)?.link.counters.read())
+    }
+
+    /// All links as pairs (from, to), in order.
+    pub fn links(&self) -> Vec<(NodeId, NodeId)> {
+        self.links.keys().copied().collect()
+    }
+
+    fn entry(&self, from: NodeId, to: NodeId) -> Result<&Entry, ProxyError> {
+        self.links.get(&(from, to)).ok_or(ProxyError::UnknownLink { from, to })
+    }
+}
+
+fn listen() -> io::Result<(TcpListener, SocketAddr)> {
+    let listener = StdListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    listener.set_nonblocking(true)?;
+    let address = listener.local_addr()?;
+    Ok((TcpListener::from_std(listener)?, address))
+}

@@ -1,0 +1,175 @@
+//! The guard of a node: a small process between the controller and the node.
+//!
+//! A signal reaches a process group, and a parent-death signal only a child. A process that a node starts in a session
+//! of its own escapes both. So each node is the child of a guard, which adopts all orphans among the node's descendants
+//! (`PR_SET_CHILD_SUBREAPER`). When the node ends or the controller dies, the guard kills its own children until it has
+//! none: what they leave becomes its own too. Then it ends, and the controller adopts the node, whose end it reports.
+//!
+//! In a [PID namespace](crate::placement::pid_namespace) the orphans go to its process 1 instead. There the guard sees no children in
+//! `/proc`, and its own end kills them.
+
+#![expect(unsafe_code, reason = "a fork, and what a forked process may do: see the SAFETY comments")]
+
+use std::fs::File;
+use std::io::{self, PipeWriter, Read, Write};
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+use std::sync::Arc;
+
+use nix::errno::Errno;
+use nix::fcntl::{OFlag, open};
+use nix::libc;
+use nix::sched::{CloneFlags, setns};
+use nix::sys::prctl;
+use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::stat::Mode;
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
+use nix::unistd::{self, ForkResult, Pid};
+
+use crate::placement::pid_namespace::PidNamespace;
+
+/// Files are closed one by one up to this number if the system has no `close_range` (before Linux 5.9).
+const MOST_FILES: i32 = 1 << 16;
+
+/// The ids of the processes that a guard leaves to the controller.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Started {
+    pub node: Pid,
+    /// Process 1 of the node's PID namespace, if it has one.
+    pub init: Option<Pid>,
+}
+
+impl Started {
+    /// Reads what the guard has written to its pipe.
+    pub fn read(mut pipe: impl Read) -> io::Result<Self> {
+        let mut ids = [[0; size_of::<i32>()]; 2];
+        pipe.read_exact(ids.as_flattened_mut())?;
+        let [node, init] = ids.map(i32::from_ne_bytes);
+        Ok(Self { node: Pid::from_raw(node), init: (init != 0).then(|| Pid::from_raw(init)) })
+    }
+
+    fn write(self, mut pipe: impl Write) -> io::Result<()> {
+        let ids = [self.node.as_raw(), self.init.map_or(0, Pid::as_raw)];
+        pipe.write_all(ids.map(i32::to_ne_bytes).as_flattened())
+    }
+
+    /// Waits until the namespace is empty. The node must have been reaped, because it belongs to the namespace until then.
+    pub fn reap_init(self) {
+        while self.init.is_some_and(|init| waitpid(init, None) == Err(Errno::EINTR)) {}
+    }
+}
+
+/// Lets the command start a guard, which then starts the program. So the child of [`Command::spawn`] is the guard. It
+/// writes [`Started`] to `pid_pipe`.
+pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_namespace: bool) {
+    let controller = unistd::getpid();
+    let set_up = move || -> io::Result<()> {
+        begin_session(controller, Signal::SIGTERM)?;
+        prctl::set_child_subreaper(true)?;
+        let namespace = with_namespace.then(PidNamespace::create).transpose()?;
+        // A parent outside of the namespace has no id inside.
+        let guard = if with_namespace { Pid::from_raw(0) } else { unistd::getpid() };
+        // SAFETY: this process has a single thread. Both sides go on with async-signal-safe calls only.
+        match unsafe { unistd::fork() }? {
+            ForkResult::Parent { child } => {
+                Started { node: child, init: namespace.as_ref().map(|namespace| namespace.init) }
+                    .write(&pid_pipe)?;
+                match &namespace {
+                    Some(namespace) => _ = close_files_except(&namespace.lifeline),
+                    None => close_files(0),
+                }
+                watch(child, controller)
+            }
+            ForkResult::Child => begin_session(guard, Signal::SIGKILL),
+        }
+    };
+    // SAFETY: the closure runs between fork and exec. It makes async-signal-safe system calls with copied values. It
+    // does not allocate or lock, and creating an error from an errno does not allocate either.
+    unsafe {
+        command.pre_exec(set_up);
+    }
+}
+
+/// Lets the command run in a network namespace.
+pub(crate) fn enter(command: &mut Command, namespace: Arc<File>) {
+    // SAFETY: the closure runs between fork and exec, and makes one async-signal-safe system call.
+    unsafe {
+        command.pre_exec(move || Ok(setns(&*namespace, CloneFlags::CLONE_NEWNET)?));
+    }
+}
+
+/// Begins a session, so that signals of the terminal reach only the controller, and asks for a signal when the parent
+/// dies.
+fn begin_session(parent: Pid, on_its_death: Signal) -> io::Result<()> {
+    unistd::setsid()?;
+    prctl::set_pdeathsig(on_its_death)?;
+    // If the parent died before this call, the signal is never sent.
+    if unistd::getppid() == parent { Ok(()) } else { Err(Errno::ESRCH.into()) }
+}
+
+/// The guard. It executes no program, because this crate knows of none that could do this. So it must not allocate or
+/// lock either.
+fn watch(node: Pid, controller: Pid) -> ! {
+    let _ = prctl::set_name(c"ordalia-guard");
+    // Both signals are blocked before the first look, so none is missed.
+    let mut signals = SigSet::from(Signal::SIGTERM);
+    signals.add(Signal::SIGCHLD);
+    let _ = signals.thread_block();
+    while unistd::getppid() == controller && !has_ended(node) {
+        let _ = signals.wait();
+        any_orphan(node, |orphan| waitpid(orphan, Some(WaitPidFlag::WNOHANG)).is_ok());
+    }
+    let _ = kill(node, Signal::SIGKILL);
+    // The node stays a zombie: the controller reaps it, so its id is not used again before.
+    while waitid(Id::Pid(node), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
+    while any_orphan(node, end) {}
+    // SAFETY: this ends the process at once, without the handlers of the controller.
+    unsafe { libc::_exit(0) }
+}
+
+/// Closes all files of the controller but one, and returns its new descriptor.
+pub(crate) fn close_files_except(kept: impl AsFd) -> BorrowedFd<'static> {
+    let _ = unistd::dup2_stdin(kept);
+    close_files(1);
+    // SAFETY: the standard input stays open until the process ends.
+    unsafe { BorrowedFd::borrow_raw(0) }
+}
+
+/// Closes the files of the controller from this descriptor on. An open pipe, lock or socket would not end with it.
+fn close_files(first: i32) {
+    // SAFETY: this process uses none of the files that were open before the fork.
+    unsafe {
+        if libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, 0) != 0 {
+            (first..MOST_FILES).for_each(|file| {
+                libc::close(file);
+            });
+        }
+    }
+}
+
+fn has_ended(node: Pid) -> bool {
+    let flags = WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT | WaitPidFlag::WNOHANG;
+    !matches!(waitid(Id::Pid(node), flags), Ok(WaitStatus::StillAlive))
+}
+
+/// Kills and reaps a child. False if it belongs to another user.
+fn end(child: Pid) -> bool {
+    let killed = kill(child, Signal::SIGKILL).is_ok();
+    if killed {
+        let _ = waitpid(child, None);
+    }
+    killed
+}
+
+/// Calls a function for each child except the node. Returns whether it was true for one of them.
+fn any_orphan(node: Pid, mut test: impl FnMut(Pid) -> bool) -> bool {
+    let mut buffer = [0; 4096];
+    let file = open(c"/proc/thread-self/children", OFlag::O_RDONLY, Mode::empty());
+    let length = file.and_then(|file| unistd::read(file, &mut buffer)).unwrap_or(0);
+    let text = str::from_utf8(&buffer[..length]).unwrap_or_default();
+    // There is a space after each number. A last number without it may be cut off.
+    let numbers = text.rsplit_once(' ').map_or("", |(numbers, _)| numbers).split(' ');
+    let children = numbers.filter_map(|number| number.parse().ok()).map(Pid::from_raw);
+    children.filter(|child| *child != node).fold(false, |any, child| test(child) | any)
+}

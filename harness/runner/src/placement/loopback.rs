@@ -1,0 +1,107 @@
+//! Loopback addresses for programs that bind their ports without `SO_REUSEPORT`, and finding the process that listens
+//! on an address.
+//!
+//! Such a program cannot bind a [reserved](crate::placement::reserve_port) port, because the reservation occupies it. But all of
+//! 127.0.0.0/8 belongs to this machine. So the number of a reserved port determines an address 127.HIGH.LOW.1, and the
+//! owner of the reservation may use all ports of this address.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
+
+/// The loopback address that belongs to a reserved port.
+pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
+    let [high, low] = reserved.port().to_be_bytes();
+    Ipv4Addr::new(127, high, low, 1)
+}
+
+/// The path of a program in `PATH`, or in an `sbin` beside one of its folders; `None` if it is not installed.
+pub fn installed_program(name: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH")?;
+    // Servers and network tools are there, but ordinary users do not have it in their path.
+    let of_root = std::env::split_paths(&path)
+        .filter(|folder| folder.ends_with("bin"))
+        .map(|folder| folder.with_file_name("sbin"));
+    std::env::split_paths(&path).chain(of_root).map(|folder| folder.join(name)).find(|file| file.is_file())
+}
+
+/// A cache of [`listening_process`], which has to look at all processes.
+#[derive(Debug, Default)]
+pub struct Listeners(Mutex<BTreeMap<SocketAddrV4, u32>>);
+
+impl Listeners {
+    /// See [`listening_process`].
+    pub fn process(&self, address: SocketAddrV4) -> Option<u32> {
+        let is_alive = |id: &u32| Path::new(&format!("/proc/{id}/fd")).exists();
+        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(id) = cache.get(&address).copied().filter(is_alive) {
+            return Some(id);
+        }
+        let found = listening_process(address)?;
+        cache.insert(address, found);
+        Some(found)
+    }
+}
+
+/// The process that listens on an address; `None` if there is none, or if it belongs to another user.
+pub fn listening_process(address: SocketAddrV4) -> Option<u32> {
+    let table = fs::read_to_string("/proc/net/tcp").ok()?;
+    let socket = format!("socket:[{}]", listening_socket(&table, address)?);
+    let processes = fs::read_dir("/proc").ok()?.flatten();
+    let mut ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
+    ids.find(|id| {
+        // The process may have ended, or belong to another user.
+        let Ok(files) = fs::read_dir(format!("/proc/{id}/fd")) else { return false };
+        let mut targets = files.flatten().filter_map(|file| fs::read_link(file.path()).ok());
+        targets.any(|target| target.as_os_str() == socket.as_str())
+    })
+}
+
+/// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses. False if the listener
+/// belongs to another user.
+pub fn has_running_listener(address: SocketAddr) -> bool {
+    let SocketAddr::V4(address) = address else { return false };
+    let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, address.port());
+    let listener = listening_process(address).or_else(|| listening_process(anywhere));
+    let states =
+        listener.and_then(|id| i32::try_from(id).ok()).map(crate::placement::proc_stat::thread_states);
+    states.is_some_and(|states| !states.is_empty() && !states.contains(&'T'))
+}
+
+/// The inode of the listening socket, from the table of sockets in /proc/net/tcp (see `proc_net_tcp` in the kernel
+/// documentation). Addresses are in the byte order of the machine, ports in network byte order; the state 0A is LISTEN.
+fn listening_socket(table: &str, address: SocketAddrV4) -> Option<&str> {
+    let bytes = u32::from_ne_bytes(address.ip().octets());
+    let wanted = format!("{bytes:08X}:{:04X}", address.port());
+    let mut rows = table.lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>());
+    let row = rows.find(|row| row.get(1) == Some(&wanted.as_str()) && row.get(3) == Some(&"0A"))?;
+    row.get(9).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::net::TcpListener;
+
+    #[test]
+    fn each_reserved_port_has_its_own_address() {
+        let reserved = crate::placement::reserve_port().unwrap();
+        let own = own_address(reserved.addr);
+        assert_eq!(own.octets()[1..3], reserved.addr.port().to_be_bytes());
+        let listener = TcpListener::bind((own, reserved.addr.port())).unwrap();
+        assert_eq!(listener.local_addr().unwrap().ip(), own);
+    }
+
+    #[test]
+    fn only_the_listening_process_is_found() {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let here = SocketAddrV4::new(Ipv4Addr::LOCALHOST, port);
+        assert_eq!(listening_process(here), Some(std::process::id()));
+        assert_eq!(listening_process(SocketAddrV4::new(Ipv4Addr::new(127, 1, 2, 3), port)), None);
+        drop(listener);
+        assert_ne!(listening_process(here), Some(std::process::id()));
+    }
+}

@@ -1,0 +1,48 @@
+//! Ports for programs that bind without `SO_REUSEPORT`, and so cannot share a [reserved](crate::placement::reserve_port) port.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::ops::Range;
+use std::os::linux::net::SocketAddrExt;
+use std::os::unix::net::{SocketAddr, UnixDatagram};
+
+use socket2::{Domain, Socket, Type};
+
+/// Below the ports that Linux gives to outgoing connections, so none of them takes the port of a node that is down.
+const PORTS: Range<u16> = 12_000..32_000;
+
+/// Some consecutive free ports. No other run on this machine chooses them until this is dropped.
+#[derive(Debug)]
+pub struct PortBlock {
+    /// The lowest port.
+    pub first: u16,
+    /// An abstract socket: its name can be bound only once, and ends with the process.
+    _lock: UnixDatagram,
+}
+
+impl PortBlock {
+    /// The number of ports.
+    pub const LENGTH: u16 = 4;
+
+    /// Finds and locks a block.
+    ///
+    /// # Errors
+    /// None is free.
+    pub fn reserve() -> io::Result<Self> {
+        PORTS
+            .step_by(Self::LENGTH.into())
+            .find_map(|first| Self::lock(first).ok())
+            .ok_or(io::ErrorKind::AddrInUse.into())
+    }
+
+    fn lock(first: u16) -> io::Result<Self> {
+        let lock =
+            UnixDatagram::bind_addr(&SocketAddr::from_abstract_name(format!("ordalia-ports-{first}"))?)?;
+        for port in first..first + Self::LENGTH {
+            // Without `SO_REUSEADDR`, as the program may do. It fails while connections of an earlier run linger.
+            let socket = Socket::new(Domain::IPV4, Type::STREAM, None)?;
+            socket.bind(&SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, port).into())?;
+        }
+        Ok(Self { first, _lock: lock })
+    }
+}

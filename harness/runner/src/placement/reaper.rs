@@ -1,0 +1,168 @@
+//! Waiting for the end of a process.
+//!
+//! Each process has a thread that waits for its [guard](crate::placement::guard). The guard ends when everything that the process
+//! started has ended, and leaves the process as a zombie, which the thread reaps. Signals are sent only before the
+//! process is reaped. A lock ensures this, so a signal never reaches another process with the same id.
+
+use std::io;
+use std::process::{Child, ChildStdin};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
+
+use nix::errno::Errno;
+use nix::sys::signal::{Signal, kill, killpg};
+use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
+use nix::unistd::Pid;
+use tokio::sync::watch;
+
+use crate::placement::Exit;
+use crate::placement::guard::Started;
+use crate::placement::proc_stat::thread_states;
+
+#[derive(Debug, Default)]
+struct Guarded {
+    /// Whether the process may have been reaped, so that another process may have its id.
+    reaped: bool,
+    /// Whether the controller killed or terminated it.
+    asked: bool,
+}
+
+type Shared = Arc<Mutex<Guarded>>;
+
+fn lock(shared: &Shared) -> MutexGuard<'_, Guarded> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The target of a signal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Whom {
+    /// The started process.
+    Leader,
+    /// The process and its descendants.
+    Group,
+}
+
+/// A started process, which leads a process group. Dropping this kills it and everything that it started, and waits.
+#[derive(Debug)]
+pub(crate) struct Running {
+    pid: Pid,
+    shared: Shared,
+    exit: watch::Receiver<Option<Exit>>,
+    reaper: Option<JoinHandle<()>>,
+    /// The other end of the child's standard input, which is closed when the controller dies.
+    _stdin: Option<ChildStdin>,
+}
+
+impl Running {
+    /// Starts to wait for a process that leads a process group, and for its guard, which is a child.
+    pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
+        let (stdin, pid) = (guard.stdin.take(), started.node);
+        let guard_pid = Pid::from_raw(i32::try_from(guard.id()).map_err(io::Error::other)?);
+        let shared = Shared::default();
+        let (report, exit) = watch::channel(None);
+        let for_reaper = Arc::clone(&shared);
+        let reaper = thread::Builder::new().name(format!("reaper-{pid}")).spawn(move || {
+            reap(guard_pid, started, &for_reaper, &report);
+        });
+        match reaper {
+            Ok(reaper) => Ok(Self { pid, shared, exit, reaper: Some(reaper), _stdin: stdin }),
+            Err(error) => {
+                // Without the thread, the process would not be reaped.
+                let _ = killpg(pid, Signal::SIGKILL);
+                let _ = guard.wait();
+                let _ = waitpid(pid, None);
+                started.reap_init();
+                Err(error)
+            }
+        }
+    }
+
+    pub fn pid(&self) -> i32 {
+        self.pid.as_raw()
+    }
+
+    /// How it ended; `None` while any process that it started exists.
+    pub fn exit(&self) -> Option<Exit> {
+        self.exit.borrow().clone()
+    }
+
+    /// A receiver for [`ended`].
+    pub fn subscribe(&self) -> watch::Receiver<Option<Exit>> {
+        self.exit.clone()
+    }
+
+    /// Sends a signal; `ESRCH` if the process has ended already.
+    pub fn signal(&self, whom: Whom, signal: Signal) -> Result<(), Errno> {
+        let mut guarded = lock(&self.shared);
+        if guarded.reaped || has_ended(self.pid) {
+            return Err(Errno::ESRCH);
+        }
+        guarded.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
+        match whom {
+            // Each backend of PostgreSQL has a group of its own.
+            Whom::Group if matches!(signal, Signal::SIGSTOP | Signal::SIGCONT) => {
+                killpg(self.pid, signal).map(|()| signal_descendants(self.pid, signal))
+            }
+            Whom::Group => killpg(self.pid, signal),
+            Whom::Leader => kill(self.pid, signal),
+        }
+    }
+}
+
+/// Parents come first, so that they start no further children. Those that have just ended need no signal.
+fn signal_descendants(parent: Pid, signal: Signal) {
+    for child in crate::placement::proc_stat::children(parent.as_raw()).into_iter().map(Pid::from_raw) {
+        let _ = kill(child, signal);
+        signal_descendants(child, signal);
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        // An error means that the process has already ended.
+        let _ = self.signal(Whom::Group, Signal::SIGKILL);
+        if let Some(reaper) = self.reaper.take() {
+            let _ = reaper.join();
+        }
+    }
+}
+
+/// Waits until it has ended.
+pub(crate) async fn ended(mut exit: watch::Receiver<Option<Exit>>) -> Exit {
+    // The reaper always reports before it ends.
+    let unknown = Exit { code: None, signal: None, asked: false };
+    exit.wait_for(Option::is_some).await.ok().and_then(|exit| exit.clone()).unwrap_or(unknown)
+}
+
+/// Whether the process is a zombie. It must not have been reaped.
+fn has_ended(pid: Pid) -> bool {
+    thread_states(pid.as_raw()).iter().all(|state| matches!(state, 'Z' | 'X'))
+}
+
+fn reap(guard: Pid, started: Started, shared: &Shared, report: &watch::Sender<Option<Exit>>) {
+    let pid = started.node;
+    while waitpid(guard, None) == Err(Errno::EINTR) {}
+    // From here on the process is a child of the controller. If somebody killed its guard, it is just being killed too.
+    while waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT) == Err(Errno::EINTR) {}
+    let asked = {
+        let mut guarded = lock(shared);
+        let _ = killpg(pid, Signal::SIGKILL);
+        guarded.reaped = true;
+        guarded.asked
+    };
+    let mut exit = Exit { code: None, signal: None, asked };
+    loop {
+        // Orphaned descendants are children of the controller now.
+        match waitpid(Pid::from_raw(-pid.as_raw()), None) {
+            Ok(WaitStatus::Exited(ended, code)) if ended == pid => exit.code = Some(code),
+            Ok(WaitStatus::Signaled(ended, signal, _)) if ended == pid => {
+                exit.signal = Some(signal.as_str().to_owned());
+            }
+            // `nix` has no name for real-time signals, but the process is reaped.
+            Ok(_) | Err(Errno::EINTR | Errno::EINVAL) => {}
+            Err(_) => break,
+        }
+    }
+    started.reap_init();
+    report.send_replace(Some(exit));
+}

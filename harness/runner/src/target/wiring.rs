@@ -1,0 +1,38 @@
+//! How the nodes of a target are connected.
+
+/// The way of the traffic between nodes. It decides what a link fault can do.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Transport {
+    /// One message a line, through proxies. A cut holds the messages back, as TCP does.
+    #[default]
+    Lines,
+    /// The same, but a cut loses them.
+    Datagrams,
+    /// Any protocol over TCP, through proxies.
+    Streams,
+    /// Any IP packets, between network namespaces.
+    Packets,
+}
+
+/// The ports of a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Ports {
+    /// One reserved port, which it binds with `SO_REUSEPORT`.
+    #[default]
+    Shared,
+    /// A [`PortBlock`](crate::placement::PortBlock).
+    Block,
+    /// This port and the following ones, at an address of its own.
+    Fixed(u16),
+}
+
+/// How the nodes of a target are connected.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Wiring {
+    /// The way of the traffic between nodes.
+    pub transport: Transport,
+    /// The ports of a node. Clients use the first one.
+    pub ports: Ports,
+    /// Whether peers use the second port.
+    pub has_peer_port: bool,
+}

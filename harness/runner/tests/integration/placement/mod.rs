@@ -1,0 +1,6 @@
+//! Tests of the module `placement`.
+
+mod lifecycle;
+mod orphans;
+mod ports;
+mod support;

@@ -1,0 +1,182 @@
+//! No node outlives the controller, nor does anything that it started. No node ends because another thread of the
+//! controller ends.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::time::{Duration, Instant};
+
+use crate::placement::support::{DEADLINE, eventually, numbers_in_log, one, runs, script};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use ordalia_node::NodeId;
+use ordalia_runner::placement::{Cluster, LaunchSpec};
+
+/// The environment variable with the folder, for the test executable as the controller.
+const ROOT: &str = "ORDALIA_TEST_ROOT";
+
+#[test]
+#[ignore = "the controller of the test below, which runs it as a separate process"]
+fn controller() {
+    let root = PathBuf::from(std::env::var(ROOT).unwrap());
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        // n3 ends when its standard input is closed. n4 is paused when the controller dies. n5 starts a daemon, which
+        // has another session, another parent and no environment.
+        let scripts = [
+            "exec sleep 1000",
+            "trap '' TERM HUP INT; while :; do sleep 1; done",
+            "exec cat",
+            "exec sleep 1000",
+            "(env -i setsid sleep 1000 & echo $!); exec sleep 1000",
+        ];
+        let nodes = NodeId::all(5).into_iter().zip(scripts);
+        let specs = nodes.map(|(node, text)| (node, script(&root, node, text))).collect();
+        let mut cluster = Cluster::new(specs).unwrap();
+        let started = cluster.start_all().await.unwrap();
+        cluster.pause(NodeId::new(4)).await.unwrap();
+        let daemon = numbers_in_log(&cluster, NodeId::new(5), 1);
+        let pids = started.iter().map(|evidence| evidence.pid).chain(daemon);
+        let pids: Vec<String> = pids.map(|pid| pid.to_string()).collect();
+        println!("pids {}", pids.join(" "));
+        std::future::pending::<()>().await;
+    });
+}
+
+#[test]
+fn all_processes_end_within_two_seconds_after_the_controller_is_killed() {
+    let root = tempfile::tempdir().unwrap();
+    let mut controller = Command::new(std::env::current_exe().unwrap())
+        .args(["--exact", "placement::orphans::controller", "--ignored", "--nocapture"])
+        .env(ROOT, root.path())
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut lines = BufReader::new(controller.stdout.take().unwrap()).lines().map(Result::unwrap);
+    let pids = lines.find_map(|line| line.split_once("pids ").map(|(_, pids)| pids.to_owned())).unwrap();
+    let pids: Vec<i32> = pids.split(' ').map(|pid| pid.parse().unwrap()).collect();
+    assert!(pids.len() == 6 && pids.iter().all(|pid| runs(*pid)), "{pids:?}");
+
+    controller.kill().unwrap();
+    controller.wait().unwrap();
+    let killed = Instant::now();
+    eventually("all processes are gone", || !pids.iter().any(|pid| runs(*pid)));
+    assert!(killed.elapsed() < Duration::from_secs(2), "took {:?}", killed.elapsed());
+}
+
+/// A node with a daemon, in a PID namespace. Root runs it as nobody, which clears the parent-death signal.
+fn isolated(root: &Path, node: NodeId) -> (NodeId, LaunchSpec) {
+    let is_root = nix::unistd::geteuid().is_root();
+    let user = if is_root { "setpriv --reuid 65534 --regid 65534 --clear-groups" } else { "" };
+    let text =
+        format!("(setsid sleep 1000 &); test /proc/$$ -ef /proc/self && echo $$; exec {user} sleep 1000");
+    (node, LaunchSpec { pid_namespace: true, ..script(root, node, &text) })
+}
+
+/// Whether the machine allows PID namespaces. If not, the skip is reported.
+fn has_pid_namespaces() -> bool {
+    let flags = if nix::unistd::geteuid().is_root() { "-pf" } else { "-Urpf" };
+    let tried = Command::new("unshare").args([flags, "--mount-proc", "true"]).status();
+    let is_allowed = tried.is_ok_and(|status| status.success());
+    if !is_allowed {
+        assert!(std::env::var_os("ORDALIA_DEMAND_REAL").is_none(), "required, but missing: PID namespaces");
+        let _ = writeln!(std::io::stderr(), "skipped: this machine forbids PID namespaces");
+    }
+    is_allowed
+}
+
+fn descendants(pid: i32) -> Vec<i32> {
+    let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
+    let lists: String =
+        threads.filter_map(|thread| fs::read_to_string(thread.path().join("children")).ok()).collect();
+    let children = lists.split_whitespace().filter_map(|child| child.parse().ok());
+    children.flat_map(|child| [child].into_iter().chain(descendants(child))).collect()
+}
+
+fn has_name(pid: i32, name: &str) -> bool {
+    fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|found| found.trim() == name)
+}
+
+#[test]
+#[ignore = "the controller of the test below, which runs it as a separate process"]
+fn controller_with_namespaces() {
+    let root = PathBuf::from(std::env::var(ROOT).unwrap());
+    tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
+        let mut cluster =
+            Cluster::new(NodeId::all(3).into_iter().map(|node| isolated(&root, node)).collect()).unwrap();
+        cluster.start_all().await.unwrap();
+        std::future::pending::<()>().await;
+    });
+}
+
+#[test]
+fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
+    if !has_pid_namespaces() {
+        return;
+    }
+    let root = tempfile::tempdir().unwrap();
+    let mut controller = Command::new(std::env::current_exe().unwrap())
+        .args(["--exact", "placement::orphans::controller_with_namespaces", "--ignored"])
+        .env(ROOT, root.path())
+        .stdout(Stdio::null())
+        .spawn()
+        .unwrap();
+    let pid = controller.id().cast_signed();
+    let named = |name| descendants(pid).into_iter().filter(|pid| has_name(*pid, name)).collect::<Vec<_>>();
+    eventually("three nodes and three daemons run", || named("sleep").len() == 6);
+    let (all, victims) = (descendants(pid), [named("ordalia-guard"), vec![pid]].concat());
+    // They are stopped first, so that none can react to the end of another.
+    for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
+        victims.iter().for_each(|victim| kill(Pid::from_raw(*victim), signal).unwrap());
+    }
+    controller.wait().unwrap();
+    eventually("no program runs", || !all.iter().any(|pid| runs(*pid) && has_name(*pid, "sleep")));
+}
+
+#[tokio::test]
+async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
+    if !has_pid_namespaces() {
+        return;
+    }
+    let (root, [n1, n2]) = (tempfile::tempdir().unwrap(), [1, 2].map(NodeId::new));
+    let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into()).unwrap();
+    cluster.start_all().await.unwrap();
+    let [guard, other] = [n1, n2].map(|node| numbers_in_log(&cluster, node, 1)[0]);
+    assert!(guard != other && has_name(guard, "ordalia-guard"));
+    let processes = descendants(guard);
+    assert_eq!(cluster.pause(n1).await.unwrap().state, 'T');
+    assert_ne!(cluster.resume(n1).await.unwrap().state, 'T');
+    assert_eq!(cluster.kill(n1).await.unwrap().exit.signal.as_deref(), Some("SIGKILL"));
+    assert!(processes.len() >= 3 && !processes.iter().any(|pid| fs::exists(format!("/proc/{pid}")).unwrap()));
+    assert_eq!(cluster.terminate(n2, DEADLINE).await.unwrap().exit.signal.as_deref(), Some("SIGTERM"));
+
+    cluster
+        .set_launch_spec(n1, LaunchSpec { pid_namespace: true, ..script(root.path(), n1, "exit 3") })
+        .unwrap();
+    cluster.start(n1).await.unwrap();
+    assert_eq!(cluster.exit_notice(n1).unwrap().wait().await.code, Some(3));
+    cluster
+        .set_launch_spec(n1, LaunchSpec { program: "/nowhere".into(), ..isolated(root.path(), n1).1 })
+        .unwrap();
+    assert!(cluster.start(n1).await.unwrap_err().to_string().contains("No such file"));
+}
+
+#[test]
+fn a_node_survives_the_end_of_the_calling_thread() {
+    let root = tempfile::tempdir().unwrap();
+    let path = root.path().to_owned();
+    let starter = std::thread::spawn(move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let (mut cluster, node) = one(&path, "exec sleep 1000");
+        runtime.block_on(cluster.start(node)).unwrap();
+        (cluster, node, nix::unistd::gettid())
+    });
+    let (cluster, node, thread) = starter.join().unwrap();
+    // A parent-death signal is sent before the entry of the thread disappears.
+    eventually("the thread is gone", || !fs::exists(format!("/proc/self/task/{thread}")).unwrap());
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    // A process that has got a SIGKILL cannot be paused.
+    let paused = runtime.block_on(async { tokio::time::timeout(DEADLINE, cluster.pause(node)).await });
+    assert_eq!(paused.unwrap().unwrap().state, 'T');
+}

@@ -1,0 +1,5 @@
+//! Tests of the module `network::proxy`.
+
+mod cuts;
+mod shaping;
+mod support;
