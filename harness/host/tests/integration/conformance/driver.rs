@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use ordalia_node::{HttpCallError, NodeConfig, NodeId, Recovered, Status, Ticket};
 
-use crate::scripted_node::ON_START;
-use crate::{Script, ScriptedNode};
+use crate::conformance::scripted_node::ON_START;
+use crate::conformance::{Script, ScriptedNode};
 
 /// How long a write takes until it is durable. The core waits for it.
 pub const SYNC: Duration = Duration::from_micros(100);

@@ -1,7 +1,7 @@
 //! Runs all scenarios with both drivers.
 
-use ordalia_conformance::scenarios::failures;
-use ordalia_conformance::{HostDriver, SimDriver};
+use crate::conformance::scenarios::failures;
+use crate::conformance::{HostDriver, SimDriver};
 
 #[test]
 fn the_host_conforms() {

@@ -150,7 +150,7 @@ impl Node for ScriptedNode {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let started = env.now();
-        let seen = vec![format!("start with {}", crate::durable(&disk))];
+        let seen = vec![format!("start with {}", crate::conformance::durable(&disk))];
         let mut node = Self { started, seen, timer_scripts: BTreeMap::new() };
         if let Some(script) = config.options.get(ON_START) {
             let script = serde_json::from_str(script);

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::{Entry, N1, N2, inputs, journal, three};
-use crate::Action::{Cancel, Persist, Reply, Send, SetTimer};
-use crate::{Action, BOOT, TestDriver};
+use crate::conformance::Action::{Cancel, Persist, Reply, Send, SetTimer};
+use crate::conformance::{Action, BOOT, TestDriver};
 
 pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![

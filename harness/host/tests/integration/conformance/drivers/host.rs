@@ -5,7 +5,7 @@ use std::time::Duration;
 use ordalia_host::testing::{Event, TestHost};
 use ordalia_node::{Body, HttpCallError, NodeId, Status, Ticket};
 
-use crate::{
+use crate::conformance::{
     BOOT, Request, SYNC, Script, ScriptMessage, ScriptedNode, Setup, TestDriver, config_of, durable,
     http_call, node_event, replied, sent,
 };

@@ -8,7 +8,7 @@ use ordalia_sim::testing::{Event, SimulatedCluster};
 use ordalia_sim::{Environment, Latency, SimSettings};
 use ordalia_store::record::TargetSettings;
 
-use crate::{
+use crate::conformance::{
     BOOT, Request, SYNC, Script, ScriptMessage, ScriptedNode, Setup, TestDriver, durable, http_call,
     node_event, replied, sent,
 };

@@ -3,8 +3,8 @@
 use ordalia_node::NodeId;
 
 use super::{Entry, N1, N2, journal, restarted, three};
-use crate::Action::{Persist, Refuse, Reply, ReplyTo, Send, SetTimer, WriteBehind};
-use crate::{BOOT, Setup, TestDriver};
+use crate::conformance::Action::{Persist, Refuse, Reply, ReplyTo, Send, SetTimer, WriteBehind};
+use crate::conformance::{BOOT, Setup, TestDriver};
 
 pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![

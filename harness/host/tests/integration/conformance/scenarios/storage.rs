@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{Entry, N1, N2, journal, restarted, three};
-use crate::Action::{Persist, Reply, Send, Snapshot, WriteBehind};
-use crate::{BOOT, TestDriver};
+use crate::conformance::Action::{Persist, Reply, Send, Snapshot, WriteBehind};
+use crate::conformance::{BOOT, TestDriver};
 
 pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![
@@ -47,7 +47,10 @@ fn durable_records_survive<S: TestDriver>() {
 }
 
 /// Interrupts a write at all points. `judge` gets the surviving state and the effects that were carried out.
-fn interrupted<S: TestDriver>(script: &[crate::Action], mut judge: impl FnMut(&mut S, &str, &[String])) {
+fn interrupted<S: TestDriver>(
+    script: &[crate::conformance::Action],
+    mut judge: impl FnMut(&mut S, &str, &[String]),
+) {
     for failure in 0..FAILURES {
         let mut driver = three::<S>();
         driver.request(N1, vec![Persist(1), Reply]);

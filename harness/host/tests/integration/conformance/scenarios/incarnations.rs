@@ -1,8 +1,8 @@
 //! Starts, restarts and crashes.
 
 use super::{Entry, N1, N2, inputs, journal, restarted, three};
-use crate::Action::{Panic, Persist, Reply, ReplyTo, Send, SetTimer, WriteBehind};
-use crate::{BOOT, SYNC, Setup, TestDriver};
+use crate::conformance::Action::{Panic, Persist, Reply, ReplyTo, Send, SetTimer, WriteBehind};
+use crate::conformance::{BOOT, SYNC, Setup, TestDriver};
 
 pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![

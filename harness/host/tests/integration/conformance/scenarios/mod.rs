@@ -10,7 +10,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use ordalia_node::NodeId;
 
-use crate::{Setup, TestDriver};
+use crate::conformance::{Setup, TestDriver};
 
 /// A test that every driver must pass.
 pub struct Scenario {

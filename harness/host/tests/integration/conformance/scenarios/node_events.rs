@@ -3,8 +3,8 @@
 use ordalia_node::HttpCallError;
 
 use super::{Entry, N1, N2, inputs, journal, three};
-use crate::Action::{HttpCall, NodeEvent, Persist, Reply, Send};
-use crate::{SYNC, ScriptedNode, TestDriver};
+use crate::conformance::Action::{HttpCall, NodeEvent, Persist, Reply, Send};
+use crate::conformance::{SYNC, ScriptedNode, TestDriver};
 
 pub(super) fn scenarios<S: TestDriver>() -> Vec<Entry> {
     vec![

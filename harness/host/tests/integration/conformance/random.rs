@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_conformance::{Action, HostDriver, Script, Setup, SimDriver, TestDriver};
+use crate::conformance::{Action, HostDriver, Script, Setup, SimDriver, TestDriver};
 use ordalia_node::{NodeId, Ticket};
 use proptest::collection::vec;
 use proptest::prelude::*;

@@ -21,8 +21,10 @@
 
 mod driver;
 mod drivers;
+mod random;
 pub mod scenarios;
 mod scripted_node;
+mod suite;
 
 pub use driver::{BOOT, SYNC, Setup, TestDriver, config_of, durable, http_call, node_event, replied, sent};
 pub use drivers::{HostDriver, SimDriver};
