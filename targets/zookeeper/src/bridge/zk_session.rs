@@ -17,7 +17,7 @@ use tokio::task::AbortHandle;
 
 use super::protocol::{self, Message, Op, Outcome, Reply, WatchEvent};
 use crate::Code;
-use crate::jute::{Malformed, Reader, Writer};
+use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 
 /// The maximum length of a message.
 const MAX_MESSAGE: usize = 4 << 20;

@@ -27,7 +27,7 @@ impl Home {
         let home = Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), folder: results() };
         fs::set_permissions(&home.folder, Permissions::from_mode(0o777)).unwrap();
         // Not in this process: a fork of another test would keep the file open, and then it could not be executed.
-        let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/external/schedules")];
+        let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/systems/schedules")];
         assert!(Command::new("cp").arg("-r").args(files).arg(home.folder.path()).status().unwrap().success());
         let (_, said) = home.run("doctor");
         let lack = said
@@ -111,7 +111,7 @@ fn serializable_reads_of_etcd_are_stale() {
     finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
 }
 
-/// The leader's own reads can be stale despite a sync; `targets/external/README.md` has that finding.
+/// The leader's own reads can be stale despite a sync; `targets/systems/README.md` has that finding.
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
     let Some(home) = Home::with("zookeeper") else { return };
@@ -186,7 +186,7 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
 #[test]
 fn nothing_outlives_a_killed_controller() {
     let Some(home) = Home::with("etcd") else { return };
-    let file = fs::read_to_string(format!("{ROOT}/targets/external/systems/etcd.toml")).unwrap();
+    let file = fs::read_to_string(format!("{ROOT}/targets/systems/etcd.toml")).unwrap();
     let with_grandchild =
         file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
     fs::write(home.folder.path().join("own.toml"), with_grandchild).unwrap();

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use crate::bridge::protocol::NodeStat;
-use crate::jute::{Reader, Writer};
+use ordalia_external::zookeeper::jute::{Reader, Writer};
 
 /// What happens to a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

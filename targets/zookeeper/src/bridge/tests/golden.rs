@@ -6,7 +6,7 @@ use crate::Code;
 use crate::bridge::protocol::{
     Message, NodeStat, Op, Outcome, Part, Reply, WatchEvent, WatchEventKind, WatchLists, Write, reply,
 };
-use crate::jute::Malformed;
+use ordalia_external::zookeeper::jute::Malformed;
 
 /// Parses hexadecimal digits with spaces.
 fn hex(text: &str) -> Vec<u8> {

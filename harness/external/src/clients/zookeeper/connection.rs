@@ -13,7 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 
-use crate::jute::{Malformed, Reader, Writer};
+use super::jute::{Malformed, Reader, Writer};
 
 /// The maximum length of a message: node data of 1 MiB and the rest of the message.
 const MAX_MESSAGE: usize = 4 << 20;

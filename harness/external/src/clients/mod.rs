@@ -12,6 +12,7 @@ mod json_lines;
 pub(crate) mod nats;
 mod redis;
 mod sql;
+pub mod zookeeper;
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};

@@ -338,7 +338,7 @@ impl Target for External {
         let client: Box<dyn Client> = match (self.hub.get(), address) {
             (Some(hub), _) => Box::new(stdio::Caller::new(hub, node, name)),
             (_, SocketAddr::V4(server)) if self.file.client.protocol == Protocol::Zookeeper => {
-                ordalia_zookeeper::client(server, !self.file.client.local_reads)
+                crate::zookeeper::client(server, !self.file.client.local_reads)
             }
             _ => Box::new(Caller::new(self.deployment(), node, name)),
         };

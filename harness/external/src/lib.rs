@@ -28,6 +28,7 @@ mod template;
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+pub use clients::zookeeper;
 pub use sink::behind_redis;
 pub use system::{load, shipped};
 

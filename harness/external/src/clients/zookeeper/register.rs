@@ -10,7 +10,7 @@ use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use tokio::time::timeout;
 
-use crate::connection::{Code, Connection, ConnectionError, Op, Outcome};
+use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
 
 /// The requested session timeout. Nothing depends on it, because registers are persistent nodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);

@@ -11,26 +11,26 @@ pub struct Malformed;
 
 /// Writes a message.
 #[derive(Debug, Default)]
-pub(crate) struct Writer(Vec<u8>);
+pub struct Writer(Vec<u8>);
 
 impl Writer {
-    pub(crate) fn int(&mut self, value: i32) -> &mut Self {
+    pub fn int(&mut self, value: i32) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
-    pub(crate) fn long(&mut self, value: i64) -> &mut Self {
+    pub fn long(&mut self, value: i64) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
-    pub(crate) fn flag(&mut self, value: bool) -> &mut Self {
+    pub fn flag(&mut self, value: bool) -> &mut Self {
         self.0.push(u8::from(value));
         self
     }
 
     /// A list of strings.
-    pub(crate) fn texts(&mut self, values: &[String]) -> &mut Self {
+    pub fn texts(&mut self, values: &[String]) -> &mut Self {
         self.int(i32::try_from(values.len()).unwrap_or(i32::MAX));
         for value in values {
             self.bytes(value.as_bytes());
@@ -39,7 +39,7 @@ impl Writer {
     }
 
     /// If a string is too long, the server refuses the message because of its total length.
-    pub(crate) fn bytes(&mut self, value: &[u8]) -> &mut Self {
+    pub fn bytes(&mut self, value: &[u8]) -> &mut Self {
         self.int(i32::try_from(value.len()).unwrap_or(i32::MAX));
         self.0.extend_from_slice(value);
         self
@@ -47,12 +47,12 @@ impl Writer {
 
     /// Appends the content of another writer.
     #[cfg(test)]
-    pub(crate) fn append(&mut self, other: &Writer) {
+    pub fn append(&mut self, other: &Writer) {
         self.0.extend_from_slice(&other.0);
     }
 
     /// The message with its length in front.
-    pub(crate) fn frame(&self) -> Vec<u8> {
+    pub fn frame(&self) -> Vec<u8> {
         let mut frame = Writer::default();
         frame.bytes(&self.0);
         frame.0
@@ -61,7 +61,7 @@ impl Writer {
 
 /// Reads a message.
 #[derive(Debug)]
-pub(crate) struct Reader<'a>(pub(crate) &'a [u8]);
+pub struct Reader<'a>(pub &'a [u8]);
 
 impl<'a> Reader<'a> {
     fn take(&mut self, length: usize) -> Result<&'a [u8], Malformed> {
@@ -70,35 +70,35 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
-    pub(crate) fn int(&mut self) -> Result<i32, Malformed> {
+    pub fn int(&mut self) -> Result<i32, Malformed> {
         let bytes = self.take(4)?.try_into().map_err(|_| Malformed)?;
         Ok(i32::from_be_bytes(bytes))
     }
 
-    pub(crate) fn long(&mut self) -> Result<i64, Malformed> {
+    pub fn long(&mut self) -> Result<i64, Malformed> {
         let bytes = self.take(8)?.try_into().map_err(|_| Malformed)?;
         Ok(i64::from_be_bytes(bytes))
     }
 
-    pub(crate) fn flag(&mut self) -> Result<bool, Malformed> {
+    pub fn flag(&mut self) -> Result<bool, Malformed> {
         match self.take(1)? {
             [byte] => Ok(*byte != 0),
             _ => Err(Malformed),
         }
     }
 
-    pub(crate) fn text(&mut self) -> Result<String, Malformed> {
+    pub fn text(&mut self) -> Result<String, Malformed> {
         String::from_utf8(self.bytes()?.to_vec()).map_err(|_| Malformed)
     }
 
     /// A list of strings. Each has at least four bytes, so a wrong count ends at the end of the message.
-    pub(crate) fn texts(&mut self) -> Result<Vec<String>, Malformed> {
+    pub fn texts(&mut self) -> Result<Vec<String>, Malformed> {
         let count = self.int()?.max(0);
         (0..count).map(|_| self.text()).collect()
     }
 
     /// A byte string. An absent one counts as empty.
-    pub(crate) fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
+    pub fn bytes(&mut self) -> Result<&'a [u8], Malformed> {
         let length = self.int()?;
         if length == -1 {
             return Ok(&[]);
