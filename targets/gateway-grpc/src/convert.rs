@@ -1,9 +1,9 @@
 //! Converts between the types of the node and those of `gateway.proto`. Errors say what was expected.
 
-use ordalia_gateway::Message;
+use ordalia_algorithms::gateway::Message;
+use ordalia_algorithms::state_machine::{Command, CommandId, Outcome};
 use ordalia_node::{Key, NodeId, Refusal, Value};
 use ordalia_raft::message::{AppendEntries, Heartbeat, Message as Raft, RequestVote};
-use ordalia_state_machine::{Command, CommandId, Outcome};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;

@@ -21,7 +21,7 @@ mod proto {
 use std::io;
 use std::net::SocketAddr;
 
-use ordalia_gateway::Gateway;
+use ordalia_algorithms::gateway::Gateway;
 use ordalia_host::{HostError, HostSettings};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;

@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug};
 use std::time::Duration;
 
+use ordalia_algorithms::state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
     Recovered, StartError, Status, Theory,
 };
-use ordalia_state_machine::{AGREEMENT, Clients, Command, Machine, REQUESTS, agreement};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
+use ordalia_algorithms::state_machine::Command;
 use ordalia_node::{Effects, Env, NodeConfig, NodeId, StartError};
-use ordalia_state_machine::Command;
 use raft::eraftpb::{self, HardState};
 use raft::storage::MemStorage;
 use raft::{Config, RawNode};

@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use omnipaxos::messages::sequence_paxos::{PaxosMessage, PaxosMsg};
 use omnipaxos::util::LogEntry;
 use omnipaxos::{ClusterConfig, ServerConfig, messages};
+use ordalia_algorithms::state_machine::Command;
 use ordalia_node::{Effects, Env, NodeConfig, NodeId, OptionInfo, StartError};
-use ordalia_state_machine::Command;
 use serde::{Deserialize, Serialize};
 
 use crate::{Library, OmniPaxos, Record, node};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use omnipaxos::ballot_leader_election::Ballot;
 use omnipaxos::storage::{self, NoSnapshot, StopSign, StorageOp, StorageResult};
-use ordalia_state_machine::Command;
+use ordalia_algorithms::state_machine::Command;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,0 +1,148 @@
+//! The client. If a node on its way has crashed, it begins again: a write with a new stamp and new pipelines.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{Env, ErrorCode, Key, NodeId, Refusal, Ticket, Value};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use rand::RngExt;
+
+use crate::block_store::data_node::DataNode;
+use crate::block_store::{Block, Data, File, Message, Out, Timer};
+
+const RETRY: Duration = Duration::from_millis(280);
+const ATTEMPTS: u32 = 3;
+/// The most blocks of a file.
+const MOST_BLOCKS: usize = 1_024;
+
+#[derive(Debug)]
+pub(crate) struct Operation {
+    ticket: Ticket,
+    name: Key,
+    is_write: bool,
+    /// The blocks to write, or those that were read.
+    content: BTreeMap<u32, Data>,
+    file: Option<File>,
+    /// The blocks that are not done, each with the nodes that are left to ask.
+    open: BTreeMap<u32, Vec<NodeId>>,
+    attempts: u32,
+}
+
+impl DataNode {
+    pub fn begin(&mut self, ticket: Ticket, request: KvRequest, env: &mut Env, out: &mut Out) {
+        let (name, text) = match request {
+            KvRequest::Read { key } => (key, String::new()),
+            KvRequest::Write { key, value } => (key, value.to_string()),
+            _ => return out.refuse(ticket, ErrorCode::NotSupported, "files are read and written"),
+        };
+        if text.len() > MOST_BLOCKS * self.block_size {
+            let why = format!(
+                "expected at most {MOST_BLOCKS} blocks of {} bytes, found {} bytes",
+                self.block_size,
+                text.len()
+            );
+            return out.refuse(ticket, ErrorCode::MalformedRequest, why);
+        }
+        let content = (0..).zip(text.as_bytes().chunks(self.block_size).map(Data::of)).collect();
+        self.attempt(
+            Operation {
+                ticket,
+                name,
+                is_write: !text.is_empty(),
+                content,
+                file: None,
+                open: BTreeMap::new(),
+                attempts: 0,
+            },
+            env,
+            out,
+        );
+    }
+
+    pub fn retry(&mut self, attempt: u64, env: &mut Env, out: &mut Out) {
+        match self.operations.remove(&attempt) {
+            Some(Operation { ticket, attempts: ATTEMPTS, .. }) => {
+                out.refuse(ticket, ErrorCode::Timeout, "the name node or a block cannot be reached")
+            }
+            Some(operation) => self.attempt(operation, env, out),
+            None => {}
+        }
+    }
+
+    fn attempt(&mut self, mut operation: Operation, env: &mut Env, out: &mut Out) {
+        let attempt = env.rng().random::<u32>().into();
+        let message = match &operation.file {
+            _ if !operation.is_write => Message::Open(attempt, operation.name.clone()),
+            // It may be committed already. With a new stamp it would be written twice.
+            Some(file) if operation.open.is_empty() => Message::Commit(attempt, file.clone()),
+            _ => Message::Create(attempt, operation.name.clone(), operation.content.len() as u32),
+        };
+        operation.attempts += 1;
+        self.operations.insert(attempt, operation);
+        out.send(self.name_node, message);
+        out.set_timer(Timer::Retry(attempt), RETRY);
+    }
+
+    pub fn on_answer(&mut self, message: Message, env: &mut Env, out: &mut Out) {
+        match message {
+            Message::Located(attempt, None, _) => {
+                self.finish(attempt, Err(Refusal::new(ErrorCode::KeyDoesNotExist, "no such file")), out)
+            }
+            Message::Located(attempt, Some(file), nodes) => {
+                let Some(operation) = self.operations.get_mut(&attempt) else { return };
+                let blocks = file.blocks;
+                (operation.file, operation.open) = (Some(file), (0..).zip(nodes).collect());
+                operation.content.retain(|_, _| operation.is_write);
+                (0..blocks).for_each(|index| self.transfer(attempt, index, env, out));
+            }
+            Message::Got(attempt, index, None) => self.transfer(attempt, index, env, out),
+            Message::Got(attempt, index, data) => self.on_block(attempt, index, data, out),
+            Message::Stored(attempt, index) => self.on_block(attempt, index, None, out),
+            Message::Committed(attempt) => self.finish(attempt, Ok(KvAnswer::WriteOk), out),
+            // For the name node.
+            _ => {}
+        }
+    }
+
+    /// Sends a block down its pipeline, or asks the next node for it.
+    fn transfer(&mut self, attempt: u64, index: u32, env: &mut Env, out: &mut Out) {
+        let Some(Operation { file: Some(file), open, content, .. }) = self.operations.get_mut(&attempt)
+        else {
+            return;
+        };
+        let Some(nodes) = open.get_mut(&index).filter(|nodes| !nodes.is_empty()) else { return };
+        let (block, node) =
+            (Block(file.name.clone(), index, file.stamp), nodes.swap_remove(attempt as usize % nodes.len()));
+        let message = match content.get(&index) {
+            Some(data) => Message::Put(block, data.clone(), nodes.clone(), Some((self.id, attempt))),
+            None => Message::Get(attempt, block),
+        };
+        self.send(node, message, env, out);
+    }
+
+    fn on_block(&mut self, attempt: u64, index: u32, data: Option<Data>, out: &mut Out) {
+        let Some(Operation { file: Some(file), open, content, is_write, .. }) =
+            self.operations.get_mut(&attempt)
+        else {
+            return;
+        };
+        content.extend(data.map(|data| (index, data)));
+        if open.remove(&index).is_none() || !open.is_empty() {
+            return;
+        }
+        if *is_write {
+            return out.send(self.name_node, Message::Commit(attempt, file.clone()));
+        }
+        let bytes: Vec<u8> = content.values().flat_map(|data| data.0.iter().copied()).collect();
+        let text = String::from_utf8_lossy(&bytes);
+        let value = text.parse().unwrap_or_else(|_| Value::from(text));
+        self.finish(attempt, Ok(KvAnswer::ReadOk { value }), out);
+    }
+
+    fn finish(&mut self, attempt: u64, result: Result<KvAnswer, Refusal>, out: &mut Out) {
+        if let Some(operation) = self.operations.remove(&attempt) {
+            out.cancel_timer(Timer::Retry(attempt));
+            out.reply(operation.ticket, result);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! An attacker that mines in secret, to take back a payment that is z blocks deep.
+//!
+//! Source: Nakamoto 2008, §11. With the share q of all power, against p = 1 − q, it catches up with a probability of
+//! (q/p)^z. Here it begins such a *race* at every block of the honest chain, and reports how each ends. It only counts
+//! its blocks and never publishes them, so the honest nodes go on undisturbed.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Env, NodeEvent, NodeEventKind, StartError, Theory};
+use ordalia_vocabulary::ledger::RACE;
+
+use crate::chain::{ATTACKER, DEFICIT, INTERVAL, Out, Timer, exponential};
+
+/// It gives up when it has fallen this much further behind.
+const HOPELESS: u64 = 25;
+
+#[derive(Debug)]
+pub(crate) struct Attacker {
+    /// q/p
+    odds: f64,
+    deficit: u64,
+    /// The height of the honest chain, and how far behind it each race is.
+    height: Option<u64>,
+    races: Vec<u64>,
+}
+
+impl Attacker {
+    pub fn of(options: &BTreeMap<String, String>) -> Result<Option<Self>, StartError> {
+        let (percent, deficit) =
+            (ATTACKER.read_number(options, 0..=90)? as f64, DEFICIT.read_number(options, 1..=100)?);
+        Ok((percent > 0.0).then(|| Self {
+            odds: percent / (100.0 - percent),
+            deficit,
+            height: None,
+            races: Vec::new(),
+        }))
+    }
+
+    pub fn theory(&self) -> Theory {
+        Theory {
+            figure: "caught_up",
+            formula: "(q/p)^z",
+            value: self.odds.min(1.0).powi(self.deficit as i32),
+        }
+    }
+
+    pub fn draw_lottery(&self, env: &mut Env, out: &mut Out) {
+        out.set_timer(Timer::MinedSecretly, exponential(INTERVAL.div_f64(self.odds), env));
+    }
+
+    pub fn mine(&mut self, env: &mut Env, out: &mut Out) {
+        self.draw_lottery(env, out);
+        self.races.iter_mut().for_each(|behind| *behind -= 1);
+        self.end_races(out);
+    }
+
+    pub fn on_height(&mut self, height: u64, out: &mut Out) {
+        for _ in self.height.replace(height).unwrap_or(height)..height {
+            self.races.iter_mut().for_each(|behind| *behind += 1);
+            self.races.push(self.deficit);
+        }
+        self.end_races(out);
+    }
+
+    fn end_races(&mut self, out: &mut Out) {
+        let ended = self.races.extract_if(.., |behind| *behind == 0 || *behind > self.deficit + HOPELESS);
+        ended.for_each(|behind| out.node_event(NodeEvent::new(0, NodeEventKind::Ok, RACE, behind == 0)));
+    }
+}

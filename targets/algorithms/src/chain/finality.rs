@@ -1,0 +1,103 @@
+//! Finality votes.
+//!
+//! Source: Vitalik Buterin and Virgil Griffith, *Casper the Friendly Finality Gadget*, 2017, §2.
+//!
+//! Every second block is a *checkpoint*. A node votes for a *link* from the highest *justified* checkpoint to the newest
+//! one of its branch. Two thirds of the votes justify the target. If that is the very next checkpoint, the source is
+//! *finalized*. Nodes follow only branches with the highest justified checkpoint.
+//!
+//! Two branches can be finalized only if a third of the nodes break one of two rules: never two votes for one height, and
+//! never a vote that surrounds another.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
+
+use crate::chain::ledger::{GENESIS, Id, Ledger};
+use crate::chain::{Bug, Bugs, Chain};
+
+/// The blocks from one checkpoint to the next.
+const EPOCH: u64 = 2;
+
+/// Two checkpoints: a source and a later target.
+pub type Link = (Id, Id);
+
+#[derive(Debug)]
+pub(crate) struct Finality {
+    pub justified: Id,
+    pub finalized: Id,
+    last_vote: Link,
+    votes: BTreeMap<Link, BTreeSet<NodeId>>,
+    nodes: usize,
+    bugs: Bugs,
+}
+
+impl Finality {
+    pub fn new(nodes: usize, bugs: Bugs) -> Self {
+        Self {
+            justified: GENESIS,
+            finalized: GENESIS,
+            last_vote: (GENESIS, GENESIS),
+            votes: BTreeMap::new(),
+            nodes,
+            bugs,
+        }
+    }
+
+    /// Its last vote keeps the source and the target of the next one from falling.
+    pub fn recover(&mut self, vote: Link) {
+        (self.justified, self.last_vote) = (vote.0, vote);
+    }
+
+    pub fn vote(&mut self, ledger: &Ledger) -> Option<Link> {
+        let (target, last) = (ledger.chain[(ledger.tip().0 / EPOCH * EPOCH) as usize], self.last_vote.1);
+        let is_new = target.0 > last.0 || target != last && self.bugs.has(Bug::DoubleVote);
+        self.last_vote = (is_new && target.0 > self.justified.0).then_some((self.justified, target))?;
+        Some(self.last_vote)
+    }
+
+    pub fn count(&mut self, from: NodeId, (source, target): Link, ledger: &Ledger) {
+        let voters = self.votes.entry((source, target)).or_default();
+        voters.insert(from);
+        if 3 * voters.len() >= 2 * self.nodes {
+            let finalized = if source.0.saturating_add(EPOCH) == target.0 { source } else { GENESIS };
+            self.adopt((finalized, target), ledger);
+        }
+    }
+
+    /// Takes checkpoints that votes have decided, here or at a peer, once it has their blocks.
+    pub fn adopt(&mut self, (finalized, justified): Link, ledger: &Ledger) {
+        if ledger.knows(justified) && ledger.knows(finalized) {
+            (self.finalized, self.justified) = (self.finalized.max(finalized), self.justified.max(justified));
+            self.votes.retain(|(_, target), _| *target > self.finalized);
+        }
+    }
+}
+
+const NOT_SLASHABLE: InvariantInfo = InvariantInfo {
+    name: "not-slashable",
+    source: "Buterin and Griffith 2017, §2",
+    about: "a node never votes twice for one height, nor around another of its votes",
+    otherwise: "two branches can be finalized",
+};
+
+pub(crate) fn not_slashable() -> Invariant<Chain> {
+    let mut all: BTreeMap<NodeId, BTreeSet<Link>> = BTreeMap::new();
+    Invariant::new(NOT_SLASHABLE, move |cluster: &dyn Cluster<Chain>, changed| {
+        let Some(new) = cluster.node(changed).and_then(|node| Some(node.finality.as_ref()?.last_vote)) else {
+            return Ok(());
+        };
+        let votes = all.entry(changed).or_default();
+        let surrounds = |outer: Link, inner: Link| outer.0.0 < inner.0.0 && inner.1.0 < outer.1.0;
+        let conflicts = |old: &&Link| {
+            **old != new && (old.1.0 == new.1.0 || surrounds(**old, new) || surrounds(new, **old))
+        };
+        match votes.insert(new).then(|| votes.iter().find(conflicts)).flatten() {
+            Some(old) => Err(format!(
+                "{changed} voted for {:?} → {:?} and for {:?} → {:?}",
+                old.0, old.1, new.0, new.1
+            )),
+            None => Ok(()),
+        }
+    })
+}

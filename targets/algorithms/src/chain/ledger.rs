@@ -1,0 +1,175 @@
+//! The tree of blocks, the branch that a node follows, and its mempool.
+//!
+//! It follows the branch with the most work (Nakamoto 2008, §4). In a *reorganisation* it gives up the blocks after the
+//! fork, and their payments are open again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ordalia_node::{Cluster, Invariant, InvariantInfo};
+use serde::{Deserialize, Serialize};
+
+use crate::chain::{Bug, Bugs, Chain, Payment};
+
+/// The most blocks in a message.
+const BATCH: usize = 500;
+
+/// The name of a block: its height, and a random number that stands for its hash.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Id(pub(crate) u64, u32);
+
+impl std::fmt::Debug for Id {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}:{:08x}", self.0, self.1)
+    }
+}
+
+pub(crate) const GENESIS: Id = Id(0, 0);
+
+/// A block.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Block {
+    id: Id,
+    parent: Id,
+    /// The work of the whole chain up to it.
+    work: u64,
+    payments: Vec<Payment>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Ledger {
+    blocks: BTreeMap<Id, Block>,
+    leaves: BTreeSet<Id>,
+    /// The branch that it follows, by height, and the coins that are spent there.
+    pub chain: Vec<Id>,
+    spent: BTreeSet<u64>,
+    mempool: BTreeMap<u64, u64>,
+    bugs: Bugs,
+}
+
+impl Ledger {
+    pub fn new(bugs: Bugs) -> Self {
+        let blocks =
+            [(GENESIS, Block { id: GENESIS, parent: GENESIS, work: 0, payments: Vec::new() })].into();
+        Self {
+            blocks,
+            leaves: [GENESIS].into(),
+            chain: vec![GENESIS],
+            spent: BTreeSet::new(),
+            mempool: BTreeMap::new(),
+            bugs,
+        }
+    }
+
+    pub fn tip(&self) -> Id {
+        self.chain[self.chain.len() - 1]
+    }
+
+    pub fn knows(&self, id: Id) -> bool {
+        self.blocks.contains_key(&id)
+    }
+
+    fn follows(&self, id: Id) -> bool {
+        self.chain.get(id.0 as usize) == Some(&id)
+    }
+
+    /// The first payment with a coin is the one that counts.
+    pub fn offer(&mut self, (coin, to): Payment) {
+        if !self.spent.contains(&coin) {
+            self.mempool.entry(coin).or_insert(to);
+        }
+    }
+
+    pub fn mempool(&self) -> Vec<Payment> {
+        self.mempool.iter().map(|(coin, to)| (*coin, *to)).collect()
+    }
+
+    pub fn payments(&self, height: u64) -> Vec<Payment> {
+        self.chain
+            .iter()
+            .take_while(|id| id.0 <= height)
+            .flat_map(|id| self.blocks[id].payments.iter().copied())
+            .collect()
+    }
+
+    pub fn next_block(&self, hash: u32, work: u32) -> Block {
+        let parent = &self.blocks[&self.tip()];
+        Block {
+            id: Id(parent.id.0 + 1, hash),
+            parent: parent.id,
+            work: parent.work.saturating_add(work.into()),
+            payments: self.mempool(),
+        }
+    }
+
+    /// Adds a block, if it is new and fits on a known one.
+    pub fn add(&mut self, block: Block) -> bool {
+        let fits = !self.knows(block.id) && self.knows(block.parent) && block.id.0 == block.parent.0 + 1;
+        if fits {
+            self.leaves.remove(&block.parent);
+            self.leaves.insert(block.id);
+            self.blocks.insert(block.id, block);
+        }
+        fits
+    }
+
+    /// Some blocks of its chain, the newest first and ever further apart, by which a peer finds the fork.
+    pub fn locator(&self) -> Vec<Id> {
+        (0..usize::BITS).map_while(|power| self.chain.iter().nth_back((1 << power) - 1)).copied().collect()
+    }
+
+    pub fn blocks_after(&self, locator: &[Id]) -> Vec<Block> {
+        let fork = locator.iter().find(|id| self.follows(**id)).map_or(0, |id| id.0 as usize);
+        self.chain[fork + 1..].iter().take(BATCH).map(|id| self.blocks[id].clone()).collect()
+    }
+
+    fn ancestors(&self, id: Id) -> impl Iterator<Item = Id> {
+        std::iter::successors(Some(id), |id| (*id != GENESIS).then(|| self.blocks[id].parent))
+    }
+
+    /// Follows the best branch that has this block, and returns how many blocks it gave up. In a tie it stays.
+    pub fn choose(&mut self, root: Id) -> usize {
+        let has_root =
+            |leaf: &&Id| root == GENESIS || self.ancestors(**leaf).find(|id| id.0 <= root.0) == Some(root);
+        let weight =
+            |leaf: &Id| if self.bugs.has(Bug::LongestByCount) { leaf.0 } else { self.blocks[leaf].work };
+        let Some(best) =
+            self.leaves.iter().filter(has_root).max_by_key(|leaf| (weight(leaf), **leaf == self.tip()))
+        else {
+            return 0;
+        };
+        let new: Vec<Id> = self.ancestors(*best).take_while(|id| !self.follows(*id)).collect();
+        let old = self.chain.split_off(best.0 as usize + 1 - new.len());
+        for (coin, to) in old.iter().flat_map(|id| &self.blocks[id].payments) {
+            self.spent.remove(coin);
+            self.mempool.extend((!self.bugs.has(Bug::MempoolLost)).then_some((*coin, *to)));
+        }
+        for (coin, _) in new.iter().flat_map(|id| &self.blocks[id].payments) {
+            self.spent.insert(*coin);
+            self.mempool.remove(coin);
+        }
+        self.chain.extend(new.into_iter().rev());
+        old.len()
+    }
+}
+
+const MOST_WORK: InvariantInfo = InvariantInfo {
+    name: "most-work",
+    source: "Nakamoto 2008, §4",
+    about: "a miner follows the branch with the most work that it knows",
+    otherwise: "many easy blocks can replace the chain",
+};
+
+pub(crate) fn most_work() -> Invariant<Chain> {
+    Invariant::new(MOST_WORK, |cluster: &dyn Cluster<Chain>, changed| {
+        let Some(Chain { ledger, finality: None, .. }) = cluster.node(changed) else { return Ok(()) };
+        let own = ledger.blocks[&ledger.tip()].work;
+        // Older branches were compared when they were new.
+        match ledger.leaves.iter().rev().take(4).map(|leaf| ledger.blocks[leaf].work).find(|work| *work > own)
+        {
+            Some(work) => Err(format!(
+                "{changed} follows a branch with the work {own}, although it knows one with {work}"
+            )),
+            None => Ok(()),
+        }
+    })
+}

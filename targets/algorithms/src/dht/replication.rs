@@ -1,0 +1,130 @@
+//! Keeps each key on its owner and the next r−1 nodes.
+//!
+//! Source: the local and global maintenance of DHash, in Josh Cates, *Robust and Efficient Data Management for a
+//! Distributed Hash Table*, MIT 2003, with a checksum in place of its Merkle trees.
+//!
+//! A node compares the keys that it shares with its successor, and each gets what it lacks. So a new node is filled, and
+//! the copies of a crashed one are replaced. A key that a node no longer keeps is *handed off* to its predecessor, and
+//! removed only when that one has it.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{Cluster, Effects, Invariant, InvariantInfo, Key, NodeId, Value};
+use serde::{Deserialize, Serialize};
+
+use crate::dht::circle::{Place, hash, is_between};
+use crate::dht::{Bug, Dht, Message};
+
+pub(crate) type Store = BTreeMap<(Place, Key), Value>;
+type Items = Vec<((Place, Key), Value)>;
+
+/// A message about copies.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Replication {
+    /// To the successor: the checksum of the keys from this node to the sender.
+    Compare(NodeId, u32),
+    /// The answer if it has another one: that node, and its keys of the range.
+    Differs(NodeId, Items),
+    /// To the successor: the keys that it lacks.
+    Copy(Items),
+    /// To the predecessor: keys that the sender no longer keeps.
+    HandOff(Items),
+    /// The answer to it.
+    Taken(Vec<(Place, Key)>),
+}
+
+impl Dht {
+    pub(crate) fn repair_copies(&mut self, out: &mut Effects<Self>) {
+        if self.replicas > 1 {
+            let after = self.predecessor(self.replicas - 1);
+            let compare = Replication::Compare(after, self.checksum(after, self.id));
+            out.send(self.neighbours.successor(), Message::Replication(compare));
+        }
+        let foreign = self.items(|(place, _)| !self.keeps(*place));
+        if !foreign.is_empty() {
+            out.send(self.neighbours.predecessor(), Message::Replication(Replication::HandOff(foreign)));
+        }
+    }
+
+    pub(crate) fn on_replication(&mut self, from: NodeId, message: Replication, out: &mut Effects<Self>) {
+        let answer = match message {
+            Replication::Compare(after, checksum) if checksum == self.checksum(after, from) => return,
+            Replication::Compare(after, _) => {
+                Replication::Differs(after, self.items(|(place, _)| is_between(*place, after, from)))
+            }
+            Replication::Differs(after, theirs) => {
+                let is_missing =
+                    |name: &(Place, Key)| theirs.binary_search_by(|(other, _)| other.cmp(name)).is_err();
+                let missing = self.items(|name| is_between(name.0, after, self.id) && is_missing(name));
+                self.take_from_successor(theirs);
+                Replication::Copy(missing)
+            }
+            Replication::Copy(items) => return self.store.extend(items),
+            Replication::HandOff(items) => {
+                let names = items.iter().map(|(name, _)| name.clone()).collect();
+                self.take_from_successor(items);
+                Replication::Taken(names)
+            }
+            Replication::Taken(mut names) => {
+                names.retain(|(place, _)| !self.keeps(*place));
+                return names.iter().for_each(|name| drop(self.store.remove(name)));
+            }
+        };
+        out.send(from, Message::Replication(answer));
+    }
+
+    fn take_from_successor(&mut self, items: Items) {
+        if !self.bugs.has(Bug::HandoffLost) {
+            self.store.extend(items);
+        }
+    }
+
+    /// The node that is so many steps before this one, or this one if the ring is smaller.
+    fn predecessor(&self, steps: usize) -> NodeId {
+        self.neighbours.predecessors.get(steps - 1).copied().unwrap_or(self.id)
+    }
+
+    fn keeps(&self, at: Place) -> bool {
+        self.neighbours.predecessors.len() < self.replicas
+            || (1..=self.replicas).any(|steps| is_between(at, self.predecessor(steps), self.id))
+    }
+
+    fn items(&self, is_wanted: impl Fn(&(Place, Key)) -> bool) -> Items {
+        self.store
+            .iter()
+            .filter(|(name, _)| is_wanted(name))
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect()
+    }
+
+    fn checksum(&self, after: NodeId, until: NodeId) -> u32 {
+        let range = self.store.keys().filter(|(place, _)| is_between(*place, after, until));
+        range.fold(0, |sum, (_, key)| sum.wrapping_add(hash(key)))
+    }
+}
+
+const COPIES_PLACED: InvariantInfo = InvariantInfo {
+    name: "copies-placed",
+    source: "Stoica et al. 2001, §5.2",
+    about: "in the end a key is on its owner and the next nodes, and on no others",
+    otherwise: "it does not survive the next crashes",
+};
+
+pub(crate) fn copies_placed() -> Invariant<Dht> {
+    Invariant::eventually(COPIES_PLACED, |cluster: &dyn Cluster<Dht>| {
+        for (id, node) in cluster.nodes() {
+            for name @ (place, key) in node.store.keys() {
+                let keepers = || node.circle.from(*place).take(node.replicas);
+                let lacks =
+                    |keeper: &NodeId| cluster.node(*keeper).is_some_and(|it| !it.store.contains_key(name));
+                if let Some(keeper) = keepers().find(lacks) {
+                    return Err(format!("{keeper} should keep the key {key}, but never got it from {id}"));
+                }
+                if keepers().all(|keeper| keeper != id) {
+                    return Err(format!("{id} never handed off the key {key}"));
+                }
+            }
+        }
+        Ok(())
+    })
+}

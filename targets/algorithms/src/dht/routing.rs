@@ -1,0 +1,261 @@
+//! Finds the owner of a key.
+//!
+//! **Chord** (§4.3): *finger* i of a node is the owner of the place 2^i after its own. A lookup goes to the last finger
+//! before the key, which at least halves the distance. Fingers are looked up again in turn (`fix_fingers`, §5.1). A wrong
+//! finger costs hops or a retry; only the successors decide who the owner is.
+//!
+//! **Flooding**, as in Gnutella: a node passes each lookup to a few random neighbours and its successor. That needs no
+//! routing table and few hops, but every lookup reaches every node. Keys have the same owners as with Chord.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use ordalia_node::{
+    Cluster, Effects, Env, ErrorCode, Invariant, InvariantInfo, Key, NodeConfig, NodeId, Ticket, Value,
+};
+use ordalia_vocabulary::lookup::{Located, LookupRequest};
+use rand::RngExt;
+use rand::seq::IteratorRandom;
+use serde::{Deserialize, Serialize};
+
+use crate::dht::circle::{Circle, Place, hash, is_between, place};
+use crate::dht::{Bug, Dht, Message, ROUTING, Timer};
+
+/// After this time a lookup is made again, because a node on its way may have crashed.
+const RETRY: Duration = Duration::from_millis(300);
+const ATTEMPTS: u32 = 3;
+/// The number of random neighbours for flooding.
+const DEGREE: usize = 3;
+/// The number of flooded lookups that a node remembers, and the most hops of one.
+const REMEMBERED: usize = 256;
+const TIME_TO_LIVE: u32 = 16;
+
+/// A message about a lookup.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Routing {
+    /// It looks for the owner.
+    Find(Lookup),
+    /// It has arrived, and has visited these nodes that keep the key. The first is the owner.
+    Serve(Lookup, Vec<NodeId>),
+    /// To the origin: the answer to the lookup with this number.
+    Answer(u64, Located),
+    /// To the origin: the node for this finger.
+    Finger(u8, NodeId),
+}
+
+/// A lookup on its way.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Lookup {
+    origin: NodeId,
+    place: Place,
+    hops: u32,
+    task: Task,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Task {
+    Finger(u8),
+    Client(u64, LookupRequest),
+}
+
+impl Routing {
+    pub(crate) fn is_for_client(&self) -> bool {
+        match self {
+            Self::Find(lookup) | Self::Serve(lookup, _) => matches!(lookup.task, Task::Client(..)),
+            Self::Answer(..) => true,
+            Self::Finger(..) => false,
+        }
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Router {
+    /// The fingers by their i. Those that would be the successor are left out.
+    fingers: BTreeMap<u8, NodeId>,
+    next_finger: u8,
+    /// The random neighbours, if it floods.
+    flooded: Option<Vec<NodeId>>,
+    seen: VecDeque<(NodeId, u64)>,
+    /// The number of the last lookup. It begins anywhere, because others remember those from before a restart.
+    last: u64,
+    /// The requests of clients, each with its attempt.
+    open: BTreeMap<u64, (Ticket, LookupRequest, u32)>,
+}
+
+const TOP_FINGER: u8 = 31;
+
+fn finger_place(node: NodeId, i: u8) -> Place {
+    place(node).wrapping_add(1 << i)
+}
+
+/// The fingers of a node if no node is down.
+fn ideal_fingers(node: NodeId, circle: &Circle) -> BTreeMap<u8, NodeId> {
+    let finger = |i| circle.owner(finger_place(node, i));
+    (0..=TOP_FINGER).map(|i| (i, finger(i))).filter(|(_, owner)| *owner != finger(0)).collect()
+}
+
+impl Router {
+    pub fn new(config: &NodeConfig, circle: &Circle, env: &mut Env) -> Self {
+        Self {
+            fingers: ideal_fingers(config.id, circle),
+            next_finger: TOP_FINGER,
+            flooded: (ROUTING.text(&config.options) == "flood")
+                .then(|| config.peers().sample(env.rng(), DEGREE)),
+            seen: VecDeque::new(),
+            last: env.rng().random::<u32>().into(),
+            open: BTreeMap::new(),
+        }
+    }
+}
+
+impl Dht {
+    pub(crate) fn begin(
+        &mut self,
+        ticket: Ticket,
+        request: LookupRequest,
+        attempt: u32,
+        out: &mut Effects<Self>,
+    ) {
+        let (LookupRequest::Insert { key, .. } | LookupRequest::Lookup { key }) = &request;
+        self.router.last += 1;
+        let (number, place) = (self.router.last, self.place_of(key));
+        self.router.open.insert(number, (ticket, request.clone(), attempt));
+        out.set_timer(Timer::Retry(number), RETRY);
+        self.find(Lookup { origin: self.id, place, hops: 0, task: Task::Client(number, request) }, out);
+    }
+
+    pub(crate) fn retry(&mut self, number: u64, out: &mut Effects<Self>) {
+        match self.router.open.remove(&number) {
+            Some((ticket, _, ATTEMPTS)) => {
+                out.refuse(ticket, ErrorCode::Timeout, "the owner of the key did not answer")
+            }
+            Some((ticket, request, attempt)) => self.begin(ticket, request, attempt + 1, out),
+            None => {}
+        }
+    }
+
+    fn place_of(&self, key: &Key) -> Place {
+        if !self.bugs.has(Bug::ModuloRing) {
+            return hash(key);
+        }
+        let known = &self.neighbours.successors;
+        let is_live = |node: &NodeId| {
+            known.contains(node) || !is_between(place(*node), self.id, known[known.len() - 1])
+        };
+        let live: Vec<NodeId> = self.circle.from(0).filter(is_live).collect();
+        place(live[hash(key) as usize % live.len()])
+    }
+
+    pub(crate) fn on_routing(&mut self, message: Routing, out: &mut Effects<Self>) {
+        match message {
+            Routing::Find(lookup) => self.find(lookup, out),
+            Routing::Serve(lookup, visited) => self.serve(lookup, visited, out),
+            Routing::Answer(number, located) => {
+                let Some((ticket, ..)) = self.router.open.remove(&number) else { return };
+                out.cancel_timer(Timer::Retry(number));
+                out.reply(ticket, Ok(located));
+            }
+            Routing::Finger(i, node) => {
+                let finger = self.router.fingers.entry(i).or_insert(node);
+                if !(self.bugs.has(Bug::StaleFinger) && is_between(place(node), self.id, *finger)) {
+                    *finger = node;
+                }
+            }
+        }
+    }
+
+    fn find(&mut self, mut lookup: Lookup, out: &mut Effects<Self>) {
+        if self.router.flooded.is_some() && !self.is_first_sight(&lookup) {
+            return;
+        }
+        if is_between(lookup.place, self.neighbours.predecessor(), self.id) {
+            return self.serve(lookup, Vec::new(), out);
+        }
+        lookup.hops = lookup.hops.saturating_add(1);
+        let successor = self.neighbours.successor();
+        if let Some(random) = &self.router.flooded {
+            out.send_all(&[random, &[successor][..]].concat(), &Message::Routing(Routing::Find(lookup)));
+        } else if is_between(lookup.place, self.id, successor) {
+            self.send(successor, Routing::Serve(lookup, Vec::new()), out);
+        } else {
+            let known = self.router.fingers.values().copied().chain([successor]);
+            let closest = known.min_by_key(|node| lookup.place.wrapping_sub(place(*node)).wrapping_sub(1));
+            self.send(closest.unwrap_or(successor), Routing::Find(lookup), out);
+        }
+    }
+
+    fn is_first_sight(&mut self, lookup: &Lookup) -> bool {
+        let Task::Client(number, _) = lookup.task else { return false };
+        let is_first = lookup.hops <= TIME_TO_LIVE && !self.router.seen.contains(&(lookup.origin, number));
+        if is_first {
+            self.router.seen.push_front((lookup.origin, number));
+            self.router.seen.truncate(REMEMBERED);
+        }
+        is_first
+    }
+
+    /// An insert visits all nodes that keep the key. A lookup does so until it finds it, because the owner may be new.
+    fn serve(&mut self, lookup: Lookup, mut visited: Vec<NodeId>, out: &mut Effects<Self>) {
+        let (number, value, is_done) = match &lookup.task {
+            Task::Finger(i) => return self.send(lookup.origin, Routing::Finger(*i, self.id), out),
+            Task::Client(number, LookupRequest::Insert { key, value }) => (
+                *number,
+                self.store.entry((lookup.place, key.clone())).or_insert_with(|| value.clone()).clone(),
+                false,
+            ),
+            Task::Client(number, LookupRequest::Lookup { key }) => {
+                let value = self.store.get(&(lookup.place, key.clone()));
+                (*number, value.cloned().unwrap_or(Value::Null), value.is_some())
+            }
+        };
+        visited.push(self.id);
+        let next = self.neighbours.successor();
+        if is_done || visited.len() >= self.replicas || visited.contains(&next) {
+            self.send(
+                lookup.origin,
+                Routing::Answer(number, Located { owner: visited[0], hops: lookup.hops, value }),
+                out,
+            );
+        } else {
+            self.send(next, Routing::Serve(lookup, visited), out);
+        }
+    }
+
+    pub(crate) fn fix_finger(&mut self, out: &mut Effects<Self>) {
+        if self.router.flooded.is_some() {
+            return;
+        }
+        let i = self.router.next_finger;
+        let place = finger_place(self.id, i);
+        if is_between(place, self.id, self.neighbours.successor()) {
+            self.router.fingers.retain(|other, _| *other > i);
+            self.router.next_finger = TOP_FINGER;
+        } else {
+            self.router.next_finger = i - 1;
+            self.find(Lookup { origin: self.id, place, hops: 0, task: Task::Finger(i) }, out);
+        }
+    }
+
+    fn send(&mut self, to: NodeId, message: Routing, out: &mut Effects<Self>) {
+        if to == self.id { self.on_routing(message, out) } else { out.send(to, Message::Routing(message)) }
+    }
+}
+
+pub(crate) const FINGERS_CONVERGE: InvariantInfo = InvariantInfo {
+    name: "fingers-converge",
+    source: "Stoica et al. 2001, §5.1",
+    about: "in the end all successors and fingers are right",
+    otherwise: "lookups take more hops, or end at the wrong node",
+};
+
+pub(crate) fn fingers_converge() -> Invariant<Dht> {
+    let wrong = |(id, node): (NodeId, &Dht)| {
+        let own = |i| node.router.fingers.get(&i).copied().unwrap_or(node.neighbours.successor());
+        let mut all = (0..=TOP_FINGER).map(|i| (i, own(i), node.circle.owner(finger_place(id, i))));
+        let (i, own, owner) = all.find(|(_, own, owner)| own != owner)?;
+        Some(format!("finger {i} of {id} is {own}, but its place belongs to {owner}"))
+    };
+    Invariant::eventually(FINGERS_CONVERGE, move |cluster: &dyn Cluster<Dht>| {
+        cluster.nodes().find_map(wrong).map_or(Ok(()), Err)
+    })
+}

@@ -1,0 +1,290 @@
+//! `causal-broadcast`: no node delivers a message before those that happened before it.
+//!
+//! Sources: Kenneth Birman, André Schiper, Pat Stephenson, *Lightweight Causal and Atomic Group Multicast*, ACM TOCS 9(3),
+//! 1991, §5.1 (CBCAST); Leslie Lamport, *Time, Clocks, and the Ordering of Events*, CACM 21(7), 1978.
+//!
+//! # Algorithm
+//!
+//! The *vector clock* of a node counts the messages of each node that it has delivered. A sender counts its new message,
+//! and sends the clock with it. A receiver holds back the message m of node j until it is the next one of j, and nothing
+//! else that j had delivered is missing: m\[j\] = own\[j\] + 1, and m\[k\] ≤ own\[k\] for all other k. That takes n−1 messages
+//! of n numbers each.
+//!
+//! Each message has a *Lamport clock* too. A cause has a lower one than its effect. But a lower one does not prove a
+//! cause, and no gap shows that one is missing. So it cannot decide when to deliver; the bug `scalar-order` tries that.
+//!
+//! Every message is delivered exactly once, so the set and the counter simply apply each addition.
+//!
+//! # Assumptions
+//!
+//! The paper builds on reliable links, and a crashed node comes back as a new member: that is `--repair off --storage
+//! memory`. By default a node stores what it delivers, and tells each peer how many of its messages it has, so that the
+//! peer sends the others again. Then all faults are tolerated.
+//!
+//! # Left out
+//!
+//! Messages are kept for ever. Only their sender sends them again, so they wait while it is down.
+
+mod happens_before;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Links, Node, NodeConfig,
+    NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Value,
+};
+use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
+use serde::{Deserialize, Serialize};
+
+use crate::dissemination::{Dot, STORAGE, crashes, learned};
+
+/// The interval at which a node says what it has.
+const REPAIR_INTERVAL: Duration = Duration::from_millis(200);
+/// The most messages that are sent again at a time.
+const BATCH: usize = 200;
+
+const REPAIR: OptionInfo = OptionInfo::one_of(
+    "repair",
+    &["on", "off"],
+    "whether lost messages are sent again; off assumes reliable links and no crashes",
+);
+
+ordalia_node::bugs! {
+    ScalarOrder = "scalar-order", "the Lamport clock decides when a message is delivered";
+    TickOnReceive = "tick-on-receive", "a node counts a delivery as an event of its own";
+    NoMax = "no-max", "the clock of a message lacks what the sender has delivered from others";
+}
+
+/// A client's update with its clocks.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Stamped {
+    sender: NodeId,
+    vector: Vec<u32>,
+    lamport: u64,
+    update: ReplicaRequest,
+}
+
+impl Stamped {
+    fn dot(&self) -> Dot {
+        (self.sender, self.vector.get(self.sender.index()).copied().unwrap_or(0))
+    }
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// A new message.
+    Cast(Stamped),
+    /// The sender has delivered this number of the receiver's messages.
+    Have(u32),
+    /// The answer to it: the next ones.
+    Again(Vec<Stamped>),
+}
+
+/// The timer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Repair;
+
+/// The node.
+#[derive(Debug)]
+pub struct CausalBroadcast {
+    id: NodeId,
+    peers: Vec<NodeId>,
+    vector: Vec<u32>,
+    lamport: u64,
+    /// All delivered messages in order, and the places of its own among them.
+    delivered: Vec<Stamped>,
+    own: Vec<usize>,
+    held_back: BTreeMap<Dot, Stamped>,
+    is_durable: bool,
+    bugs: Bugs,
+}
+
+impl Node for CausalBroadcast {
+    type Message = Message;
+    type Record = Stamped;
+    type Timer = Repair;
+    type Request = ReplicaRequest;
+    type Reply = ReplicaAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "causal-broadcast",
+        about: "broadcast in causal order by vector clocks, with a set and a counter on it",
+        supports: ReplicaRequest::TYPES,
+        options: &[REPAIR, STORAGE],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["causal", "pn-counter", "g-set"];
+    const CLAIMS: &[Claim] = &[
+        happens_before::VECTOR_CLOCK.claim().fails_with(
+            "--storage memory",
+            "kill",
+            "restarts without a disk",
+        ),
+        Claim::new("causal-order", "causes are delivered before their effects")
+            .tested_by("causal")
+            .fails_with("--storage memory", "kill:one", "restarts without a disk"),
+        Claim::new("set-full", "every message reaches all nodes")
+            .tested_by("causal")
+            .with("--repair off")
+            .fails_under("loss", "lost messages"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Stamped>,
+        _: &mut Env,
+        out: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        let mut node = Self {
+            id: config.id,
+            peers: config.peers().collect(),
+            vector: vec![0; config.nodes.len()],
+            lamport: 0,
+            delivered: Vec::new(),
+            own: Vec::new(),
+            held_back: BTreeMap::new(),
+            is_durable: crashes(&config.options) == Crashes::Recovery,
+            bugs: Bugs::among(&config.bugs),
+        };
+        disk.records.into_iter().for_each(|message| node.apply(message));
+        if REPAIR.text(&config.options) == "on" {
+            out.set_timer(Repair, REPAIR_INTERVAL);
+        }
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, _: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request } => {
+                let answer = self.on_request(request, out);
+                out.reply(ticket, Ok(answer));
+            }
+            Input::Message { message: Message::Cast(message), .. } => self.receive([message], out),
+            Input::Message { message: Message::Again(messages), .. } => self.receive(messages, out),
+            Input::Message { from, message: Message::Have(count) } if self.own.len() > count as usize => {
+                let missing = self.own[count as usize..].iter().take(BATCH);
+                out.send(from, Message::Again(missing.map(|place| self.delivered[*place].clone()).collect()));
+            }
+            Input::Timer(Repair) => {
+                self.peers.iter().for_each(|peer| out.send(*peer, Message::Have(self.vector[peer.index()])));
+                out.set_timer(Repair, REPAIR_INTERVAL);
+            }
+            Input::Message { message: Message::Have(_), .. } | Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("node").with("delivered", self.delivered.len()).with("held_back", self.held_back.len())
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(2, nodes, "a broadcast goes to other nodes")
+    }
+
+    fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
+        let (crashes, links) = if REPAIR.text(options) == "on" {
+            (crashes(options), Links::Cuts)
+        } else {
+            (Crashes::None, Links::Reliable)
+        };
+        Assumptions { crashes, links, ..Assumptions::ASYNCHRONOUS }.into()
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::Cast(_)) { Purpose::Operation } else { Purpose::Maintenance }
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![happens_before::invariants()]
+    }
+}
+
+impl CausalBroadcast {
+    fn on_request(&mut self, request: ReplicaRequest, out: &mut Effects<Self>) -> ReplicaAnswer {
+        let answer = match request {
+            ReplicaRequest::Topology { .. } => return ReplicaAnswer::TopologyOk,
+            ReplicaRequest::Read => return self.read(),
+            ReplicaRequest::Broadcast { .. } => ReplicaAnswer::BroadcastOk,
+            ReplicaRequest::Add(_) => ReplicaAnswer::AddOk,
+        };
+        let mut vector =
+            if self.bugs.has(Bug::NoMax) { vec![0; self.vector.len()] } else { self.vector.clone() };
+        vector[self.id.index()] = self.vector[self.id.index()] + 1;
+        let message =
+            Stamped { sender: self.id, vector, lamport: self.lamport.saturating_add(1), update: request };
+        self.deliver(message.clone(), out);
+        out.send_all(&self.peers, &Message::Cast(message));
+        answer
+    }
+
+    fn receive(&mut self, messages: impl IntoIterator<Item = Stamped>, out: &mut Effects<Self>) {
+        let is_new = |((sender, number), _): &(Dot, _)| {
+            self.vector.get(sender.index()).is_some_and(|count| number > count)
+        };
+        self.held_back.extend(messages.into_iter().map(|message| (message.dot(), message)).filter(is_new));
+        while let Some(message) = self.deliverable().and_then(|dot| self.held_back.remove(&dot)) {
+            self.deliver(message, out);
+        }
+    }
+
+    /// The next message of some peer, if all its causes are delivered.
+    fn deliverable(&self) -> Option<Dot> {
+        let has_causes = |message: &Stamped| {
+            if self.bugs.has(Bug::ScalarOrder) {
+                return message.lamport <= self.lamport + 1;
+            }
+            let mut pairs = message.vector.iter().zip(&self.vector).enumerate();
+            pairs.all(|(node, (needed, own))| node == message.sender.index() || needed <= own)
+        };
+        let mut next = self.peers.iter().map(|peer| (*peer, self.vector[peer.index()] + 1));
+        next.find(|dot| self.held_back.get(dot).is_some_and(has_causes))
+    }
+
+    fn deliver(&mut self, message: Stamped, out: &mut Effects<Self>) {
+        // Messages of others can be fetched again. They become durable before the next own one, which depends on them.
+        match (self.is_durable, message.sender == self.id) {
+            (true, true) => out.persist(message.clone()),
+            (true, false) => out.write_behind(message.clone()),
+            (false, _) => {}
+        }
+        learned(message.dot(), Value::Null).into_iter().for_each(|event| out.node_event(event));
+        self.apply(message);
+    }
+
+    fn apply(&mut self, message: Stamped) {
+        // All causes are delivered, so the maximum of both vectors differs only in this entry.
+        if let Some(count) = self.vector.get_mut(message.sender.index()) {
+            *count += 1;
+        }
+        self.lamport = self.lamport.max(message.lamport);
+        if message.sender == self.id {
+            self.own.push(self.delivered.len());
+        } else if self.bugs.has(Bug::TickOnReceive) {
+            self.vector[self.id.index()] += 1;
+        }
+        self.delivered.push(message);
+    }
+
+    fn read(&self) -> ReplicaAnswer {
+        let (mut messages, mut elements, mut sum) = (Vec::new(), Vec::new(), None);
+        for Stamped { update, .. } in &self.delivered {
+            match update {
+                ReplicaRequest::Broadcast { message } => messages.push(message.clone()),
+                ReplicaRequest::Add(Addition::Element { element }) => elements.push(element),
+                ReplicaRequest::Add(Addition::Delta { delta }) => *sum.get_or_insert(0) += i64::from(*delta),
+                ReplicaRequest::Topology { .. } | ReplicaRequest::Read => {}
+            }
+        }
+        let mut seen = std::collections::HashSet::new();
+        elements.retain(|element| seen.insert(*element));
+        let value = if elements.is_empty() { sum.into() } else { elements.into_iter().cloned().collect() };
+        ReplicaAnswer::ReadOk { messages: messages.into(), value }
+    }
+}

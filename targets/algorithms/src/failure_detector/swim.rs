@@ -1,0 +1,211 @@
+//! SWIM: each node probes one other in a period, and what it finds out travels on the probes.
+//!
+//! Source: Abhinandan Das, Indranil Gupta, Ashish Motivala, *SWIM: Scalable Weakly-consistent Infection-style Process
+//! Group Membership Protocol*, DSN 2002.
+//!
+//! - §3.1: a node pings a target. Without an answer it asks a few others to ping it too, because the link may be bad.
+//! - §4.1: every message carries some recent rumours, each λ·log n times.
+//! - §4.2: a silent target is first a *suspect*, and *dead* only after a time-out. Meanwhile it can *refute* the rumour
+//!   with a higher *incarnation*. So two nodes that suspect each other both stay members.
+//! - §4.3: targets are taken in turn from a shuffled list. So each is probed within 2n−1 periods.
+//!
+//! In the paper, dead is final, and a node comes back under a new name. Here a higher incarnation overrides that too, and
+//! dead nodes are still probed. So a node rejoins after a restart or a partition. For that it stores its incarnation.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_node::{Cluster, Effects, Env, Invariant, InvariantInfo, NodeConfig, NodeId};
+use rand::seq::{IteratorRandom, SliceRandom};
+use serde::{Deserialize, Serialize};
+
+use crate::failure_detector::{Bug, Bugs, Detector, FailureDetector, Message, PERIOD};
+
+/// The number of nodes that are asked to ping, the paper's k.
+const INDIRECT: usize = 3;
+/// The paper's λ.
+const REPEATS: u32 = 3;
+/// The most recent rumours in a message.
+const RUMOURS: usize = 16;
+
+type Out = Effects<FailureDetector>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum Health {
+    Alive,
+    Suspect,
+    Dead,
+}
+
+/// What is known of a node: its incarnation and its health. The greater one overrides the other.
+type Belief = (u64, Health);
+
+/// A message, with the rumours that travel on it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Packet {
+    kind: Kind,
+    probe: Probe,
+    rumours: Vec<(NodeId, Belief)>,
+}
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+enum Kind {
+    Ping,
+    PingReq,
+    Ack,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Probe {
+    origin: NodeId,
+    target: NodeId,
+    period: u64,
+}
+
+#[derive(Debug)]
+pub(crate) struct Swim {
+    id: NodeId,
+    /// All nodes, with this one.
+    members: BTreeMap<NodeId, Belief>,
+    /// When each suspect will be dead.
+    deadlines: BTreeMap<NodeId, Duration>,
+    suspicion: Duration,
+    /// How often the rumour about each node is still sent.
+    recent: BTreeMap<NodeId, u32>,
+    /// The targets that are left in this turn.
+    targets: Vec<NodeId>,
+    period: u64,
+    unanswered: Option<Probe>,
+    bugs: Bugs,
+}
+
+/// log₂ n, rounded up.
+pub(crate) fn log2(nodes: usize) -> u32 {
+    nodes.next_power_of_two().ilog2()
+}
+
+impl Swim {
+    pub fn new(config: &NodeConfig, incarnation: u64, suspicion: Duration) -> Self {
+        let alive =
+            |node: &NodeId| (*node, (if *node == config.id { incarnation } else { 0 }, Health::Alive));
+        Self {
+            id: config.id,
+            members: config.nodes.iter().map(alive).collect(),
+            deadlines: BTreeMap::new(),
+            suspicion,
+            recent: BTreeMap::new(),
+            targets: Vec::new(),
+            period: 0,
+            unanswered: None,
+            bugs: Bugs::among(&config.bugs),
+        }
+    }
+
+    pub fn trusts(&self, node: NodeId) -> bool {
+        self.members[&node].1 != Health::Dead
+    }
+
+    /// The worst case, in which no rumour helps.
+    pub fn detection_time(&self) -> Duration {
+        PERIOD * 2 * self.members.len() as u32 + self.suspicion
+    }
+
+    pub fn next_period(&mut self, now: Duration, env: &mut Env, out: &mut Out) {
+        let silent = self.unanswered.take().map(|probe| (probe.target, Health::Suspect));
+        let expired =
+            self.deadlines.iter().filter(|(_, end)| **end <= now).map(|(node, _)| (*node, Health::Dead));
+        for (node, health) in expired.chain(silent).collect::<Vec<_>>() {
+            self.learn(node, (self.members[&node].0, health), now, out);
+        }
+        if self.targets.is_empty() {
+            self.targets.extend(self.members.keys().filter(|node| **node != self.id));
+            self.targets.shuffle(env.rng());
+        }
+        let Some(target) = self.targets.pop() else { return };
+        self.period += 1;
+        let probe = *self.unanswered.insert(Probe { origin: self.id, target, period: self.period });
+        self.send(target, Kind::Ping, probe, out);
+    }
+
+    pub fn probe_indirectly(&mut self, env: &mut Env, out: &mut Out) {
+        let Some(probe) = self.unanswered.filter(|probe| self.trusts(probe.target)) else { return };
+        let others = self
+            .members
+            .keys()
+            .copied()
+            .filter(|node| ![self.id, probe.target].contains(node) && self.trusts(*node));
+        for helper in others.sample(env.rng(), INDIRECT) {
+            self.send(helper, Kind::PingReq, probe, out);
+        }
+    }
+
+    pub fn receive(
+        &mut self,
+        from: NodeId,
+        Packet { kind, probe, rumours }: Packet,
+        now: Duration,
+        out: &mut Out,
+    ) {
+        rumours.into_iter().for_each(|(node, belief)| self.learn(node, belief, now, out));
+        match kind {
+            Kind::Ping => self.send(from, Kind::Ack, probe, out),
+            Kind::PingReq => self.send(probe.target, Kind::Ping, probe, out),
+            Kind::Ack if probe.origin != self.id => self.send(probe.origin, Kind::Ack, probe, out),
+            Kind::Ack => drop(self.unanswered.take_if(|own| *own == probe)),
+        }
+    }
+
+    fn learn(&mut self, node: NodeId, mut belief: Belief, now: Duration, out: &mut Out) {
+        let Some(&known) = self.members.get(&node).filter(|known| belief > **known) else { return };
+        if node == self.id {
+            // Only the node itself makes its incarnations, so no rumour has a higher one.
+            if belief.0 != known.0 || self.bugs.has(Bug::NoRefutation) {
+                return;
+            }
+            belief = (known.0 + 1, Health::Alive);
+            out.persist(belief.0);
+        }
+        out.trace("believe", format!("{node} is {:?} in incarnation {}", belief.1, belief.0));
+        self.members.insert(node, belief);
+        self.recent.insert(node, REPEATS * log2(self.members.len()));
+        match belief.1 {
+            Health::Suspect => self.deadlines.insert(node, now + self.suspicion),
+            Health::Alive | Health::Dead => self.deadlines.remove(&node),
+        };
+    }
+
+    /// Each message also has the beliefs about its two ends. So a suspect hears of it at once, and its answer refutes it.
+    fn send(&mut self, to: NodeId, kind: Kind, probe: Probe, out: &mut Out) {
+        let mut newest: Vec<(&NodeId, &mut u32)> = self.recent.iter_mut().collect();
+        newest.sort_by_key(|(_, left)| Reverse(**left));
+        let mut about = vec![self.id, to];
+        for (node, left) in newest.into_iter().take(RUMOURS) {
+            *left = left.saturating_sub(1);
+            about.push(*node);
+        }
+        self.recent.retain(|_, left| *left > 0);
+        let rumours = about.into_iter().filter_map(|node| Some((node, *self.members.get(&node)?))).collect();
+        out.send(to, Message::Swim(Packet { kind, probe, rumours }));
+    }
+}
+
+const INCARNATIONS_RISE: InvariantInfo = InvariantInfo {
+    name: "incarnations-rise",
+    source: "Das, Gupta, Motivala 2002, §4.2",
+    about: "the incarnation of a node never falls",
+    otherwise: "old rumours override what it says, and it stays dead",
+};
+
+pub(crate) fn incarnations_rise() -> Invariant<FailureDetector> {
+    let mut last = BTreeMap::new();
+    Invariant::new(INCARNATIONS_RISE, move |cluster: &dyn Cluster<FailureDetector>, changed| {
+        let node = cluster.node(changed).filter(|_| cluster.is_up(changed));
+        let Some(Detector::Swim(swim)) = node.map(|node| &node.detector) else { return Ok(()) };
+        let own = swim.members[&changed].0;
+        match last.insert(changed, own).filter(|before| *before > own) {
+            Some(before) => Err(format!("{changed} restarted with incarnation {own}, after it had {before}")),
+            None => Ok(()),
+        }
+    })
+}

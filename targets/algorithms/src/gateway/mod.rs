@@ -1,0 +1,201 @@
+//! `gateway`: clients talk to gateways, which send writes to the leader of a Raft cluster and reads to its followers.
+//!
+//! Source of the guarantee: Douglas Terry et al., *Session Guarantees for Weakly Consistent Replicated Data*, PDIS 1994.
+//!
+//! The last two nodes are gateways (`router.rs`), and the others are replicas (`replica.rs`). Each replica keeps telling
+//! the gateways who leads. During an election a gateway holds the writes. It sends each request again until there is an
+//! answer, always under the same name, so none is executed twice. `balancer.rs` chooses the follower for a read.
+//!
+//! A follower may lag. So each read has the highest log position that its gateway has seen, and waits for it. Reads
+//! through one gateway are therefore *monotonic*, and see its writes. They may miss a write through the other gateway, so
+//! they are not linearizable. A restarted gateway sends reads through the log until it has a position again.
+//!
+//! With real processes all of this is gRPC: see the crate `ordalia-gateway-grpc`.
+//!
+//! # Assumptions
+//!
+//! Those of Raft: nodes crash and restart with their disks, and messages are lost and late.
+
+mod balancer;
+mod replica;
+mod router;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::state_machine::{Command, CommandId, Outcome, REQUESTS};
+use ordalia_node::{
+    Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node, NodeConfig, NodeId, NodeInfo,
+    OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
+};
+use ordalia_vocabulary::kv::{KvRequest, Qualified};
+use serde::{Deserialize, Serialize};
+
+use replica::Replica;
+pub use replica::Store;
+use router::Router;
+
+/// The interval at which replicas report, and gateways repeat requests.
+const TICK: Duration = Duration::from_millis(50);
+const GATEWAYS: u16 = 2;
+
+const BALANCE: OptionInfo = OptionInfo::one_of(
+    "balance",
+    &["round-robin", "least-connections", "consistent-hashing", "two-choices"],
+    "how a follower is chosen for a read",
+)
+.drawn(&["least-connections", "consistent-hashing", "two-choices"]);
+
+ordalia_node::bugs! {
+    RetryDoubles = "retry-doubles", "a request that is sent again gets a new name";
+    StaleLeader = "stale-leader", "a gateway believes the last report, even of an older term";
+    GaugeLeaks = "gauge-leaks", "a request that gets no answer still counts as a connection";
+    Modulo = "modulo", "the follower for a key is its hash modulo their number", with "balance" = "consistent-hashing";
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// Between replicas.
+    Raft(ordalia_raft::message::Message<Store>),
+    /// To the leader: a command for the log.
+    WriteRequest(Command),
+    /// To a follower: a read, not before this position.
+    ReadRequest(CommandId, Key, u64),
+    /// The answer to both, with the position of the replica.
+    Response(CommandId, Outcome, u64),
+    /// To a gateway: the term of a replica, the leader that it knows, and its position.
+    LeaderInfo(u64, Option<NodeId>, u64),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// One of Raft.
+    Raft(ordalia_raft::Timer),
+    /// Reports and repeated requests are due.
+    Tick,
+}
+
+#[derive(Debug)]
+enum Role {
+    Replica(Box<Replica>),
+    Router(Box<Router>),
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct Gateway(Role);
+
+type Out = Effects<Gateway>;
+
+impl Node for Gateway {
+    type Message = Message;
+    type Record = ordalia_raft::Record<Command>;
+    type Timer = Timer;
+    type Request = KvRequest;
+    type Reply = Qualified;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "gateway",
+        about: "gRPC gateways in front of Raft: writes go to the leader, reads are balanced over the followers",
+        supports: REQUESTS,
+        options: &[BALANCE],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["read-write", "durability"];
+    const CLAIMS: &[Claim] = &[
+        Claim::new("durable", "no write is lost or executed twice")
+            .tested_by("durability")
+            .fails_under("byzantine", "1 liar"),
+        Claim::new("monotonic-at-node", "reads through one gateway never go back")
+            .tested_by("read-write")
+            .fails_under("byzantine", "1 liar"),
+        balancer::KEYS_STAY.claim().with("--balance consistent-hashing"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Self::Record>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        out.set_timer(Timer::Tick, TICK);
+        let (replicas, gateways) = config.nodes.split_at(config.nodes.len() - usize::from(GATEWAYS));
+        Ok(Self(match gateways.contains(&config.id) {
+            true => Role::Router(Box::new(Router::start(config, replicas, disk.snapshot, out)?)),
+            false => Role::Replica(Box::new(Replica::start(config, gateways, disk, env, out)?)),
+        }))
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match &mut self.0 {
+            Role::Replica(replica) => replica.step(input, env, out),
+            Role::Router(router) => router.step(input, env, out),
+        }
+    }
+
+    fn status(&self) -> Status {
+        match &self.0 {
+            Role::Replica(replica) => replica.raft.status(),
+            Role::Router(_) => Status::of("gateway"),
+        }
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        let (replicas, gateways) =
+            Group::split(nodes, ("replicas", nodes.saturating_sub(GATEWAYS)), "gateways");
+        vec![Group { elects: true, ..replicas }, Group { takes_clients: true, ..gateways }]
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(3 + GATEWAYS, nodes, "three replicas and two gateways")
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[5, 5, 6, 7, 7]
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        FaultModel { triggers: &[Trigger::ELECTION], ..FaultModel::default() }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Raft(message) => message.purpose(),
+            Message::LeaderInfo(..) => Purpose::Maintenance,
+            _ => Purpose::Operation,
+        }
+    }
+
+    /// For m followers with v points each.
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let m = n - f64::from(GATEWAYS) - 1.0;
+        let [load, moved] = match BALANCE.text(options) {
+            "consistent-hashing" => [
+                ("1 + √(2 ln m / v)", 1.0 + (2.0 * m.ln() / f64::from(balancer::POINTS)).sqrt()),
+                ("1/m, if it is a replica", 1.0 / m),
+            ],
+            _ => [("1", 1.0), ("1 − 1/m", 1.0 - 1.0 / m)],
+        };
+        [("load_factor", load), ("moved", moved)]
+            .map(|(figure, (formula, value))| Theory { figure, formula, value })
+            .into()
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        let mut all = ordalia_raft::invariants(|node: &Self| {
+            if let Role::Replica(replica) = &node.0 { Some(&replica.raft) } else { None }
+        });
+        all.extend([router::terms_rise(), balancer::connections_counted(), balancer::keys_stay()]);
+        all
+    }
+}
+
+impl Gateway {
+    fn router(&self) -> Option<&Router> {
+        if let Role::Router(router) = &self.0 { Some(router) } else { None }
+    }
+}

@@ -1,0 +1,149 @@
+//! A replica: Raft, and what the gateways ask of it.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::convert::identity;
+
+use crate::state_machine::{Command, CommandId, Machine, Outcome};
+use ordalia_node::{Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, Recovered, StartError, Ticket};
+use ordalia_raft::message::{Op, Outcome as Ordered};
+use ordalia_raft::{Cx, Event, Raft, Record, StateMachine};
+use ordalia_vocabulary::kv::KvRequest;
+
+use crate::gateway::{Gateway, Message, Out, TICK, Timer};
+
+/// The most reads that wait for their position.
+const WAITING: usize = 256;
+
+/// The key-value store as a state machine of Raft.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Store(Machine);
+
+impl StateMachine for Store {
+    type Command = Command;
+    type Query = Key;
+    type Response = Option<Outcome>;
+    type Snapshot = Machine;
+
+    fn apply(&mut self, command: &Command) -> Option<Outcome> {
+        self.0.apply(Some(command)).map(|(_, outcome)| outcome)
+    }
+
+    fn query(&self, key: &Key) -> Option<Outcome> {
+        Some(self.0.read(key))
+    }
+
+    fn snapshot(&self) -> Machine {
+        self.0.clone()
+    }
+
+    fn restore(machine: Machine) -> Self {
+        Self(machine)
+    }
+
+    fn weight(command: &Command) -> usize {
+        let values = match &command.request {
+            KvRequest::Write { value, .. } => value.to_string().len(),
+            KvRequest::Cas { from, to, .. } => from.to_string().len() + to.to_string().len(),
+            _ => 0,
+        };
+        values + command.request.key().map_or(0, |key| key.0.len())
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct Replica {
+    pub raft: Raft<Store>,
+    gateways: Vec<NodeId>,
+    /// The commands that Raft has not answered, by the tickets that it got for them.
+    writes: BTreeMap<Ticket, CommandId>,
+    tickets: u64,
+    reads: VecDeque<(CommandId, Key, u64)>,
+}
+
+impl Replica {
+    pub fn start(
+        config: &NodeConfig,
+        gateways: &[NodeId],
+        disk: Recovered<Record<Command>>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        let (peers, mut effects) =
+            (config.peers().filter(|peer| !gateways.contains(peer)).collect(), Effects::new());
+        let raft = Raft::start(
+            config.id,
+            peers,
+            ordalia_raft::options::parse(config)?,
+            disk,
+            &mut Cx::new(env, &mut effects),
+        )?;
+        let mut replica = Self {
+            raft,
+            gateways: gateways.to_vec(),
+            writes: BTreeMap::new(),
+            tickets: 0,
+            reads: VecDeque::new(),
+        };
+        replica.embed(&mut effects, out);
+        Ok(replica)
+    }
+
+    pub fn step(&mut self, input: Input<Gateway>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Message { from, message: Message::Raft(message) } => {
+                self.run(Event::Message(from, message), env, out)
+            }
+            Input::Timer(Timer::Raft(timer)) => self.run(Event::Timer(timer), env, out),
+            Input::Message { message: Message::WriteRequest(command), .. } if self.raft.is_leader() => {
+                self.tickets += 1;
+                self.writes.insert(Ticket(self.tickets), command.id);
+                self.run(Event::Request(Ticket(self.tickets), Op::Command(command)), env, out);
+            }
+            Input::Message { message: Message::ReadRequest(id, key, position), .. } => {
+                self.reads.push_front((id, key, position));
+                self.reads.truncate(WAITING);
+            }
+            Input::Timer(Timer::Tick) => {
+                out.set_timer(Timer::Tick, TICK);
+                out.send_all(
+                    &self.gateways,
+                    &Message::LeaderInfo(self.raft.term(), self.raft.leader(), self.raft.machine().0.applied),
+                );
+            }
+            Input::Request { ticket, .. } => {
+                out.refuse(ticket, ErrorCode::NotSupported, "this is a replica; ask a gateway")
+            }
+            Input::Message { .. } | Input::HttpReply { .. } => {}
+        }
+        self.serve_reads(out);
+    }
+
+    fn run(&mut self, event: Event<Store>, env: &mut Env, out: &mut Out) {
+        let mut effects = Effects::new();
+        self.raft.step(event, &mut Cx::new(env, &mut effects));
+        self.embed(&mut effects, out);
+    }
+
+    /// A write that Raft gives up gets no answer, so the gateway sends it again.
+    fn embed(&mut self, effects: &mut Effects<Raft<Store>>, out: &mut Out) {
+        out.embed(effects, Message::Raft, identity, Timer::Raft, |out, ticket, result| {
+            let Store(machine) = self.raft.machine();
+            // A deposed leader may hear the result from the new one before it has the position.
+            let id = self.writes.remove(&ticket).filter(|id| machine.is_done(*id));
+            if let (Some(id), Ok(Ordered::Response(Some(outcome)))) = (id, result) {
+                out.send(id.0, Message::Response(id, outcome, machine.applied));
+            }
+        });
+    }
+
+    fn serve_reads(&mut self, out: &mut Out) {
+        let Store(machine) = self.raft.machine();
+        self.reads.retain(|(id, key, position)| {
+            let waits = *position > machine.applied;
+            if !waits {
+                out.send(id.0, Message::Response(*id, machine.read(key), machine.applied));
+            }
+            waits
+        });
+    }
+}

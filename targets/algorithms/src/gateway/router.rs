@@ -1,0 +1,123 @@
+//! A gateway.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::state_machine::{Clients, Command, CommandId, Outcome};
+use ordalia_node::{Cluster, Env, Input, Invariant, InvariantInfo, NodeConfig, NodeId, StartError, Time};
+use ordalia_vocabulary::kv::{Guarantee, KvRequest, Qualified};
+
+use crate::gateway::balancer::Balancer;
+use crate::gateway::{Bug, Bugs, Gateway, Message, Out, TICK, Timer};
+
+/// After this time a silent replica gets no reads.
+const SILENCE: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub(crate) struct Router {
+    term: u64,
+    leader: Option<NodeId>,
+    /// The last report of each replica.
+    heard: BTreeMap<NodeId, Time>,
+    /// The highest position in the log that it has seen. `None` until a command has gone through the log.
+    position: Option<u64>,
+    clients: Clients,
+    pub balancer: Balancer,
+    bugs: Bugs,
+}
+
+impl Router {
+    /// Its disk has only the number of its starts.
+    pub fn start(
+        config: &NodeConfig,
+        replicas: &[NodeId],
+        disk: Option<Vec<u8>>,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        let starts = disk.map_or(Ok([0; 8]), TryInto::try_into).map(u64::from_be_bytes);
+        let starts = starts.map_err(|_| StartError::Corrupt("expected the number of starts".to_owned()))?;
+        out.snapshot(starts.saturating_add(1).to_be_bytes().into(), Vec::new());
+        let (clients, balancer, bugs) =
+            (Clients::new(config.id, starts), Balancer::new(config, replicas), Bugs::among(&config.bugs));
+        Ok(Self { term: 0, leader: None, heard: BTreeMap::new(), position: None, clients, balancer, bugs })
+    }
+
+    pub fn step(&mut self, input: Input<Gateway>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request } => {
+                let command = self.clients.open(ticket, request, env.now());
+                self.route(command, env, out);
+            }
+            Input::Message { from, message: Message::Response(id, outcome, position) } => {
+                self.answer(from, (id, outcome), position, out)
+            }
+            Input::Message { from, message: Message::LeaderInfo(term, leader, position) } => {
+                self.heard.insert(from, env.now());
+                self.position = self.position.map(|own| own.max(position));
+                if (term, leader) > (self.term, self.leader) || self.bugs.has(Bug::StaleLeader) {
+                    (self.term, self.leader) = (term, leader);
+                }
+            }
+            Input::Timer(_) => self.tick(env, out),
+            Input::Message { .. } | Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn tick(&mut self, env: &mut Env, out: &mut Out) {
+        out.set_timer(Timer::Tick, TICK);
+        self.heard.retain(|_, at| env.now().since(*at) <= SILENCE);
+        self.balancer.pool = self.heard.keys().copied().filter(|node| Some(*node) != self.leader).collect();
+        for mut command in self.clients.overdue(env.now(), out) {
+            self.balancer.give_up(|id| id == command.id);
+            if self.bugs.has(Bug::RetryDoubles)
+                && let Some(ticket) = self.clients.close(command.id)
+            {
+                command = self.clients.open(ticket, command.request, env.now());
+            }
+            self.route(command, env, out);
+        }
+        self.balancer.give_up(|id| self.clients.command(id).is_none());
+    }
+
+    /// Without a leader, a write is held until it is overdue.
+    fn route(&mut self, command: Command, env: &mut Env, out: &mut Out) {
+        if let (KvRequest::Read { key }, Some(position)) = (&command.request, self.position)
+            && let Some(follower) = self.balancer.connect(command.id, key, env)
+        {
+            out.send(follower, Message::ReadRequest(command.id, key.clone(), position));
+        } else if let Some(leader) = self.leader {
+            out.send(leader, Message::WriteRequest(command));
+        }
+    }
+
+    fn answer(&mut self, from: NodeId, (id, outcome): (CommandId, Outcome), position: u64, out: &mut Out) {
+        let Some(ticket) = self.clients.close(id) else { return };
+        self.position = self.position.max(Some(position));
+        let served_by = self.balancer.disconnect(id).then_some(from);
+        out.reply(ticket, outcome.map(|answer| Qualified { served_by, ..answer.with(Guarantee::Monotonic) }));
+    }
+}
+
+const TERMS_RISE: InvariantInfo = InvariantInfo {
+    name: "newest-leader",
+    source: "Raft §5.1",
+    about: "a gateway never goes back to an older term",
+    otherwise: "it sends writes to a deposed leader",
+};
+
+pub(crate) fn terms_rise() -> Invariant<Gateway> {
+    let mut last = BTreeMap::new();
+    Invariant::new(TERMS_RISE, move |cluster: &dyn Cluster<Gateway>, changed| {
+        let Some(router) = cluster.node(changed).and_then(Gateway::router) else { return Ok(()) };
+        match last
+            .insert(changed, router.term)
+            .filter(|before| *before > router.term && cluster.is_up(changed))
+        {
+            Some(before) => Err(format!(
+                "{changed} knew term {before}, and then believed a report of term {}",
+                router.term
+            )),
+            None => Ok(()),
+        }
+    })
+}

@@ -1,0 +1,17 @@
+//! Textbook algorithms as targets. Each has a directory with a README that names its paper, its claims and its planted bugs.
+
+pub mod block_store;
+pub mod byzantine_register;
+pub mod chain;
+pub mod dht;
+pub mod dissemination;
+pub mod elections;
+pub mod failure_detector;
+pub mod gateway;
+pub mod maelstrom;
+pub mod map_reduce;
+pub mod mutexes;
+pub mod paxos;
+pub mod pbft;
+pub mod primary_backup;
+pub mod state_machine;

@@ -1,0 +1,350 @@
+//! `ricart-agrawala`: a node enters the critical section when all others have replied to its request.
+//!
+//! Source: Glenn Ricart and Ashok Agrawala, *An Optimal Algorithm for Mutual Exclusion in Computer Networks*, CACM
+//! 24(1), 1981, §2.
+//!
+//! # Assumptions
+//!
+//! No node crashes. Every message arrives, at any time and in any order.
+//!
+//! # Algorithm
+//!
+//! A request has a [`Stamp`]: a Lamport clock, and the node to break ties. Each node keeps a queue for each lock,
+//! ordered by stamp, with its own requests and those to which it has not replied. It replies to a request unless it
+//! holds the lock, or has an earlier request of its own. Otherwise it *defers* the reply.
+//!
+//! Of two requests, the later one needs the reply of the earlier one's node. If that node had replied before it made
+//! its request, its clock would have made this request the later one. So it defers, and requests enter in the order of
+//! their stamps. Therefore the stamp serves as the fencing token. An entry costs 2(n−1) messages.
+//!
+//! # Additions
+//!
+//! A request that waits too long is *withdrawn*: the node leaves the queue as if it had entered and left. A client that
+//! never releases loses its lock in the same way. A client may hold several locks, so there can be deadlocks:
+//! see `deadlock.rs`.
+//!
+//! # Left out
+//!
+//! The paper also sketches how nodes join, leave and fail. Here a restarted node has forgotten its clock and its replies.
+
+mod deadlock;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ordalia_node::{
+    Assumptions, Claim, Cluster, Crashes, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
+    InvariantInfo, Key, Links, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Theory,
+    Ticket,
+};
+use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use serde::{Deserialize, Serialize};
+
+use crate::mutexes::REQUEST_TIMEOUT;
+use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion, tokens_rise};
+pub use deadlock::Probe;
+
+/// After this time a client has lost its lock. It is long enough to wait for a second one.
+const HOLD_TIMEOUT: Duration = Duration::from_secs(1);
+
+ordalia_node::bugs! {
+    NoTieBreak = "no-tie-break", "of two requests with the same clock, neither is the earlier one";
+    ClockNotMerged = "clock-not-merged", "a request of another node does not advance the clock";
+    ReplyWhileInside = "reply-while-inside", "a node replies although it holds the lock";
+    TimeoutIsPermission = "timeout-is-permission", "a request enters when it times out";
+    DeferredDropped = "deferred-dropped", "a release forgets the deferred replies";
+    PhantomDeadlock = "phantom-deadlock", "probes follow a holder that has released its lock";
+}
+
+/// The priority of a request: the Lamport clock of its node, and the node. Lower is earlier.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Stamp(u64, NodeId);
+
+impl Stamp {
+    /// A number with the same order: the clock, and then four digits for the node.
+    fn token(self) -> u64 {
+        self.0.saturating_mul(10_000).saturating_add(self.1.number().into())
+    }
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum Message {
+    /// Asks for permission to take a lock.
+    Request {
+        /// The lock.
+        key: Key,
+        /// The clock of the request.
+        clock: u64,
+    },
+    /// Gives the permission.
+    Reply {
+        /// The clock of the request.
+        clock: u64,
+    },
+    /// Looks for a deadlock.
+    Probe(Probe),
+}
+
+/// The timers of a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// It has waited, or held its lock, for too long.
+    Expire(Stamp),
+    /// It looks for a deadlock.
+    Probe(Stamp),
+}
+
+/// A request of a client of this node.
+#[derive(Debug)]
+struct Own {
+    key: Key,
+    owner: String,
+    /// The client that waits. `None` when it holds the lock.
+    waiting: Option<Ticket>,
+    /// The nodes that have not replied.
+    missing: BTreeSet<NodeId>,
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct RicartAgrawala {
+    id: NodeId,
+    peers: Vec<NodeId>,
+    /// The highest clock of all requests that it has seen.
+    clock: u64,
+    /// The two parts of the queues: its own requests, and those of others with their locks.
+    own: BTreeMap<Stamp, Own>,
+    deferred: BTreeMap<Stamp, Key>,
+    /// The number of replies that each peer owes, also for withdrawn requests.
+    owed: BTreeMap<NodeId, u64>,
+    /// The client that holds each lock, for the probes.
+    holders: BTreeMap<Key, String>,
+    /// The last request that was aborted to end a deadlock.
+    victim: Option<Stamp>,
+    bugs: Bugs,
+}
+
+impl Node for RicartAgrawala {
+    type Message = Message;
+    type Record = ();
+    type Timer = Timer;
+    type Request = LockRequest;
+    type Reply = LockAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "ricart-agrawala",
+        about: "mutual exclusion by the permission of all nodes, with deadlock detection, if no node crashes",
+        supports: LockRequest::TYPES,
+        options: &[],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["mutex", "deadlock"];
+    const POINTS: &[&str] = &["a request was withdrawn", "a deadlock was ended"];
+    const CLAIMS: &[Claim] = &[
+        MUTUAL_EXCLUSION.claim().fails_under("kill,delay", "restarts"),
+        TOKENS_RISE.claim().fails_under("kill", "restarts"),
+        ALL_REPLY.claim().fails_under("loss", "lost messages"),
+        deadlock::NO_PHANTOM.claim(),
+        deadlock::ONE_VICTIM.claim(),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        _: Recovered<()>,
+        _: &mut Env,
+        _: &mut Effects<Self>,
+    ) -> Result<Self, StartError> {
+        Ok(Self {
+            id: config.id,
+            peers: config.peers().collect(),
+            clock: 0,
+            own: BTreeMap::new(),
+            deferred: BTreeMap::new(),
+            owed: config.peers().map(|peer| (peer, 0)).collect(),
+            holders: BTreeMap::new(),
+            victim: None,
+            bugs: Bugs::among(&config.bugs),
+        })
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>) {
+        match input {
+            Input::Request { ticket, request: LockRequest::Acquire { key, owner } } => {
+                self.request(ticket, key, owner, out)
+            }
+            Input::Request { ticket, request: LockRequest::Release { key, owner, token } } => {
+                self.release(ticket, (&key, &owner, token), out)
+            }
+            Input::Message { from, message: Message::Request { key, clock } } => {
+                self.on_request(Stamp(clock, from), &key, out)
+            }
+            Input::Message { from, message: Message::Reply { clock } } => {
+                self.on_reply(from, Stamp(clock, self.id), out)
+            }
+            Input::Message { message: Message::Probe(probe), .. } => self.chase(probe, env, out),
+            Input::Timer(Timer::Probe(stamp)) => self.start_probe(stamp, env, out),
+            Input::Timer(Timer::Expire(stamp)) => self.expire(stamp, env, out),
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        Status::of("node")
+            .with("clock", self.clock)
+            .with("requests", self.own.len())
+            .with("deferred", self.deferred.len())
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        Group::of_equals(nodes)
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(2, nodes, "a node asks the others for permission")
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        Assumptions { crashes: Crashes::None, links: Links::Reliable, ..Assumptions::ASYNCHRONOUS }.into()
+    }
+
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+        vec![Theory { figure: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![
+            mutual_exclusion(Self::held),
+            tokens_rise(Self::held),
+            Invariant::eventually(ALL_REPLY, all_reply),
+            deadlock::invariants(),
+        ]
+    }
+}
+
+impl RicartAgrawala {
+    fn request(&mut self, ticket: Ticket, key: Key, owner: String, out: &mut Effects<Self>) {
+        self.clock = self.clock.saturating_add(1);
+        let stamp = Stamp(self.clock, self.id);
+        out.send_all(&self.peers, &Message::Request { key: key.clone(), clock: self.clock });
+        self.owed.values_mut().for_each(|owed| *owed += 1);
+        out.set_timer(Timer::Expire(stamp), REQUEST_TIMEOUT);
+        // Only a client that holds a lock can be part of a deadlock.
+        if self.own.values().any(|own| own.owner == owner) {
+            out.set_timer(Timer::Probe(stamp), deadlock::PROBE_INTERVAL);
+        }
+        self.own.insert(
+            stamp,
+            Own { key, owner, waiting: Some(ticket), missing: self.peers.iter().copied().collect() },
+        );
+    }
+
+    fn on_request(&mut self, stamp: Stamp, key: &Key, out: &mut Effects<Self>) {
+        if !self.bugs.has(Bug::ClockNotMerged) {
+            self.clock = self.clock.max(stamp.0);
+        }
+        self.deferred.insert(stamp, key.clone());
+        self.advance(key, out);
+    }
+
+    fn on_reply(&mut self, from: NodeId, stamp: Stamp, out: &mut Effects<Self>) {
+        self.owed.entry(from).and_modify(|owed| *owed = owed.saturating_sub(1));
+        if let Some(own) = self.own.get_mut(&stamp) {
+            own.missing.remove(&from);
+            let key = own.key.clone();
+            self.advance(&key, out);
+        }
+    }
+
+    /// Serves the head of a queue: replies to all before the first own request, which enters if it has all replies.
+    fn advance(&mut self, key: &Key, out: &mut Effects<Self>) {
+        let first = self.own.iter().find(|(_, own)| own.key == *key);
+        let defers = |other: Stamp| match first {
+            None => false,
+            Some((_, Own { waiting: None, .. })) => !self.bugs.has(Bug::ReplyWhileInside),
+            Some((stamp, _)) if self.bugs.has(Bug::NoTieBreak) => stamp.0 < other.0,
+            Some((stamp, _)) => *stamp < other,
+        };
+        self.deferred.retain(|stamp, wanted| {
+            let stays = wanted != key || defers(*stamp);
+            if !stays {
+                out.send(stamp.1, Message::Reply { clock: stamp.0 });
+            }
+            stays
+        });
+        if let Some((stamp, _)) = first.filter(|(_, own)| own.missing.is_empty()) {
+            self.enter(*stamp, out);
+        }
+    }
+
+    fn enter(&mut self, stamp: Stamp, out: &mut Effects<Self>) {
+        let Some(own) = self.own.get_mut(&stamp) else { return };
+        let Some(ticket) = own.waiting.take() else { return };
+        self.holders.insert(own.key.clone(), own.owner.clone());
+        out.reply(ticket, Ok(LockAnswer::Acquired { token: stamp.token() }));
+        out.set_timer(Timer::Expire(stamp), HOLD_TIMEOUT);
+    }
+
+    fn release(&mut self, ticket: Ticket, hold: (&Key, &String, u64), out: &mut Effects<Self>) {
+        let is_held = |(stamp, own): &(&Stamp, &Own)| {
+            own.waiting.is_none() && (&own.key, &own.owner, stamp.token()) == hold
+        };
+        let Some((&stamp, _)) = self.own.iter().find(is_held) else {
+            return out.refuse(
+                ticket,
+                ErrorCode::PreconditionFailed,
+                "the client does not hold the lock at this node",
+            );
+        };
+        if self.bugs.has(Bug::DeferredDropped) {
+            self.deferred.retain(|_, key| key != hold.0);
+        }
+        out.reply(ticket, Ok(LockAnswer::Released));
+        self.leave(stamp, out);
+    }
+
+    fn expire(&mut self, stamp: Stamp, env: &mut Env, out: &mut Effects<Self>) {
+        if let Some(ticket) = self.own.get(&stamp).and_then(|own| own.waiting) {
+            if self.bugs.has(Bug::TimeoutIsPermission) {
+                return self.enter(stamp, out);
+            }
+            env.reachable("a request was withdrawn");
+            out.refuse(ticket, ErrorCode::Abort, "the request waited too long, and was withdrawn");
+        }
+        self.leave(stamp, out);
+    }
+
+    /// Removes an own request from its queue.
+    fn leave(&mut self, stamp: Stamp, out: &mut Effects<Self>) {
+        let Some(own) = self.own.remove(&stamp) else { return };
+        if own.waiting.is_none() && !self.bugs.has(Bug::PhantomDeadlock) {
+            self.holders.remove(&own.key);
+        }
+        out.cancel_timer(Timer::Expire(stamp));
+        self.advance(&own.key, out);
+    }
+
+    fn held(&self) -> Vec<(&Key, u64)> {
+        self.own
+            .iter()
+            .filter(|(_, own)| own.waiting.is_none())
+            .map(|(stamp, own)| (&own.key, stamp.token()))
+            .collect()
+    }
+}
+
+const ALL_REPLY: InvariantInfo = InvariantInfo {
+    name: "all-reply",
+    source: "Ricart and Agrawala 1981, §3",
+    about: "every request gets the replies of all nodes in the end",
+    otherwise: "a client starves",
+};
+
+fn all_reply(cluster: &dyn Cluster<RicartAgrawala>) -> Result<(), String> {
+    let unanswered = |(id, node): (NodeId, &RicartAgrawala)| {
+        let (peer, owed) = node.owed.iter().find(|(_, owed)| **owed > 0)?;
+        Some(format!("{id} never got the reply of {peer} to {owed} of its requests"))
+    };
+    cluster.nodes().find_map(unanswered).map_or(Ok(()), Err)
+}

@@ -1,0 +1,321 @@
+//! `paxos`: Multi-Paxos with a stable leader, for a key-value store.
+//!
+//! Source: Leslie Lamport, *Paxos Made Simple*, ACM SIGACT News 32(4), 2001.
+//!
+//! Each *slot* of the log is one instance of single-decree Paxos, and every node has all three roles:
+//!
+//! | file | paper | |
+//! |---|---|---|
+//! | `acceptor.rs` | §2.2 | promises to ignore lower *ballots*, and accepts values |
+//! | `proposer.rs` | §2.2, §3 | phase 1 once for all slots, then phase 2 for each command; no-ops for gaps |
+//! | `learner.rs` | §2.3 | executes chosen values in order; catch-up and snapshots |
+//! | `invariants.rs` | §2.1, §2.2 | what must hold for each single slot |
+//!
+//! # Assumptions
+//!
+//! Nodes crash and restart with their disks. Messages are lost, repeated and late, but never wrong (§2.1). Safety needs
+//! nothing else. Progress needs a majority, and one proposer at a time, which random time-outs provide (§2.4).
+//!
+//! # Left out
+//!
+//! Membership changes, batches and leases: each command, also each read, has its own slot.
+
+mod acceptor;
+mod invariants;
+mod learner;
+mod proposer;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::state_machine::{AGREEMENT, Clients, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
+use ordalia_node::{
+    Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
+    Purpose, Recovered, StartError, Status, Theory, Trigger,
+};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use rand::RngExt;
+use serde::{Deserialize, Serialize};
+
+use acceptor::Acceptor;
+use proposer::Proposer;
+
+/// The interval of heartbeats and of repeated messages.
+const TICK: Duration = Duration::from_millis(50);
+/// The shortest time without a leader before a node proposes itself. The longest is twice that.
+const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
+
+const PREPARE: OptionInfo = OptionInfo::one_of(
+    "prepare",
+    &["once", "always"],
+    "whether phase 1 runs once for a leader, or for each command as in single-decree Paxos",
+);
+const SNAPSHOT_EVERY: OptionInfo =
+    OptionInfo::new("snapshot-every", "1000", "slots between two snapshots").drawn(&["20", "100"]);
+
+ordalia_node::bugs! {
+    AcceptBelowPromise = "accept-below-promise", "an acceptor accepts a ballot below its promise";
+    ForgetPromise = "forget-promise", "a promise is sent before it is durable";
+    OwnValue = "own-value", "a new leader ignores the values that the acceptors report";
+    MixedBallots = "mixed-ballots", "promises for earlier ballots count for the current one";
+    GapExecuted = "gap-executed", "the leader executes a chosen value although an earlier slot is still open";
+}
+
+/// The number of a proposal: a round, and the proposer, so that no two have the same.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Ballot(u64, NodeId);
+
+impl std::fmt::Debug for Ballot {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}.{}", self.0, self.1)
+    }
+}
+
+/// A place in the log, from 1.
+pub type Slot = u64;
+/// What is proposed for a slot; `None` is a no-op.
+pub type Value = Option<Command>;
+
+/// A value for a slot in a ballot.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Proposal(Slot, Ballot, Value);
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// Phase 1a, for all slots after this one.
+    Prepare(Ballot, Slot),
+    /// Phase 1b: what the acceptor has accepted, and its state if it has forgotten some of these slots.
+    Promise(Ballot, Vec<Proposal>, Option<Machine>),
+    /// Phase 2a. All slots up to the given one are chosen.
+    Accept(Proposal, Slot),
+    /// Phase 2b.
+    Accepted(Ballot, Slot),
+    /// The sender has promised this higher ballot.
+    Reject(Ballot),
+    /// The leader is alive, and all slots up to this one are chosen.
+    Heartbeat(Ballot, Slot),
+    /// The sender does not know the value after this slot.
+    Missing(Slot),
+    /// The answer to it: the chosen values after a slot.
+    Chosen(Slot, Vec<Value>),
+    /// The answer if they are no longer in the log.
+    Snapshot(Machine),
+    /// To the leader: the command of a client.
+    Forward(Command),
+    /// The answer to it.
+    Result(CommandId, Outcome),
+}
+
+/// A record on disk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// The node has started in this incarnation.
+    Started(u64),
+    /// A promise.
+    Promised(Ballot),
+    /// An accepted proposal, which is a promise too.
+    Accepted(Proposal),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Heartbeats and repeated messages are due.
+    Tick,
+    /// No leader was heard.
+    Election,
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct Paxos {
+    id: NodeId,
+    peers: Vec<NodeId>,
+    acceptor: Acceptor,
+    /// Present while it leads, or tries to.
+    proposer: Option<Proposer>,
+    /// The highest ballot that it has seen, and whether its proposer is known to lead.
+    highest: Ballot,
+    has_leader: bool,
+    machine: Machine,
+    /// The chosen values since the last snapshot.
+    log: Vec<Value>,
+    clients: Clients,
+    snapshot_every: u64,
+    prepares_always: bool,
+    bugs: Bugs,
+}
+
+type Out = Effects<Paxos>;
+
+impl Node for Paxos {
+    type Message = Message;
+    type Record = Record;
+    type Timer = Timer;
+    type Request = KvRequest;
+    type Reply = KvAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "paxos",
+        about: "a key-value store replicated by Multi-Paxos",
+        supports: REQUESTS,
+        options: &[PREPARE, SNAPSHOT_EVERY],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["register"];
+    const POINTS: &[&str] = &["a gap was filled with a no-op", "a snapshot was installed"];
+    const CLAIMS: &[Claim] = &[
+        invariants::ONE_VALUE.claim().fails_under("byzantine", "1 liar"),
+        AGREEMENT.claim().fails_under("byzantine", "1 liar"),
+        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "1 liar"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Record>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        let machine = Machine::restore(disk.snapshot.as_deref())?;
+        let (mut acceptor, mut incarnation) = (Acceptor::new(machine.applied), 0);
+        for record in disk.records {
+            match record {
+                Record::Started(last) => incarnation = last + 1,
+                Record::Promised(ballot) => acceptor.promised = ballot,
+                Record::Accepted(proposal) => acceptor.store(proposal),
+            }
+        }
+        out.persist(Record::Started(incarnation));
+        out.set_timer(Timer::Tick, TICK);
+        await_leader(env, out);
+        let mut node = Self {
+            id: config.id,
+            peers: config.peers().collect(),
+            highest: acceptor.promised,
+            acceptor,
+            proposer: None,
+            has_leader: false,
+            machine,
+            log: Vec::new(),
+            clients: Clients::new(config.id, incarnation),
+            snapshot_every: SNAPSHOT_EVERY.read_number(&config.options, 1..)?,
+            prepares_always: PREPARE.text(&config.options) == "always",
+            bugs: Bugs::among(&config.bugs),
+        };
+        if node.peers.is_empty() {
+            // There is no other leader to wait for.
+            node.prepare(env, out);
+        }
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request } => {
+                let command = self.clients.open(ticket, request, env.now());
+                self.send(self.highest.1, Message::Forward(command), env, out);
+            }
+            Input::Message { from, message } => self.on_message(from, message, env, out),
+            Input::Timer(Timer::Election) => self.campaign(env, out),
+            Input::Timer(Timer::Tick) => {
+                out.set_timer(Timer::Tick, TICK);
+                self.lead(env, out);
+                for command in self.clients.overdue(env.now(), out) {
+                    self.send(self.highest.1, Message::Forward(command), env, out);
+                }
+            }
+            Input::HttpReply { .. } => {}
+        }
+        self.propose_waiting(env, out);
+    }
+
+    fn status(&self) -> Status {
+        let role = self
+            .proposer
+            .as_ref()
+            .map_or("follower", |_| if self.has_leader { "leader" } else { "candidate" });
+        let status = Status {
+            term: Some(self.highest.0),
+            leader: self.has_leader.then_some(self.highest.1),
+            ..Status::of(role)
+        };
+        status.with("applied_index", self.machine.applied)
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        FaultModel {
+            triggers: &[Trigger::ELECTION],
+            election_timeout: Some(ELECTION_TIMEOUT),
+            ..FaultModel::default()
+        }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Heartbeat(..) => Purpose::Maintenance,
+            Message::Prepare(..) | Message::Promise(..) | Message::Reject(_) => Purpose::Election,
+            _ => Purpose::Operation,
+        }
+    }
+
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let (formula, value) =
+            if PREPARE.text(options) == "always" { ("4n", 4.0 * n) } else { ("2(n−1)", 2.0 * (n - 1.0)) };
+        vec![Theory { figure: "messages_per_op", formula, value }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![invariants::promises(), invariants::values(), agreement(|node: &Self| Some((&node.machine, 0)))]
+    }
+}
+
+fn await_leader(env: &mut Env, out: &mut Out) {
+    out.set_timer(Timer::Election, env.rng().random_range(ELECTION_TIMEOUT..ELECTION_TIMEOUT * 2));
+}
+
+impl Paxos {
+    fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Out) {
+        match message {
+            Message::Prepare(ballot, after) => self.on_prepare(ballot, after, env, out),
+            Message::Promise(ballot, accepted, state) => {
+                self.on_promise((from, ballot), accepted, state, env, out)
+            }
+            Message::Accept(proposal, chosen) => self.on_accept(proposal, chosen, env, out),
+            Message::Accepted(ballot, slot) => self.on_accepted(from, ballot, slot, out),
+            Message::Reject(ballot) => self.observe(ballot, false, env, out),
+            Message::Heartbeat(ballot, _) if ballot < self.highest => {
+                out.send(from, Message::Reject(self.highest))
+            }
+            Message::Heartbeat(ballot, chosen) => self.on_heartbeat(ballot, chosen, env, out),
+            Message::Missing(after) => out.send(from, self.catch_up(after)),
+            // A proposer learns only from its own ballot, because its followers rely on that.
+            Message::Chosen(..) | Message::Snapshot(_) if self.proposer.is_some() => {}
+            Message::Chosen(after, values) => self.on_chosen(after, values, out),
+            Message::Snapshot(state) => self.install(state, env, out),
+            Message::Forward(command) => self.on_command(command),
+            Message::Result(id, outcome) => self.answer(id, outcome, out),
+        }
+    }
+
+    /// Notes a ballot. A higher one ends the own attempt, and gives its proposer time.
+    fn observe(&mut self, ballot: Ballot, leads: bool, env: &mut Env, out: &mut Out) {
+        if ballot > self.highest {
+            self.has_leader &= ballot.1 == self.highest.1;
+            (self.highest, self.proposer) = (ballot, None);
+        }
+        if ballot == self.highest {
+            self.has_leader |= leads;
+            await_leader(env, out);
+        }
+    }
+
+    fn send(&mut self, to: NodeId, message: Message, env: &mut Env, out: &mut Out) {
+        if to == self.id { self.on_message(to, message, env, out) } else { out.send(to, message) }
+    }
+
+    fn majority(&self) -> usize {
+        self.peers.len().div_ceil(2) + 1
+    }
+}

@@ -1,0 +1,41 @@
+//! The client (§4.1). It runs in the node that a client of the test talks to, and trusts that replica no more than others.
+
+use crate::state_machine::{CommandId, Outcome};
+use ordalia_node::{NodeId, Ticket, Time};
+use ordalia_vocabulary::kv::KvRequest;
+
+use crate::pbft::{Message, Out, Pbft};
+
+impl Pbft {
+    pub(crate) fn invoke(&mut self, ticket: Ticket, request: KvRequest, now: Time, out: &mut Out) {
+        let request = self.keys.request(self.clients.open(ticket, request, now));
+        match self.primary(self.views.begun()) {
+            primary if primary == self.id => self.on_request(self.id, request, out),
+            primary => out.send(primary, Message::Request(request)),
+        }
+    }
+
+    /// Sends old requests to all replicas, which then watch the primary.
+    pub(crate) fn invoke_again(&mut self, now: Time, out: &mut Out) {
+        for command in self.clients.overdue(now, out) {
+            let request = self.keys.request(command);
+            out.send_all(&self.peers, &Message::Request(request.clone()));
+            self.on_request(self.id, request, out);
+        }
+        self.replies.retain(|id, _| self.clients.command(*id).is_some());
+    }
+
+    /// Of f+1 equal replies, one is from a correct replica. The link tells who sent each.
+    pub(crate) fn on_reply(&mut self, from: NodeId, id: CommandId, outcome: Outcome, out: &mut Out) {
+        if self.clients.command(id).is_none() {
+            return;
+        }
+        let replies = self.replies.entry(id).or_default();
+        replies.insert(from, outcome.clone());
+        if replies.values().filter(|other| **other == outcome).count() > self.f()
+            && let Some(ticket) = self.clients.close(id)
+        {
+            out.reply(ticket, outcome);
+        }
+    }
+}

@@ -1,0 +1,305 @@
+//! `pbft`: a key-value store whose replicas agree although f of n ≥ 3f+1 lie.
+//!
+//! Source: Miguel Castro and Barbara Liskov, *Practical Byzantine Fault Tolerance*, OSDI 1999.
+//!
+//! | file | paper | |
+//! |---|---|---|
+//! | `client.rs` | §4.1 | a result counts when f+1 replicas send the same |
+//! | `normal_case.rs` | §4.2 | pre-prepare, prepare, commit |
+//! | `checkpoints.rs` | §4.3 | stable checkpoints, water marks, state transfer |
+//! | `view_change.rs` | §4.4, §4.5.2 | a new primary, with proofs of all that may have been executed |
+//! | `votes.rs` | §5.2 | authenticators: one MAC for each replica |
+//! | `retransmission.rs` | TOCS 2002, §6.3 | a replica says what it has, and gets what it lacks |
+//! | `lies.rs` | | what a Byzantine replica does |
+//!
+//! Any two *quorums* of 2f+1 replicas share a correct one, which votes for one request at each sequence number of a view.
+//!
+//! # Assumptions
+//!
+//! Fewer than a third of the nodes ever lie. All may crash: a replica stores its votes before it sends them, so a restart
+//! does not count as a fault. Messages may be lost and late. Progress needs delays below the longest time-out.
+//!
+//! # Left out
+//!
+//! Batches, tentative execution and fast reads (§5.1), key exchange, and proactive recovery. Proofs use authenticators,
+//! not signatures. So a liar whose MACs are right for only some replicas could stop a view change; ours do not try that.
+
+mod checkpoints;
+mod client;
+mod lies;
+mod normal_case;
+mod retransmission;
+mod view_change;
+mod votes;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQUESTS, agreement};
+use ordalia_node::byzantine::Lie;
+use ordalia_node::{
+    Assumptions, Claim, Effects, Env, FaultModel, Input, Invariant, Liars, Node, NodeConfig, NodeId,
+    NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
+};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use serde::{Deserialize, Serialize};
+
+use checkpoints::Checkpoints;
+use normal_case::Slot;
+pub use retransmission::Progress;
+use view_change::Views;
+pub use view_change::{NewView, ViewChange};
+pub use votes::{Certificate, Request, Signed};
+use votes::{Keys, Phase};
+
+/// The interval at which a replica says what it has.
+const TICK: Duration = Duration::from_millis(100);
+
+const VIEW_TIMEOUT: OptionInfo = OptionInfo::new(
+    "view-timeout-ms",
+    "300",
+    "how long a replica waits for the first primary; it doubles with each further one",
+);
+
+ordalia_node::bugs! {
+    FQuorum = "f-quorum", "f+1 votes are taken for a quorum";
+    NoViewProof = "no-view-proof", "the proofs in a view change are not checked";
+    DigestIgnored = "digest-ignored", "votes count whatever request they are for";
+    TimeoutConstant = "timeout-constant", "the time-out does not grow, so on a slow network no view lasts", with "view-timeout-ms" = "5";
+}
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// The request of a client.
+    Request(Request),
+    /// The primary gives a request its sequence number. `None` is the null request.
+    PrePrepare(Signed, Option<Request>),
+    /// A prepare, a commit or a checkpoint.
+    Vote(Signed),
+    /// To the client: the result at one replica.
+    Reply(CommandId, Outcome),
+    /// A replica has left its view.
+    ViewChange(Box<ViewChange>),
+    /// The next primary begins its view.
+    NewView(Box<NewView>),
+    /// What the sender has.
+    Status(Progress),
+    /// Requests with the proofs that they are committed.
+    Committed(Vec<Certificate>),
+    /// A stable checkpoint with its proof.
+    State(Vec<Signed>, Machine),
+}
+
+/// A record on disk. The snapshot is the state of the stable checkpoint.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// The node has started in this incarnation.
+    Started(u64),
+    /// The proof of the stable checkpoint.
+    Stable(Vec<Signed>),
+    /// It has left all views before this one.
+    Left(u64),
+    /// The newest view that has begun.
+    Began(Box<NewView>),
+    /// It has accepted a pre-prepare.
+    PrePrepared(Signed, Option<Request>),
+    /// A request is prepared.
+    Prepared(Certificate),
+}
+
+/// The timers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Timer {
+    /// Repeats messages.
+    Tick,
+    /// The primary has had its time.
+    View,
+}
+
+/// The node: a replica, and the library of its clients.
+#[derive(Debug)]
+pub struct Pbft {
+    id: NodeId,
+    peers: Vec<NodeId>,
+    keys: Keys,
+    views: Views,
+    /// By sequence number, above the stable checkpoint.
+    log: BTreeMap<u64, Slot>,
+    /// Requests that it knows of, and has not executed, each with the view in which it has proposed it.
+    pending: BTreeMap<CommandId, (Request, Option<u64>)>,
+    machine: Machine,
+    checkpoints: Checkpoints,
+    /// The last status of each peer.
+    progress: BTreeMap<NodeId, Progress>,
+    clients: Clients,
+    replies: BTreeMap<CommandId, BTreeMap<NodeId, Outcome>>,
+    bugs: Bugs,
+}
+
+type Out = Effects<Pbft>;
+
+impl Node for Pbft {
+    type Message = Message;
+    type Record = Record;
+    type Timer = Timer;
+    type Request = KvRequest;
+    type Reply = KvAnswer;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "pbft",
+        about: "a key-value store replicated by PBFT, if fewer than a third of the nodes lie",
+        supports: REQUESTS,
+        options: &[VIEW_TIMEOUT],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["register"];
+    const NODES: u16 = 4;
+    const CLAIMS: &[Claim] = &[
+        AGREEMENT.claim().fails_under("byzantine", "f+1 liars"),
+        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "f+1 liars"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Record>,
+        _: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        let machine = Machine::restore(disk.snapshot.as_deref())?;
+        let mut node = Self {
+            id: config.id,
+            peers: config.peers().collect(),
+            keys: Keys::of(config),
+            views: Views::new(Duration::from_millis(VIEW_TIMEOUT.read_number(&config.options, 1..=2_000)?)),
+            log: BTreeMap::new(),
+            pending: BTreeMap::new(),
+            checkpoints: Checkpoints { stable: machine.clone(), ..Checkpoints::default() },
+            machine,
+            progress: BTreeMap::new(),
+            clients: Clients::new(config.id, 0),
+            replies: BTreeMap::new(),
+            bugs: Bugs::among(&config.bugs),
+        };
+        disk.records.into_iter().for_each(|record| node.recover(record));
+        out.persist(Record::Started(node.clients.incarnation()));
+        node.resume(out);
+        out.set_timer(Timer::Tick, TICK);
+        Ok(node)
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request } => self.invoke(ticket, request, env.now(), out),
+            Input::Message { from, message } => self.on_message(from, message, out),
+            Input::Timer(Timer::View) => self.leave_for(self.views.current + 1, out),
+            Input::Timer(Timer::Tick) => {
+                out.set_timer(Timer::Tick, TICK);
+                self.report(out);
+                self.invoke_again(env.now(), out);
+            }
+            Input::HttpReply { .. } => {}
+        }
+        self.propose(out);
+        self.watch_primary(out);
+    }
+
+    fn status(&self) -> Status {
+        let (view, primary) = (self.views.begun(), self.primary(self.views.begun()));
+        let role = match self.views.is_active() {
+            false => "candidate",
+            true if primary == self.id => "leader",
+            true => "follower",
+        };
+        let status = Status { term: Some(view), leader: Some(primary), ..Status::of(role) };
+        status.with("applied_index", self.machine.applied).with("stable", self.low_mark())
+    }
+
+    fn lie(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
+        self.false_messages(lie, message)
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(4, nodes, "f liars need 3f+1 replicas")
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[4, 4, 4, 4, 4, 4, 5, 7]
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        let assumes = Assumptions { liars: Liars::FewerThanOneIn(3), ..Assumptions::ASYNCHRONOUS };
+        FaultModel { triggers: &[Trigger::ELECTION], needs_all_disks: true, ..assumes.into() }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        match message {
+            Message::Status(_) | Message::Committed(_) | Message::State(..) => Purpose::Maintenance,
+            Message::ViewChange(_) | Message::NewView(_) => Purpose::Election,
+            _ => Purpose::Operation,
+        }
+    }
+
+    fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
+        vec![Theory { figure: "messages_per_op", formula: "2n² − n + 1", value: 2.0 * n * n - n + 1.0 }]
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![agreement(|node: &Self| Some((&node.machine, 0))), view_change::commits_survive()]
+    }
+}
+
+impl Pbft {
+    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Out) {
+        match message {
+            Message::Request(request) if self.keys.is_authentic(&request) => {
+                self.on_request(from, request, out)
+            }
+            Message::PrePrepare(signed, request) => self.on_pre_prepare(signed, request, out),
+            Message::Vote(signed) if self.keys.verify(&signed) => match signed.vote.phase {
+                Phase::Checkpoint => self.on_checkpoint(signed, out),
+                _ => self.on_vote(signed, out),
+            },
+            Message::Reply(id, outcome) => self.on_reply(from, id, outcome, out),
+            Message::ViewChange(change) => self.on_view_change(*change, out),
+            Message::NewView(new) => self.on_new_view(*new, out),
+            Message::Status(progress) => self.on_status(from, progress, out),
+            Message::Committed(proofs) => self.on_committed(proofs, out),
+            Message::State(proof, state) => self.on_state(proof, state, out),
+            // Forged or damaged.
+            Message::Request(_) | Message::Vote(_) => {}
+        }
+    }
+
+    fn recover(&mut self, record: Record) {
+        match record {
+            Record::Started(last) => self.clients = Clients::new(self.id, last + 1),
+            Record::Stable(proof) => self.checkpoints.proof = proof,
+            Record::Left(view) => self.views.current = view,
+            Record::Began(new) => self.views.note(*new),
+            Record::PrePrepared(signed, request) => {
+                let slot = self.log.entry(signed.vote.sequence).or_default();
+                slot.pre_prepare = Some((signed, request));
+            }
+            Record::Prepared(proof) => {
+                let slot = self.log.entry(proof.vote.sequence).or_default();
+                slot.prepared = Some(proof);
+            }
+        }
+    }
+
+    fn primary(&self, view: u64) -> NodeId {
+        NodeId::new((view % (self.peers.len() as u64 + 1)) as u16 + 1)
+    }
+
+    fn f(&self) -> usize {
+        self.peers.len() / 3
+    }
+
+    /// More than (n+f)/2, which is 2f+1 if n = 3f+1.
+    fn quorum(&self) -> usize {
+        if self.bugs.has(Bug::FQuorum) { self.f() + 1 } else { (self.peers.len() + 1 + self.f()) / 2 + 1 }
+    }
+}

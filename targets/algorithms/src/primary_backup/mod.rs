@@ -1,0 +1,230 @@
+//! `primary-backup`: one replica executes all commands, and sends them to the others.
+//!
+//! Sources: Peter Alsberg and John Day, *A Principle for Resilient Sharing of Distributed Resources*, ICSE 1976; Navin
+//! Budhiraja, Keith Marzullo, Fred Schneider, Sam Toueg, *The Primary-Backup Approach*, in *Distributed Systems*, 1993.
+//!
+//! | `--replication` | the primary answers | claim |
+//! |---|---|---|
+//! | `sync` | when all backups have the command on disk | linearizable; no acknowledged write is lost |
+//! | `async` | at once; backups get the commands at the next tick | none: a promotion loses the last writes |
+//! | `hybrid` | as `sync` for keys that begin with `critical`, else as `async` | as `sync`, for those keys |
+//!
+//! The last node is the *view service* (`view_service.rs`). It names the primary and the backups in numbered *views*. In
+//! each view the primary (`primary.rs`) first sends a *checkpoint*, its state with its position in the log, and then
+//! each command. A backup (`replica.rs`) accepts only the primary of its newest view. That *fences* a deposed primary:
+//! it waits in vain for the backup that has replaced it.
+//!
+//! # Assumptions
+//!
+//! Every node comes back with its disk. Time-outs may be wrong. While the view service is down, a crashed replica blocks.
+//!
+//! # Left out
+//!
+//! The view service is not replicated. The primary keeps no log for slow backups, but sends a new checkpoint.
+
+mod primary;
+mod replica;
+mod view_service;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::state_machine::{AGREEMENT, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
+use ordalia_node::{
+    Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
+    OptionInfo, Purpose, Recovered, StartError, Status, Theory,
+};
+use ordalia_vocabulary::kv::{KvRequest, Qualified};
+use serde::{Deserialize, Serialize};
+
+use replica::Replica;
+use view_service::ViewService;
+
+/// The interval of reports to the view service, and of asynchronous replication.
+const TICK: Duration = Duration::from_millis(50);
+
+const REPLICATION: OptionInfo = OptionInfo::one_of(
+    "replication",
+    &["sync", "async", "hybrid"],
+    "which writes wait for the backups: all, none, or those of critical keys",
+);
+
+ordalia_node::bugs! {
+    PromoteStale = "promote-stale", "any replica may become the primary, also one that has missed commands";
+    SilentAsync = "silent-async", "the primary stops waiting for a slow backup, and does not say so";
+    OldPrimaryRejoins = "old-primary-rejoins", "a former primary keeps its own state when it becomes a backup";
+    CheckpointWithoutPosition = "checkpoint-without-position", "a checkpoint on disk does not have its position in the log";
+}
+
+/// Who has which role.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct View {
+    number: u64,
+    primary: NodeId,
+    backups: BTreeSet<NodeId>,
+}
+
+impl View {
+    /// The view with which all nodes begin.
+    fn first(config: &NodeConfig) -> Self {
+        let replicas = &config.nodes[..config.nodes.len() - 1];
+        Self { number: 1, primary: replicas[0], backups: replicas[1..].iter().copied().collect() }
+    }
+}
+
+/// The view whose primary a state comes from, and the number of its commands.
+pub type Position = (u64, u64);
+
+/// A message between nodes.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type", content = "content", rename_all = "snake_case")]
+pub enum Message {
+    /// To the view service: the position of a replica. A primary adds the backups that have its checkpoint.
+    Report(Position, BTreeSet<NodeId>),
+    /// The answer to it.
+    View(View),
+    /// From the primary: its state.
+    Checkpoint(View, Machine),
+    /// From the primary: the commands after this position.
+    Append(Position, Vec<Command>),
+    /// The answer to both.
+    Stored(Position),
+    /// To the primary: the command of a client.
+    Forward(Command),
+    /// The answer to it, and whether the primary waited for the backups.
+    Result(CommandId, Outcome, bool),
+}
+
+/// A record on disk.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Record {
+    /// A replica has started in this incarnation.
+    Started(u64),
+    /// A replica is in this view, and its state comes from the view with this number.
+    Entered(View, u64),
+    /// A replica has executed a command.
+    Executed(Command),
+    /// The view of the service, and the backups that it may promote.
+    Decided(View, BTreeSet<NodeId>),
+}
+
+/// The timer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Tick;
+
+#[derive(Debug)]
+enum Role {
+    Replica(Box<Replica>),
+    Service(ViewService),
+}
+
+/// The node.
+#[derive(Debug)]
+pub struct PrimaryBackup(Role);
+
+type Out = Effects<PrimaryBackup>;
+
+impl Node for PrimaryBackup {
+    type Message = Message;
+    type Record = Record;
+    type Timer = Tick;
+    type Request = KvRequest;
+    type Reply = Qualified;
+
+    const INFO: NodeInfo = NodeInfo {
+        name: "primary-backup",
+        about: "a key-value store with a primary, backups and a view service: synchronous, asynchronous or hybrid",
+        supports: REQUESTS,
+        options: &[REPLICATION],
+        bugs: INFO,
+    };
+    const WORKLOADS: &[&str] = &["durability"];
+    const NODES: u16 = 4;
+    const CLAIMS: &[Claim] = &[
+        Claim::new("durable", "no acknowledged write is lost").fails_under("byzantine,kill", "1 liar"),
+        Claim::new("linearizable", "reads and writes are linearizable").tested_by("register").fails_with(
+            "--replication async",
+            "kill:leader",
+            "asynchronous replication",
+        ),
+        Claim::new("durable", "no acknowledged write of a critical key is lost")
+            .with("--replication hybrid")
+            .fails_under("byzantine,kill", "1 liar"),
+        Claim { about: "a backup has a prefix of its primary's commands", ..AGREEMENT.claim() }
+            .with("--replication async")
+            .fails_under("byzantine", "1 liar"),
+    ];
+
+    fn start(
+        config: &NodeConfig,
+        disk: Recovered<Record>,
+        env: &mut Env,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        Self::check_size(config.nodes.len() as u16, &config.options).map_err(StartError::Config)?;
+        out.set_timer(Tick, Duration::ZERO);
+        Ok(Self(match config.nodes[config.nodes.len() - 1] {
+            service if service == config.id => Role::Service(ViewService::start(config, disk, env.now())),
+            service => Role::Replica(Box::new(Replica::start(config, service, disk, out)?)),
+        }))
+    }
+
+    fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Out) {
+        match (&mut self.0, input) {
+            (Role::Replica(replica), input) => replica.step(input, env.now(), out),
+            (Role::Service(service), Input::Message { from, message: Message::Report(position, synced) }) => {
+                service.on_report(from, position, synced, env.now(), out)
+            }
+            (Role::Service(service), Input::Timer(Tick)) => service.on_tick(env.now(), out),
+            (Role::Service(_), Input::Request { ticket, .. }) => {
+                out.refuse(ticket, ErrorCode::NotSupported, "the view service has no data")
+            }
+            (Role::Service(_), _) => {}
+        }
+    }
+
+    fn status(&self) -> Status {
+        match &self.0 {
+            Role::Replica(replica) => replica.status(),
+            Role::Service(_) => Status::of("view service"),
+        }
+    }
+
+    fn groups(nodes: u16, _: &BTreeMap<String, String>) -> Vec<Group> {
+        let (replicas, service) = Group::split(nodes, ("replicas", nodes.saturating_sub(1)), "view service");
+        vec![Group { takes_clients: true, elects: true, ..replicas }, service]
+    }
+
+    fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
+        ordalia_node::at_least(3, nodes, "a primary, a backup and the view service")
+    }
+
+    fn sizes() -> &'static [u16] {
+        &[3, 3, 4, 4, 4, 5, 6]
+    }
+
+    fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
+        FaultModel { needs_all_disks: true, ..FaultModel::default() }
+    }
+
+    fn purpose(message: &Message) -> Purpose {
+        if matches!(message, Message::Report(..) | Message::View(_)) {
+            Purpose::Maintenance
+        } else {
+            Purpose::Operation
+        }
+    }
+
+    /// Two for each backup.
+    fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
+        let theory = Theory { figure: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
+        (REPLICATION.text(options) == "sync").then_some(theory).into_iter().collect()
+    }
+
+    fn invariants() -> Vec<Invariant<Self>> {
+        vec![agreement(|node: &Self| match &node.0 {
+            Role::Replica(replica) => Some((&replica.machine, replica.state_view)),
+            Role::Service(_) => None,
+        })]
+    }
+}

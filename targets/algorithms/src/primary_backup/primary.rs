@@ -1,0 +1,104 @@
+//! The work of the primary. Reads are commands too: only the backups can tell it that it is still the primary.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use crate::state_machine::{Command, CommandId, Machine, Outcome};
+use ordalia_node::NodeId;
+
+use crate::primary_backup::replica::Replica;
+use crate::primary_backup::{Bug, Message, Out, View};
+
+/// A backup that is behind and has not answered for so many ticks gets a new checkpoint.
+const PATIENCE: u32 = 3;
+
+#[derive(Debug, Default)]
+struct Backup {
+    /// The number of commands that it has stored, once it has a checkpoint of this view.
+    stored: Option<u64>,
+    silent_ticks: u32,
+}
+
+#[derive(Debug)]
+pub(crate) struct Primary {
+    backups: BTreeMap<NodeId, Backup>,
+    /// Commands that were executed, but not sent.
+    unsent: Vec<Command>,
+    /// Results that wait for the backups, each with its position.
+    held: VecDeque<(u64, (CommandId, Outcome))>,
+}
+
+impl Primary {
+    pub fn new(view: &View, machine: &Machine, out: &mut Out) -> Self {
+        view.backups
+            .iter()
+            .for_each(|backup| out.send(*backup, Message::Checkpoint(view.clone(), machine.clone())));
+        let backups = view.backups.iter().map(|backup| (*backup, Backup::default())).collect();
+        Self { backups, unsent: Vec::new(), held: VecDeque::new() }
+    }
+
+    pub fn synced(&self) -> BTreeSet<NodeId> {
+        self.backups.iter().filter(|(_, backup)| backup.stored.is_some()).map(|(node, _)| *node).collect()
+    }
+}
+
+impl Replica {
+    pub fn on_command(&mut self, command: Command, out: &mut Out) {
+        let is_synchronous =
+            self.synchronous.zip(command.request.key()).is_some_and(|(start, key)| key.0.starts_with(start));
+        let result = self.execute(&command, out);
+        let Some(primary) = &mut self.primary else { return };
+        primary.unsent.push(command);
+        if is_synchronous {
+            primary.held.extend(result.map(|result| (self.machine.applied, result)));
+            self.replicate(out);
+            self.release(out);
+        } else if let Some(result) = result {
+            self.answer(result, false, out);
+        }
+    }
+
+    pub fn on_stored(&mut self, from: NodeId, applied: u64, out: &mut Out) {
+        let Some(backup) = self.primary.as_mut().and_then(|primary| primary.backups.get_mut(&from)) else {
+            return;
+        };
+        *backup = Backup { stored: backup.stored.max(Some(applied)), silent_ticks: 0 };
+        self.release(out);
+    }
+
+    pub fn supervise_backups(&mut self, out: &mut Out) {
+        self.replicate(out);
+        let Some(primary) = &mut self.primary else { return };
+        for (node, backup) in
+            primary.backups.iter_mut().filter(|(_, backup)| backup.stored < Some(self.machine.applied))
+        {
+            backup.silent_ticks += 1;
+            if backup.silent_ticks.is_multiple_of(PATIENCE) {
+                out.send(*node, Message::Checkpoint(self.view.clone(), self.machine.clone()));
+            }
+        }
+    }
+
+    fn replicate(&mut self, out: &mut Out) {
+        let Some(primary) = self.primary.as_mut().filter(|primary| !primary.unsent.is_empty()) else {
+            return;
+        };
+        let commands = std::mem::take(&mut primary.unsent);
+        let append = Message::Append(
+            (self.view.number, self.machine.applied.saturating_sub(commands.len() as u64)),
+            commands,
+        );
+        primary.backups.keys().for_each(|backup| out.send(*backup, append.clone()));
+    }
+
+    /// Answers the commands that all backups have stored.
+    fn release(&mut self, out: &mut Out) {
+        let Some(Primary { backups, held, .. }) = &mut self.primary else { return };
+        let awaited = backups
+            .values()
+            .filter(|backup| backup.silent_ticks < PATIENCE || !self.bugs.has(Bug::SilentAsync));
+        let stored = awaited.map(|backup| backup.stored.unwrap_or(0)).min().unwrap_or(u64::MAX);
+        let released: Vec<_> =
+            held.drain(..held.partition_point(|(position, _)| *position <= stored)).collect();
+        released.into_iter().for_each(|(_, result)| self.answer(result, true, out));
+    }
+}

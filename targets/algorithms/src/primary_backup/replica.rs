@@ -1,0 +1,176 @@
+//! A replica: its disk, its clients, and its work as a backup.
+
+use crate::state_machine::{Clients, Command, CommandId, Machine, Outcome};
+use ordalia_node::{Input, NodeConfig, NodeId, Recovered, StartError, Status, Time};
+use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
+
+use crate::primary_backup::primary::Primary;
+use crate::primary_backup::{
+    Bug, Bugs, Message, Out, Position, PrimaryBackup, REPLICATION, Record, TICK, Tick, View,
+};
+
+/// The number of commands between two checkpoints on disk.
+const CHECKPOINT_EVERY: u64 = 1_000;
+
+#[derive(Debug)]
+pub(crate) struct Replica {
+    pub id: NodeId,
+    service: NodeId,
+    pub view: View,
+    pub machine: Machine,
+    /// The view whose primary the machine follows. It is an older one until the checkpoint has come.
+    pub state_view: u64,
+    pub primary: Option<Primary>,
+    was_primary: bool,
+    clients: Clients,
+    /// Commands are synchronous if their key begins with this.
+    pub synchronous: Option<&'static str>,
+    pub bugs: Bugs,
+}
+
+impl Replica {
+    pub fn start(
+        config: &NodeConfig,
+        service: NodeId,
+        disk: Recovered<Record>,
+        out: &mut Out,
+    ) -> Result<Self, StartError> {
+        let (id, bugs) = (config.id, Bugs::among(&config.bugs));
+        let mut machine = Machine::restore(disk.snapshot.as_deref())?;
+        if bugs.has(Bug::CheckpointWithoutPosition) {
+            machine.applied = 0;
+        }
+        let (mut view, mut state_view, mut incarnation) = (View::first(config), 1, 0);
+        for record in disk.records {
+            match record {
+                Record::Started(last) => incarnation = last + 1,
+                Record::Entered(entered, number) => (view, state_view) = (entered, number),
+                Record::Executed(command) => drop(machine.apply(Some(&command))),
+                Record::Decided(..) => {
+                    return Err(StartError::Corrupt("it is that of the view service".to_owned()));
+                }
+            }
+        }
+        out.persist(Record::Started(incarnation));
+        let synchronous = match REPLICATION.text(&config.options) {
+            "async" => None,
+            "hybrid" => Some(CRITICAL),
+            _ => Some(""),
+        };
+        let (was_primary, clients) = (view.primary == id, Clients::new(id, incarnation));
+        let primary = was_primary.then(|| Primary::new(&view, &machine, out));
+        Ok(Self { id, service, view, machine, state_view, primary, was_primary, clients, synchronous, bugs })
+    }
+
+    pub fn step(&mut self, input: Input<PrimaryBackup>, now: Time, out: &mut Out) {
+        match input {
+            Input::Request { ticket, request } => {
+                let command = self.clients.open(ticket, request, now);
+                self.submit(command, out);
+            }
+            Input::Message { from, message } => self.on_message(from, message, out),
+            Input::Timer(Tick) => {
+                out.set_timer(Tick, TICK);
+                let synced = self.primary.as_ref().map(Primary::synced).unwrap_or_default();
+                out.send(self.service, Message::Report(self.position(), synced));
+                self.supervise_backups(out);
+                self.clients.overdue(now, out).into_iter().for_each(|command| self.submit(command, out));
+            }
+            Input::HttpReply { .. } => {}
+        }
+    }
+
+    pub fn status(&self) -> Status {
+        let role = if self.primary.is_some() { "leader" } else { "follower" };
+        let status =
+            Status { term: Some(self.view.number), leader: Some(self.view.primary), ..Status::of(role) };
+        status.with("applied_index", self.machine.applied)
+    }
+
+    fn position(&self) -> Position {
+        (self.state_view, self.machine.applied)
+    }
+
+    fn submit(&mut self, command: Command, out: &mut Out) {
+        if self.primary.is_some() {
+            self.on_command(command, out)
+        } else {
+            out.send(self.view.primary, Message::Forward(command))
+        }
+    }
+
+    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Out) {
+        match message {
+            Message::View(view) => self.enter(view, out),
+            Message::Checkpoint(view, machine) if view.number >= self.view.number => {
+                self.enter(view, out);
+                self.install(machine, out);
+                out.send(from, Message::Stored(self.position()));
+            }
+            Message::Append(after, commands) if after == self.position() && after.0 == self.view.number => {
+                commands.iter().for_each(|command| drop(self.execute(command, out)));
+                out.send(from, Message::Stored(self.position()));
+            }
+            Message::Stored((view, applied)) if view == self.view.number => {
+                self.on_stored(from, applied, out)
+            }
+            Message::Forward(command) if self.primary.is_some() => self.on_command(command, out),
+            Message::Result(id, outcome, is_synchronous) => self.answer((id, outcome), is_synchronous, out),
+            // From an older view, or after a gap.
+            _ => {}
+        }
+    }
+
+    fn enter(&mut self, view: View, out: &mut Out) {
+        if view.number <= self.view.number {
+            return;
+        }
+        let is_primary = view.primary == self.id;
+        if is_primary {
+            (self.state_view, self.was_primary) = (view.number, true);
+        }
+        out.persist(Record::Entered(view.clone(), self.state_view));
+        self.primary = is_primary.then(|| Primary::new(&view, &self.machine, out));
+        self.view = view;
+    }
+
+    /// Replaces the state. A former primary loses the commands that only it had.
+    fn install(&mut self, machine: Machine, out: &mut Out) {
+        if (self.view.number, machine.applied) <= self.position() {
+            return;
+        }
+        if self.was_primary && self.bugs.has(Bug::OldPrimaryRejoins) {
+            self.machine.applied = machine.applied;
+        } else {
+            self.machine = machine;
+        }
+        self.state_view = self.view.number;
+        self.checkpoint(out);
+    }
+
+    pub fn execute(&mut self, command: &Command, out: &mut Out) -> Option<(CommandId, Outcome)> {
+        out.persist(Record::Executed(command.clone()));
+        let result = self.machine.apply(Some(command));
+        if self.machine.applied.is_multiple_of(CHECKPOINT_EVERY) {
+            self.checkpoint(out);
+        }
+        result
+    }
+
+    fn checkpoint(&self, out: &mut Out) {
+        let records = vec![
+            Record::Started(self.clients.incarnation()),
+            Record::Entered(self.view.clone(), self.state_view),
+        ];
+        out.snapshot(self.machine.to_bytes(), records);
+    }
+
+    pub fn answer(&mut self, (id, outcome): (CommandId, Outcome), is_synchronous: bool, out: &mut Out) {
+        if id.0 != self.id {
+            out.send(id.0, Message::Result(id, outcome, is_synchronous));
+        } else if let Some(ticket) = self.clients.close(id) {
+            let guarantee = if is_synchronous { Guarantee::Atomic } else { Guarantee::Authentic };
+            out.reply(ticket, outcome.map(|answer| answer.with(guarantee)));
+        }
+    }
+}
