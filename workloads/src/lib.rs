@@ -21,6 +21,7 @@ mod queue;
 mod read_write;
 mod register;
 mod replicated;
+pub mod sections;
 mod sensors;
 mod sequence;
 mod set;

@@ -4,5 +4,6 @@
 
 mod golden;
 mod histories;
+mod sections;
 mod sensors;
 mod simulation;

@@ -98,7 +98,8 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
 /// Reads all files of a run, as the commands for stored runs do.
 fn read(folder: &RunFolder) -> Result<(), Box<dyn Error>> {
     let info = info_of(folder).map_err(|failure| failure.to_string())?;
-    ordalia::report::Reporter { sections: ordalia_sections::ALL, ..Default::default() }.draw(folder)?;
+    ordalia::report::Reporter { sections: ordalia_workloads::sections::ALL, ..Default::default() }
+        .draw(folder)?;
     ordalia::report::Reporter::default().summary(folder);
     figures_of(folder)?;
     let settings = WorkloadSettings {

@@ -221,7 +221,7 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
         "harness/store/src/metrics",
         "harness/store/src/campaign",
         "harness/ordalia/src/serve",
-        "workloads/sections",
+        "workloads/src/sections",
     ] {
         sources(&Path::new(ROOT).join(folder), &mut all);
     }

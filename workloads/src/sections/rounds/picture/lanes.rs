@@ -8,7 +8,9 @@ use ordalia_report::format;
 use ordalia_report::palette::{self, Ink};
 
 use super::Layout;
-use crate::rounds::{Absence, AbsenceKind, Activity, Bar, Ending, Lane, Pass, Rounds, Scene, figure};
+use crate::sections::rounds::{
+    Absence, AbsenceKind, Activity, Bar, Ending, Lane, Pass, Rounds, Scene, figure,
+};
 
 /// Round numbers are drawn if rounds are at least this many pixels apart.
 const NUMBER_SPACING: f64 = 34.0;

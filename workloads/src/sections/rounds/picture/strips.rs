@@ -6,7 +6,7 @@ use ordalia_report::format;
 use ordalia_report::palette;
 
 use super::Layout;
-use crate::rounds::{Ending, Leadership, Release, Rounds, Scene, View, figure};
+use crate::sections::rounds::{Ending, Leadership, Release, Rounds, Scene, View, figure};
 
 /// The height of a row of leaders.
 pub(super) const LEADER_ROW: f64 = 19.0;

@@ -10,7 +10,7 @@ use maud::html;
 use ordalia_report::drawing::{Axis, Frame};
 use ordalia_report::{Plot, ReportError, Run, format};
 
-use crate::rounds::{Rounds, Scene, View, views};
+use crate::sections::rounds::{Rounds, Scene, View, views};
 
 /// The file of the plot of all rounds.
 const FILE: &str = "rounds.svg";

@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ordalia_history::verdict::TestVerdict;
 use ordalia_history::{Operation, Outcome};
 use ordalia_node::NodeId;
 use ordalia_report::format;
-use ordalia_history::verdict::TestVerdict;
 use serde_json::Value;
 
 use super::sensor_log::{SensorLog, absences, leaderships};

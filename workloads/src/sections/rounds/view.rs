@@ -174,7 +174,7 @@ impl View {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rounds::{Sensor, Span};
+    use crate::sections::rounds::{Sensor, Span};
 
     /// A thousand rounds of one second with `shapes` shapes each.
     fn long(shapes: usize) -> Rounds {
@@ -201,7 +201,12 @@ mod tests {
         let sensor = |at: usize| Sensor { name: format!("n{at}"), ..Sensor::default() };
         let mut rounds = Rounds { sensors: (0..1_000).map(sensor).collect(), ..long(1) };
         rounds.marks.rounds.entry(3).or_default().sensors.insert("n777".to_owned());
-        rounds.leaderships.push(crate::rounds::Leadership { sensor: 555, epoch: 1, start_ns: 0, end_ns: 9 });
+        rounds.leaderships.push(crate::sections::rounds::Leadership {
+            sensor: 555,
+            epoch: 1,
+            start_ns: 0,
+            end_ns: 9,
+        });
         let (whole, close) = views(&rounds, 1_000_000);
         assert_eq!(whole.lanes.len(), MOST_LANES);
         let close = close.unwrap();

@@ -1,8 +1,6 @@
 //! Synthetic histories of sensors at a barrier: with a change of leader, a crash with a restart, and a round that a
 //! partition delays. They are the same on every call.
 
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
-
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;

@@ -10,7 +10,7 @@ use ordalia_report::format;
 use ordalia_report::palette::{self, Ink};
 
 use super::strips::strip_label;
-use crate::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, figure};
+use crate::sections::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, figure};
 
 /// The height of the panel, with its legend.
 pub(super) const HEIGHT: f64 = 190.0;

@@ -8,7 +8,7 @@ use ordalia_report::format;
 use ordalia_report::palette;
 
 use super::{Layout, strips::strip_label};
-use crate::rounds::{Change, Rounds, Scene};
+use crate::sections::rounds::{Change, Rounds, Scene};
 
 /// The height of a row.
 pub(super) const ROW: f64 = 18.0;

@@ -1,18 +1,15 @@
 //! Draws synthetic rounds, and compares the plots with them.
 
-#![allow(clippy::unwrap_used, reason = "a test may panic")]
-
-mod synthetic;
-
+use crate::sections::synthetic;
 use std::fs;
 
+use crate::sections::synthetic::HistoryBuilder;
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType};
 use ordalia_report::Reporter;
 use ordalia_store::record::{RunFolder, write_json};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
-use synthetic::HistoryBuilder;
 
 /// Draws a history; returns the page, the plot, and the detailed plot if there is one.
 fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Option<String>) {
@@ -22,7 +19,7 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
         write_json(&run.verdict(), verdict).unwrap();
     }
     let page = fs::read_to_string(
-        Reporter { sections: ordalia_sections::ALL, ..Reporter::default() }.draw(&run).unwrap(),
+        Reporter { sections: ordalia_workloads::sections::ALL, ..Reporter::default() }.draw(&run).unwrap(),
     )
     .unwrap();
     let file = |run: &RunFolder, name: &str| fs::read_to_string(run.report().join(name)).ok();
@@ -234,7 +231,7 @@ fn a_history_without_measuring_has_no_rounds() {
 }
 
 #[test]
-#[ignore = "writes plots to look at: ROUNDS_OUT=folder cargo test -p ordalia-sections rounds -- --ignored"]
+#[ignore = "writes plots to look at: ROUNDS_OUT=folder cargo test -p ordalia-workloads rounds -- --ignored"]
 fn plots_to_look_at() {
     let Some(out) = std::env::var_os("ROUNDS_OUT").map(std::path::PathBuf::from) else { return };
     for (name, events, verdict) in [
@@ -248,6 +245,6 @@ fn plots_to_look_at() {
         if let Some(verdict) = verdict {
             write_json(&run.verdict(), &verdict).unwrap();
         }
-        Reporter { sections: ordalia_sections::ALL, ..Reporter::default() }.draw(&run).unwrap();
+        Reporter { sections: ordalia_workloads::sections::ALL, ..Reporter::default() }.draw(&run).unwrap();
     }
 }

@@ -1,0 +1,4 @@
+//! Tests of the module `sections`.
+
+mod rounds;
+mod synthetic;
