@@ -185,7 +185,7 @@ fn a_journal_cannot_name_a_folder_outside_of_the_results() {
 #[test]
 fn the_campaign_of_planted_bugs_is_possible() {
     let folder = results();
-    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../campaigns/planted-bugs.toml");
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../harness/examples/planted-bugs.toml");
     let output = campaign(folder.path(), Path::new(file), &["--budget", "1ms"]);
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains("of 14 planted bugs found"), "{text}{}", stderr_of(&output));
