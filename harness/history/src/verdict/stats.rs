@@ -6,6 +6,8 @@ use crate::{Operation, Outcome, fault_windows};
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::key_evidence::{Accesses, judge_keys};
+use crate::verdict::late_evidence::judge_late_writes;
+use crate::verdict::shape_evidence::judge_shapes;
 use crate::verdict::text::{count, many};
 use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
 
@@ -141,6 +143,10 @@ impl Checker for Stats {
                 Accesses { writes, shows_write },
                 &mut judgement,
             );
+            judge_shapes(&seen.operations, &mut judgement);
+            if judgement.valid == Verdict::Valid {
+                judge_late_writes(&seen.operations, &mut judgement);
+            }
         }
         judgement.detail("count", seen.operations.len());
         judgement.detail("total", total);

@@ -25,7 +25,7 @@ def transact(steps):
             step[2] = old
         else:
             db.execute("replace into kv values (?, ?)", [key, json.dumps((old or []) + [value] if verb == "append" else value)])
-    db.execute("rollback" if defect == "forgets" else "commit")
+    db.execute("rollback" if defect == "forgets" or defect == "forgets-after-restart" and restarted else "commit")
     return {"type": "txn_ok", "txn": steps}
 
 
@@ -37,7 +37,8 @@ def answer(node, body):
     if defect == "refuses-after-restart" and restarted or defect == "only-n1-serves" and node != "n1":
         return {"type": "error", "code": 11, "text": "not now"}
     writes = any(step[0] != "r" for step in body["txn"])
-    if writes and (defect == "aborts" or defect == "read-only-after-restart" and restarted):
+    is_long = len(body["txn"]) > 1
+    if writes and (defect == "aborts" or defect == "aborts-long" and is_long or defect == "read-only-after-restart" and restarted):
         return {"type": "error", "code": 30, "text": "conflict"}
     return transact(body["txn"])
 

@@ -56,6 +56,15 @@ fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
 }
 
 #[test]
+fn early_or_simple_transactions_prove_nothing_about_the_others() {
+    if has(&["python3"]) {
+        let flags = "-w txn-rw-register --level read-committed --schedule kill.json -t 3s";
+        run(&directory(ALL), "forgets-after-restart", flags, 2, "no read showed any write that committed");
+        run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
+    }
+}
+
+#[test]
 fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
     if has(&["python3"]) {
         let (flags, text) =

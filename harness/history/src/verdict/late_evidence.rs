@@ -1,0 +1,201 @@
+//! Writes that were seen early in a run are no evidence for the later ones.
+//!
+//! Weak models allow any read to be stale, so a store that begins to drop its writes breaks none of them.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use crate::{Operation, Outcome, Value};
+
+use crate::verdict::wording::{at, describe, node};
+use crate::verdict::{Judgement, Message, message};
+
+/// Fewer writes in a row can be missed because replication lags.
+const ENOUGH_MISSED: usize = 10;
+
+/// A key with a value that an operation wrote or read.
+struct Access<'a> {
+    operation: &'a Operation,
+    key: &'a Value,
+    value: &'a Value,
+}
+
+impl Access<'_> {
+    /// The index of the completion. An operation with an unknown outcome never ends.
+    fn end(&self) -> u64 {
+        self.operation.complete_index.filter(|_| self.operation.outcome == Outcome::Ok).unwrap_or(u64::MAX)
+    }
+}
+
+/// The writes that may have taken effect and the reads that succeeded, in the order of their invocations.
+#[derive(Default)]
+struct Accesses<'a> {
+    writes: Vec<Access<'a>>,
+    reads: Vec<Access<'a>>,
+}
+
+impl<'a> Accesses<'a> {
+    fn of(operations: &'a [Operation]) -> Self {
+        let mut all = Self::default();
+        for operation in operations.iter().filter(|one| one.is_client() && one.outcome != Outcome::Fail) {
+            match (operation.f.as_str(), &operation.key) {
+                ("txn", _) => all.add_transaction(operation),
+                ("write", Some(key)) => all.writes.push(Access { operation, key, value: &operation.input }),
+                ("read", Some(key)) if operation.outcome == Outcome::Ok => {
+                    // Some reads return a version or a guarantee after the value.
+                    let value = operation.output.get(0).unwrap_or(&operation.output);
+                    all.reads.push(Access { operation, key, value });
+                }
+                _ => {}
+            }
+        }
+        all
+    }
+
+    /// Adds the last write of each key, and the reads that cannot show a write of the same transaction.
+    fn add_transaction(&mut self, operation: &'a Operation) {
+        let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
+        for step in
+            (if is_ok { &operation.output } else { &operation.input }).as_array().into_iter().flatten()
+        {
+            let access = Access { operation, key: &step[1], value: &step[2] };
+            if step[0] != "r" {
+                own.retain(|write| write.key != access.key);
+                own.push(access);
+            } else if is_ok && own.iter().all(|write| write.key != access.key) {
+                self.reads.push(access);
+            }
+        }
+        self.writes.append(&mut own);
+    }
+}
+
+/// What the reads say about the writes.
+struct Observations<'a> {
+    seen: HashSet<(&'a Value, &'a Value)>,
+    /// For each key and node, the invocation of each read, and when the write that it shows ended at the latest.
+    reads: HashMap<(&'a Value, Option<&'a str>), Vec<(u64, u64)>>,
+}
+
+impl<'a> Observations<'a> {
+    fn of(accesses: &Accesses<'a>) -> Self {
+        let mut ends = HashMap::new();
+        for write in &accesses.writes {
+            let end = ends.entry((write.key, write.value)).or_insert(0);
+            *end = write.end().max(*end);
+        }
+        let mut all = Self { seen: HashSet::new(), reads: HashMap::new() };
+        for Access { operation, key, value } in &accesses.reads {
+            let shown = value.as_array().map_or(std::slice::from_ref(*value), Vec::as_slice);
+            all.seen.extend(shown.iter().map(|element| (*key, element)));
+            // A list has no single write: it keeps each element, whatever is appended later.
+            let written = ends.get(&(*key, *value)).copied().unwrap_or(0);
+            all.reads
+                .entry((key, operation.node.as_deref()))
+                .or_default()
+                .push((operation.invoke_index, written));
+        }
+        all
+    }
+
+    fn shows(&self, write: &Access<'a>) -> bool {
+        self.seen.contains(&(write.key, write.value))
+    }
+
+    /// Whether the next read of the key, at the node that acknowledged the write, showed a state from before it.
+    fn missed(&self, write: &Access<'a>) -> bool {
+        let reads =
+            self.reads.get(&(write.key, write.operation.node.as_deref())).map_or(&[][..], Vec::as_slice);
+        let next = reads.get(reads.partition_point(|(invoked, _)| *invoked < write.end()));
+        next.is_some_and(|(_, written)| *written <= write.operation.invoke_index)
+    }
+
+    /// The first of the writes after the last visible one that a read missed, and their number, if it is no accident.
+    fn missed_tail<'w>(&self, writes: &[&'w Access<'a>]) -> Option<(&'w Operation, usize)> {
+        let tail = writes.iter().rev().take_while(|write| !self.shows(write));
+        let missed: Vec<_> = tail.filter(|write| self.missed(write)).collect();
+        missed.last().filter(|_| missed.len() >= ENOUGH_MISSED).map(|first| (first.operation, missed.len()))
+    }
+}
+
+/// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
+pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
+    let accesses = Accesses::of(operations);
+    let observations = Observations::of(&accesses);
+    // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
+    if !accesses.writes.iter().any(|write| observations.shows(write)) {
+        return;
+    }
+    let mut groups = BTreeMap::from([(None, Vec::from_iter(&accesses.writes))]);
+    for write in &accesses.writes {
+        if let Some(name) = write.operation.node.as_deref() {
+            groups.entry(Some(name)).or_default().push(write);
+        }
+    }
+    let tail = groups.iter().find_map(|(name, writes)| Some((*name, observations.missed_tail(writes)?)));
+    if let Some((name, (first, count))) = tail {
+        let place = name.map_or_else(Message::default, |name| message!(" at {}", node(name)));
+        let why = message!(
+            "from {} on, no read showed any write that committed{}, although {count} of them were read back; the first is {}",
+            at(first.invoked_ns),
+            place,
+            describe(first)
+        );
+        judgement.unknown("late-writes-not-observed", why);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Process;
+    use serde_json::json;
+
+    use super::*;
+    use crate::verdict::Verdict;
+
+    /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.
+    fn findings(verb: &str, keeps: fn(u64) -> bool) -> Vec<(String, Vec<String>)> {
+        let (mut operations, mut state) = (Vec::new(), Vec::new());
+        for number in 0..60_u64 {
+            state.extend(keeps(number).then_some(number));
+            let shown = if verb == "w" { json!(state.last()) } else { json!(state) };
+            for steps in [json!([[verb, 0, number]]), json!([["r", 0, shown]])] {
+                let index = 2 * operations.len() as u64;
+                operations.push(Operation {
+                    process: Process::Client(0),
+                    f: "txn".into(),
+                    key: None,
+                    input: steps.clone(),
+                    output: steps,
+                    outcome: Outcome::Ok,
+                    error: None,
+                    node: Some(format!("n{}", 1 + number % 2).into()),
+                    invoked_ns: index,
+                    intended_ns: None,
+                    completed_ns: Some(index + 1),
+                    invoke_index: index,
+                    complete_index: Some(index + 1),
+                });
+            }
+        }
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judge_late_writes(&operations, &mut judgement);
+        judgement.findings.into_iter().map(|finding| (finding.kind, finding.facts.nodes)).collect()
+    }
+
+    #[test]
+    fn a_store_that_begins_to_drop_writes_is_unknown() {
+        for verb in ["w", "append"] {
+            assert_eq!(findings(verb, |_| true), []);
+            assert_eq!(findings(verb, |number| number < 55), [], "replication may lag");
+            assert_eq!(findings(verb, |number| !(20..50).contains(&number)), [], "it works again");
+            assert_eq!(findings(verb, |number| number < 30)[0].0, "late-writes-not-observed");
+        }
+    }
+
+    #[test]
+    fn a_single_node_that_drops_writes_is_named() {
+        for verb in ["w", "append"] {
+            assert_eq!(findings(verb, |number| number < 30 || number % 2 == 0)[0].1, ["n2"]);
+        }
+    }
+}

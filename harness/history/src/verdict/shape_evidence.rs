@@ -1,0 +1,110 @@
+//! Simple transactions that commit are no evidence for the others: most anomalies need several steps.
+
+use crate::{Operation, Outcome, Value};
+
+use crate::verdict::Judgement;
+use crate::verdict::text::count;
+
+/// If the other transactions let us expect so many commits, and there was none, that is no accident.
+const ENOUGH_EXPECTED_COMMITS: u64 = 10;
+
+/// What some transactions do, and how to recognize them by their steps.
+type Shape = (&'static str, fn(&[Value]) -> bool);
+
+/// The more general shapes come first, because only one is reported.
+const SHAPES: [Shape; 6] = [
+    ("write and have several steps", |steps| steps.len() > 1 && !steps.iter().all(is_read)),
+    ("both read and write", |steps| steps.iter().any(is_read) && !steps.iter().all(is_read)),
+    ("write several keys", |steps| has_several_keys(steps.iter().filter(|step| !is_read(step)))),
+    ("read several keys", |steps| has_several_keys(steps.iter().filter(|step| is_read(step)))),
+    ("write and have three steps or more", |steps| steps.len() > 2 && !steps.iter().all(is_read)),
+    ("write and have four steps or more", |steps| steps.len() > 3 && !steps.iter().all(is_read)),
+];
+
+fn is_read(step: &Value) -> bool {
+    step[0] == "r"
+}
+
+fn has_several_keys<'a>(mut steps: impl Iterator<Item = &'a Value>) -> bool {
+    steps.next().is_some_and(|first| steps.any(|step| step[1] != first[1]))
+}
+
+#[derive(Clone, Copy, Default)]
+struct Tally {
+    invoked: u64,
+    committed: u64,
+}
+
+/// Makes the verdict unknown if all transactions of one shape failed, while others committed.
+pub(crate) fn judge_shapes(operations: &[Operation], judgement: &mut Judgement) {
+    for (what, has_shape) in SHAPES {
+        let (mut shaped, mut others) = (Tally::default(), Tally::default());
+        for one in operations.iter().filter(|one| one.is_client() && one.f == "txn") {
+            let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
+            let tally = if is_shaped { &mut shaped } else { &mut others };
+            tally.invoked += 1;
+            tally.committed += u64::from(one.outcome == Outcome::Ok);
+        }
+        let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
+        if shaped.committed == 0 && expected >= ENOUGH_EXPECTED_COMMITS {
+            let (tried, committed) = (count(shaped.invoked), count(others.committed));
+            let why =
+                format!("none of the {tried} transactions that {what} committed, but {committed} others did");
+            return judgement.unknown("shape-not-committed", why);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::Process;
+    use serde_json::json;
+
+    use super::*;
+    use crate::verdict::Verdict;
+
+    /// The reasons about rounds of four transactions, of which those commit whose position in the run `commits` accepts.
+    fn reasons(rounds: u64, commits: fn(u64) -> bool) -> Vec<String> {
+        let round = [
+            json!([["r", 0, null], ["r", 1, null]]),
+            json!([["w", 0, 1]]),
+            json!([["r", 0, null], ["w", 0, 1]]),
+            json!([["w", 0, 1], ["w", 1, 1]]),
+        ];
+        let operation = |at: u64| Operation {
+            process: Process::Client(0),
+            f: "txn".into(),
+            key: None,
+            input: round[at as usize % 4].clone(),
+            output: Value::Null,
+            outcome: if commits(at) { Outcome::Ok } else { Outcome::Fail },
+            error: None,
+            node: None,
+            invoked_ns: at,
+            intended_ns: None,
+            completed_ns: Some(at),
+            invoke_index: 2 * at,
+            complete_index: Some(2 * at + 1),
+        };
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judge_shapes(&Vec::from_iter((0..4 * rounds).map(operation)), &mut judgement);
+        judgement.reasons()
+    }
+
+    #[test]
+    fn each_shape_of_transaction_must_commit() {
+        assert_eq!(
+            reasons(10, |at| at % 4 < 2),
+            ["none of the 20 transactions that write and have several steps committed, but 20 others did"]
+        );
+        assert!(reasons(10, |at| at % 4 != 2)[0].contains("both read and write"));
+        assert!(reasons(10, |at| at % 4 != 3)[0].contains("write several keys"));
+        assert!(reasons(10, |at| at % 4 != 0)[0].contains("read several keys"));
+    }
+
+    #[test]
+    fn a_few_aborts_are_chance() {
+        assert_eq!(reasons(4, |at| at % 4 < 2), [""; 0]);
+        assert_eq!(reasons(30, |at| at % 4 < 2 || at > 115), [""; 0]);
+    }
+}
