@@ -1,7 +1,8 @@
 //! The anomalies of logs, by the names of Jepsen's Kafka checker.
 //!
 //! Offsets may have gaps, so a *skip* needs an offset that is known to exist. A message that no poll returned is *lost* if
-//! a poll has returned a later one. Otherwise it is *unseen*, which Maelstrom's description of the workload allows.
+//! a poll has returned a later one. Otherwise it is *unseen*. Polls need not be recent, so that is no violation. But the final
+//! polls follow a quiet time, so nothing shows that an unseen message was kept, and the verdict is unknown.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -48,36 +49,24 @@ impl Checker for Anomalies {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let (logs, mut findings, mut unseen) = (logs(&seen.operations), Findings::of(KINDS), 0);
+        let (logs, mut findings, mut unseen) = (logs(&seen.operations), Findings::of(KINDS), Vec::new());
         for (key, log) in &logs {
             let report: Report<'_> = &mut |kind, one, text| {
                 findings.broken(kind, || message!("{kind}: key {key}: {} {}", wrong(one), text))
             };
             let known = log.offsets(report);
-            unseen += log.check_sends(report);
+            unseen.extend(log.check_sends(report));
             log.check_polls(key, &known, report);
-            let sent = log.acknowledged().count();
-            if sent >= ENOUGH_SENDS
-                && log.polled().next().is_none()
-                && log.is_polled_after_its_sends(key, &seen.operations)
-            {
-                findings.unknown("unseen-log", || {
-                    format!(
-                        "key {key}: none of {sent} acknowledged messages was ever polled, so they may be lost"
-                    )
-                });
-            }
         }
         if logs.values().all(|log| log.polled().next().is_none()) {
             findings.unknown("nothing", || "no poll returned a message".to_owned());
         }
-        let sent: usize = logs.values().map(|log| log.acknowledged().count()).sum();
-        if 2 * unseen > sent {
-            findings.unknown("mostly_unseen", || {
-                format!("{unseen} of {sent} acknowledged messages were never polled, so they may be lost")
-            });
+        if let Some(first) = unseen.iter().min_by_key(|send| send.invoke_index) {
+            let (count, sent) =
+                (unseen.len(), logs.values().map(|log| log.acknowledged().count()).sum::<usize>());
+            findings.unknown("unseen", || message!("{count} of {sent} acknowledged messages were never polled, so they may be lost; the first is {}", describe(first)));
         }
-        findings.detail("unseen", unseen);
+        findings.detail("unseen", unseen.len());
         findings.conclude()
     }
 }
@@ -96,17 +85,7 @@ fn logs(operations: &[Operation]) -> BTreeMap<String, Log<'_>> {
     logs
 }
 
-/// A log with fewer messages can stay unseen by chance, because polls need not be recent.
-const ENOUGH_SENDS: usize = 3;
-
 impl Log<'_> {
-    /// Whether a poll asked for this log after its last send.
-    fn is_polled_after_its_sends(&self, key: &str, operations: &[Operation]) -> bool {
-        let last = self.sends.last().map(|send| send.invoke_index);
-        let mut later = operations.iter().rev().take_while(|one| Some(one.invoke_index) > last);
-        later.any(|one| one.f == "poll" && one.input.get(key).is_some())
-    }
-
     fn acknowledged(&self) -> impl Iterator<Item = (i64, &Value, &Operation)> {
         let acknowledged = self.sends.iter().filter(|send| send.outcome == Outcome::Ok);
         acknowledged.filter_map(|send| Some((send.output.as_i64()?, &send.input, *send)))
@@ -144,10 +123,10 @@ impl Log<'_> {
         known
     }
 
-    /// Returns the number of unseen messages.
-    fn check_sends(&self, report: Report<'_>) -> usize {
+    /// Returns the sends of the unseen messages.
+    fn check_sends(&self, report: Report<'_>) -> Vec<&Operation> {
         let polled: BTreeSet<i64> = self.polled().map(|(offset, ..)| offset).collect();
-        let (mut last, mut unseen) = (HashMap::new(), 0);
+        let (mut last, mut unseen) = (HashMap::new(), Vec::new());
         for (offset, _, send) in self.acknowledged() {
             if let Some(before) = last.insert(send.process, offset).filter(|before| *before >= offset) {
                 report(
@@ -163,7 +142,7 @@ impl Log<'_> {
                     message!("got offset {offset}; polls returned {later}, but never that one"),
                 ),
                 Some(_) => {}
-                None => unseen += 1,
+                None => unseen.push(send),
             }
         }
         unseen
