@@ -15,9 +15,11 @@ use crate::audit::Audit;
 use crate::clients::{Clients, Done, Job};
 use crate::counts::Counts;
 use crate::timeouts::Timeouts;
+use crate::world::World;
 
 /// The clients of a test. They are used for all phases.
 pub(crate) struct Load<'a> {
+    pub(crate) world: &'a World<'a>,
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
     pub(crate) counts: &'a Counts,
@@ -125,7 +127,7 @@ impl<'a> Load<'a> {
         let mut completion = self.workload.complete(&job.op, &job.request, reply);
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(&job, &mut completion, now);
-        self.timeouts.note(&job, served, latency_ns);
+        self.timeouts.note(self.world, &job, served, latency_ns);
         self.counts.count(completion.kind, latency_ns);
         match self.interpreter.complete(now, thread, completion) {
             Some(event) => {

@@ -2,55 +2,129 @@
 //!
 //! A client that gives up cannot know whether the answer would have come. So requests that timed out are sent once more, and
 //! get more time. That happens after the last operation of the history, so no checker can see their effect.
+//!
+//! By then a slow server with one thread has a long queue of abandoned requests, and looks like one that hangs. So a read, which
+//! has no effect, is also repeated as soon as it has timed out, while that queue is short.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use crate::target::Client;
+use futures_util::FutureExt;
 use futures_util::future::join_all;
+use ordalia_history::verdict::objects_read;
 use ordalia_node::{Body, NodeId};
 use ordalia_store::plan::span;
 use ordalia_store::record::Retry;
+use tokio::task::JoinHandle;
 
 use crate::clients::Job;
 use crate::world::World;
+
+/// An early retry costs no time, because the run goes on beside it.
+const EARLY_PATIENCE: Duration = Duration::from_secs(3_600);
 
 /// For each node and kind of operation, the last request that timed out, unless a later one was answered.
 #[derive(Debug)]
 pub(crate) struct Timeouts {
     timeout: Duration,
     requests: BTreeMap<(NodeId, &'static str), Body>,
+    /// For each node, the retry of a read that timed out after the node's last answer to a client.
+    early: BTreeMap<NodeId, EarlyRetry>,
     /// Whether any request of the run was answered.
     pub(crate) has_answers: bool,
 }
 
+/// A retry that runs beside the load. Dropping it gives up.
+#[derive(Debug)]
+enum EarlyRetry {
+    Waiting(JoinHandle<Retry>),
+    Answered(Retry),
+}
+
+impl EarlyRetry {
+    /// Takes the result if there is one. Returns false if the retry has ended without an answer.
+    fn update(&mut self) -> bool {
+        let Self::Waiting(task) = self else { return true };
+        if !task.is_finished() {
+            return true;
+        }
+        let answered = task.now_or_never().and_then(Result::ok).filter(|retry| retry.answered);
+        answered.map(|retry| *self = Self::Answered(retry)).is_some()
+    }
+}
+
+impl Drop for EarlyRetry {
+    fn drop(&mut self) {
+        if let Self::Waiting(task) = self {
+            task.abort();
+        }
+    }
+}
+
 impl Timeouts {
     pub(crate) fn new(timeout: Duration) -> Self {
-        Self { timeout, requests: BTreeMap::new(), has_answers: false }
+        Self { timeout, requests: BTreeMap::new(), early: BTreeMap::new(), has_answers: false }
     }
 
-    pub(crate) fn note(&mut self, job: &Job, is_answered: bool, latency_ns: u64) {
+    pub(crate) fn note(&mut self, world: &World<'_>, job: &Job, is_answered: bool, latency_ns: u64) {
         self.has_answers |= is_answered;
         if is_answered {
             self.requests.remove(&(job.node, job.op.f));
+            self.early.remove(&job.node);
         } else if Duration::from_nanos(latency_ns) >= self.timeout {
             self.requests.insert((job.node, job.op.f), job.request.clone());
+            if world.is_external() && objects_read(job.op.f, job.op.key.as_ref(), &job.op.value).is_some() {
+                self.retry_early(world, job);
+            }
         }
     }
 
-    /// Repeats the requests, each with ten times the timeout of the clients, but with no more than `limit`.
-    pub(crate) async fn retry(&self, world: &World<'_>, limit: Duration) -> Vec<Retry> {
-        let patience = self.timeout.saturating_mul(10).min(limit).max(self.timeout);
-        let retries = self.requests.iter().map(|((node, f), request)| async move {
-            let (mut client, begun) =
-                (world.target.client(*node, world.addresses[node], "c0"), Instant::now());
-            let answered = client.call(request, patience).await.is_answered();
-            Retry {
-                node: node.to_string(),
-                f: (*f).to_owned(),
-                waited_ms: span::in_ms(begun.elapsed()),
-                answered,
-            }
+    fn retry_early(&mut self, world: &World<'_>, job: &Job) {
+        self.early.retain(|_, retry| retry.update());
+        self.early.entry(job.node).or_insert_with(|| {
+            let retry =
+                repeat(client(world, job.node), job.node, job.op.f, job.request.clone(), EARLY_PATIENCE);
+            EarlyRetry::Waiting(tokio::spawn(retry))
         });
-        join_all(retries).await
+    }
+
+    /// Repeats the requests, each with ten times the timeout of the clients, but with no more than `limit`. The result includes
+    /// the early retries that were answered.
+    pub(crate) async fn retry(&mut self, world: &World<'_>, limit: Duration) -> Vec<Retry> {
+        let patience = self.timeout.saturating_mul(10).min(limit).max(self.timeout);
+        let requests = self.requests.iter();
+        let retries =
+            requests.map(|((node, f), body)| repeat(client(world, *node), *node, f, body.clone(), patience));
+        let mut retries = join_all(retries).await;
+        for early in self.early.values_mut() {
+            early.update();
+            if let EarlyRetry::Answered(retry) = early {
+                retries.push(Retry { early: true, ..retry.clone() });
+            }
+        }
+        retries
+    }
+}
+
+fn client(world: &World<'_>, node: NodeId) -> Box<dyn Client> {
+    world.target.client(node, world.addresses[&node], "c0")
+}
+
+async fn repeat(
+    mut client: Box<dyn Client>,
+    node: NodeId,
+    f: &'static str,
+    request: Body,
+    patience: Duration,
+) -> Retry {
+    let begun = Instant::now();
+    let answered = client.call(&request, patience).await.is_answered();
+    Retry {
+        node: node.to_string(),
+        f: f.to_owned(),
+        waited_ms: span::in_ms(begun.elapsed()),
+        answered,
+        early: false,
     }
 }

@@ -162,6 +162,7 @@ impl Test<'_> {
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
         let mut load = Load {
+            world,
             workload: self.workload,
             recorder,
             counts: &counts,
@@ -223,13 +224,13 @@ impl Test<'_> {
         if let Some(suspended) = suspended {
             self.probe(world, load, suspended).await?;
         }
-        self.retry_timeouts(world, &load.timeouts).await;
+        self.retry_timeouts(world, &mut load.timeouts).await;
         Ok(())
     }
 
     /// Finds out whether the nodes that timed out are slow, or hang. Built-in nodes are left alone, because they could add the
     /// effect of a repeated request to the history.
-    async fn retry_timeouts(&mut self, world: &World<'_>, timeouts: &Timeouts) {
+    async fn retry_timeouts(&mut self, world: &World<'_>, timeouts: &mut Timeouts) {
         if world.is_external() && self.info.ended_early.is_none() {
             self.info.retries = timeouts.retry(world, self.settings.plan.liveness()).await;
         }

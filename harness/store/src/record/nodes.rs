@@ -73,6 +73,9 @@ pub struct Retry {
     pub waited_ms: u64,
     /// Whether the node answered.
     pub answered: bool,
+    /// Whether it was sent during the run, right after a timeout, and the node answered no client in time from then on.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub early: bool,
 }
 
 /// The parts of a node's log that may explain why it does not work.

@@ -80,6 +80,15 @@ fn a_slow_server_is_not_invalid() {
     assert!(said.matches("raise --client-timeout").count() <= 1, "{said}");
 }
 
+/// Its queue of abandoned requests grows so long that a request at the end gets no answer either.
+#[test]
+fn a_server_with_one_thread_that_becomes_slow_is_not_invalid() {
+    let command =
+        "run kv.toml -n 1 --faults none -t 3s -r 100 -c 5 --keys 1 --client-timeout 300ms --liveness 3s";
+    let said = expect(system("server slows", HTTP).as_ref(), command, 2, &["raise --client-timeout"]);
+    assert!(!said.contains("never answer"), "{said}");
+}
+
 #[test]
 fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_the_node() {
     let Some(directory) = system("stdio none", "") else { return };

@@ -16,6 +16,11 @@ class Server(http.server.BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body.encode())
 
+    def parse_request(self):
+        if quirk == "slows" and counts["reads"] > 20:
+            time.sleep(0.4)
+        return super().parse_request()
+
     def do_GET(self):
         if quirk == "deadlock":
             threading.Event().wait()
@@ -51,8 +56,9 @@ def serve(address):
             traceback.print_exc()
         print("waiting for a leader\n" * 30, file=sys.stderr)
     host, port = address.split(":")
-    http.server.ThreadingHTTPServer.request_queue_size = 512
-    http.server.ThreadingHTTPServer((host, int(port)), Server).serve_forever()
+    kind = http.server.HTTPServer if quirk == "slows" else http.server.ThreadingHTTPServer
+    kind.request_queue_size = 512
+    kind((host, int(port)), Server).serve_forever()
 
 
 def wrapper():

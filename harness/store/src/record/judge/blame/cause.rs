@@ -114,9 +114,11 @@ impl<'a> Evidence<'a> {
         // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
         // the timeout was ever long enough.
         let was_never_enough = !self.answered_kinds.contains(&*op.f);
-        let is_alike = |retry: &&Retry| op.f == retry.f && op.node.as_deref() == Some(&retry.node);
-        let retry = self.info.retries.iter().find(is_alike)?;
-        (was_never_enough || self.is_late_answer(retry)).then_some(Cause::ShortTimeout)
+        let at_node = || self.info.retries.iter().filter(|retry| op.node.as_deref() == Some(&retry.node));
+        let retry = at_node().find(|retry| op.f == retry.f)?;
+        let is_slow =
+            self.is_late_answer(retry) || at_node().any(|retry| retry.early && self.is_late_answer(retry));
+        (was_never_enough || is_slow).then_some(Cause::ShortTimeout)
     }
 
     /// Whether each of these nodes, of which there is at least one, answered a retry late.

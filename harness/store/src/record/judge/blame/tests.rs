@@ -132,6 +132,7 @@ fn a_late_answer_excuses_the_slow_node_and_not_the_one_that_hangs() {
         f: "read".to_owned(),
         waited_ms,
         answered,
+        early: false,
     };
     let info =
         RunInfo { retries: vec![retry("n1", 1_300, true), retry("n2", 10_000, false)], ..info(10_100, &[]) };
