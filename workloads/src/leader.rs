@@ -172,9 +172,10 @@ fn runs(read: &Operation) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_checker::History;
     use ordalia_history::{Event, EventType, OpError, Process};
+
+    use super::*;
 
     /// Checks final reads: each has a node, and the leader that it named or `None` if it did not answer.
     fn judged(answers: &[(&str, Option<&str>)]) -> (Verdict, Vec<String>) {

@@ -35,8 +35,6 @@ mod versions;
 mod watch;
 mod word_count;
 
-use ordalia_generator::WorkloadInfo;
-
 pub use counter::Counter;
 pub use detection::Detection;
 pub use durability::Durability;
@@ -48,6 +46,7 @@ pub use lock::Lock;
 pub use lookup::Lookup;
 pub use mutex::Mutex;
 pub use nodes::Nodes;
+use ordalia_generator::WorkloadInfo;
 pub use payments::Payments;
 pub use presence::Presence;
 pub use queue::Queue;
@@ -390,8 +389,9 @@ pub fn find(name: &str) -> Option<&'static WorkloadInfo> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_generator::{Context, Next, WorkloadSettings};
+
+    use super::*;
 
     #[test]
     fn find_returns_the_workload_with_the_name() {

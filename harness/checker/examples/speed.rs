@@ -9,6 +9,12 @@
 
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a program for developers")]
 
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::BufWriter;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{BudgetTracker, Call, Finding, Task, ValueId, Values, algorithm};
 use ordalia_checker::models::{Register, RegisterOp};
@@ -16,11 +22,6 @@ use ordalia_history::{Event, EventType, OpError, Process, jsonl};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
-use std::collections::VecDeque;
-use std::fs::File;
-use std::io::BufWriter;
-use std::path::Path;
-use std::time::{Duration, Instant};
 
 /// A row of the table.
 #[derive(Clone, Copy)]

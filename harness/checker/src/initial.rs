@@ -41,8 +41,9 @@ fn simple(text: &str) -> Option<Value> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn initial_values_are_words_json_or_registers() {

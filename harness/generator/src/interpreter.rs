@@ -241,8 +241,9 @@ fn event(process: u64, kind: EventType, op: &Op, value: Value) -> Event {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::OpError;
+
+    use super::*;
 
     /// Endless writes on the first free thread.
     struct Writes(u64);

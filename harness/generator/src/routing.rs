@@ -5,8 +5,9 @@
 
 use std::time::Duration;
 
-use crate::Thread;
 use ordalia_node::NodeId;
+
+use crate::Thread;
 
 /// How long a thread avoids its preferred node after a failure.
 const AVOID: Duration = Duration::from_millis(500);

@@ -46,7 +46,6 @@ pub use process::Process;
 pub use read_error::{ParseError, ReadError, too_large};
 pub use reading::{Dropped, Reading, Setting};
 pub use recorded::Recorded;
+pub use serde_json::Value;
 pub use sink::Sink;
 pub use source::{decompress, open};
-
-pub use serde_json::Value;

@@ -13,7 +13,6 @@ use ordalia_node::{
     Body, Effect, Effects, Env, HttpCallError, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Status,
     Ticket, Time, Value,
 };
-
 use tokio::task::yield_now;
 use tokio::time::timeout;
 

@@ -81,9 +81,10 @@ async fn send(url: &str, body: &Value, sent: &Cell<bool>) -> Result<u16, String>
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
+
+    use super::*;
 
     const TIME_LIMIT: Duration = Duration::from_secs(20);
 

@@ -97,8 +97,9 @@ fn open(path: &Path) -> io::Result<(File, bool)> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_node::NodeEventKind;
+
+    use super::*;
 
     fn batch(f: &'static str) -> Vec<Outbound<()>> {
         let event = Outbound::NodeEvent(NodeEvent::new(1, NodeEventKind::Invoke, f, 7));

@@ -1,10 +1,9 @@
 //! The description of a kind of fault. Each kind has a file in `families/`.
 
-use ordalia_node::Hazard;
+use ordalia_node::{Hazard, NodeId};
 
 use crate::draw::Draw;
 use crate::{Fault, Injection, Link, Role, Roles, Targets};
-use ordalia_node::NodeId;
 
 /// The common properties of all faults of one kind.
 pub(crate) struct FamilyInfo {

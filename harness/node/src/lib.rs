@@ -55,6 +55,5 @@ pub use invariant::{Cluster, Invariant, InvariantInfo, Violation};
 pub use key::Key;
 pub use message_types::MessageTypes;
 pub use node::{Input, Node, NodeConfig, Recovered, StartError, Ticket, at_least};
-pub use status::Status;
-
 pub use serde_json::Value;
+pub use status::Status;

@@ -23,12 +23,11 @@ mod test;
 
 use std::collections::BTreeMap;
 
-use clap::{Parser, Subcommand};
-
 pub use bench::BenchArgs;
 pub use by_hand::{Action, At, CtlArgs, UpArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
+use clap::{Parser, Subcommand};
 pub use compare::CompareArgs;
 pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
 pub use gate::GateArgs;

@@ -117,8 +117,9 @@ pub fn usage_or_help(error: &clap::Error) -> ExitCode {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use anyhow::anyhow;
+
+    use super::*;
 
     #[test]
     fn causes_are_printed_once() {

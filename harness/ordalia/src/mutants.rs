@@ -9,6 +9,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
 use anyhow::Context;
+pub use draws::Telling;
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::BugInfo;
 use ordalia_sim::{Go, SimSettings, Tried, sweep};
@@ -19,8 +20,6 @@ use crate::Catalog;
 use crate::catalog::{TargetEntry, check_bugs};
 use crate::exit::Failure;
 use crate::test::{SimTest, SimTests, fault_lines, shrink_if};
-
-pub use draws::Telling;
 
 /// The distance between the first seeds of two rounds.
 pub(crate) const ROUND: u64 = 1_000_000;

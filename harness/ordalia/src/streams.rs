@@ -4,10 +4,9 @@
 //! goes on: what a test found does not depend on whether somebody reads it. Control characters are escaped, because
 //! much of the text comes from nodes and files, which must not control the terminal.
 
-use std::fmt;
 use std::io::{self, ErrorKind, IsTerminal, Write};
-use std::mem;
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::{fmt, mem};
 
 use ordalia_history::verdict::text::printable;
 

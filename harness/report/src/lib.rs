@@ -43,18 +43,16 @@ mod violation;
 use std::io;
 use std::path::PathBuf;
 
-use ordalia_store::record::{ConfinedPath, RunFolder};
-use thiserror::Error;
-
 pub use campaign::draw_campaign;
 pub use comparison::{draw as draw_comparison, draw_curves};
 pub use finding::Story;
 pub use isolation::isolation_page;
 pub use linearization::LinearizationPage;
+use load::Loaded;
+use ordalia_store::record::{ConfinedPath, RunFolder};
 pub use plots::Plot;
 pub use section::{Drawn, Run, Section};
-
-use load::Loaded;
+use thiserror::Error;
 
 /// Why a report could not be drawn.
 #[derive(Debug, Error)]

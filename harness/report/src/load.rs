@@ -3,8 +3,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::os::unix::fs::FileExt;
 
-use ordalia_history::verdict::TestVerdict;
-use ordalia_history::verdict::Visualization;
+use ordalia_history::verdict::{TestVerdict, Visualization};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_store::record::{

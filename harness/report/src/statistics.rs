@@ -101,9 +101,10 @@ fn of_name(f: String, operations: &[Operation]) -> OperationStatistics {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::OpError;
     use serde_json::Value;
+
+    use super::*;
 
     fn operation(f: &str, outcome: Outcome, error: Option<&str>, latency_ns: u64) -> Operation {
         Operation {

@@ -169,9 +169,10 @@ pub(crate) fn terms_with_several_leaders(leaderships: &[Leadership]) -> Vec<(u64
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_node::Status;
     use serde_json::json;
+
+    use super::*;
 
     fn sample(time: u64, node: u16, role: &str, term: u64) -> StatusSample {
         let status = Status { role: role.into(), term: Some(term), ..Status::default() };

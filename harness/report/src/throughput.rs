@@ -43,8 +43,9 @@ pub(crate) fn over_time(operations: &[Operation], width_ns: u64, end_ns: u64) ->
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::Value;
+
+    use super::*;
 
     fn completed(completed_ns: u64, outcome: Outcome) -> Operation {
         Operation {

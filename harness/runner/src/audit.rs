@@ -3,13 +3,13 @@
 //! A client program that breaks its protocol ends the run at once. Other errors are suspect only as long as no answer has
 //! shown that the clients work ([`Fits`]). After that, the verdict judges them.
 
-use crate::target::ClientKind;
 use ordalia_generator::Completion;
 use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 
 use crate::clients::Job;
+use crate::target::ClientKind;
 use crate::world::World;
 
 /// The load ends early after so many suspect errors. A single one may come just before the first answer that fits.

@@ -4,8 +4,6 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::placement::LaunchSpec;
-use crate::target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_host::HostSettings;
@@ -14,6 +12,9 @@ use ordalia_nemesis::FaultKind;
 use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_store::record::TargetSettings;
+
+use crate::placement::LaunchSpec;
+use crate::target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
 #[derive(Clone, Debug)]

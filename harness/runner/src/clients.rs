@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::target::Client;
 use ordalia_generator::{Op, Reply, Thread};
 use ordalia_history::OpError;
 use ordalia_node::{Body, NodeId};
@@ -14,6 +13,7 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::client_cuts::ClientCuts;
 use crate::stopped::Stopped;
+use crate::target::Client;
 use crate::world::World;
 
 /// An operation that is sent to a node.

@@ -1,6 +1,7 @@
 //! Counts that several tasks share.
 
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 
 use ordalia_history::EventType;
 

@@ -6,9 +6,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::target::NodeReport;
 use ordalia_node::NodeId;
 use ordalia_store::record::DiskTotals;
+
+use crate::target::NodeReport;
 
 /// The latest count of each process, by node and process id.
 #[derive(Debug, Default)]
@@ -42,8 +43,9 @@ impl DiskCounts {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_node::Status;
+
+    use super::*;
 
     #[test]
     fn the_count_of_a_killed_process_is_a_lower_bound() {

@@ -4,13 +4,13 @@ use std::error::Error;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use crate::network::namespaces::{End, Path, Router, Rule};
-use crate::network::proxy::{Mode, Network};
-use crate::placement::{Cluster, LaunchSpec};
 use ordalia_node::NodeId;
 use tokio::net::TcpListener;
 
 pub use crate::network::namespaces::acquire;
+use crate::network::namespaces::{End, Path, Router, Rule};
+use crate::network::proxy::{Mode, Network};
+use crate::placement::{Cluster, LaunchSpec};
 
 const ONE: NodeId = NodeId::new(1);
 const TWO: NodeId = NodeId::new(2);

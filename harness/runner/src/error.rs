@@ -4,11 +4,12 @@ use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::network::proxy::ProxyError;
-use crate::placement::{ClusterError, Exit};
 use ordalia_node::NodeId;
 use ordalia_store::record::{NodeLog, RecordError};
 use thiserror::Error;
+
+use crate::network::proxy::ProxyError;
+use crate::placement::{ClusterError, Exit};
 
 /// Why a test could not be completed. Everything that was recorded before is kept.
 #[derive(Debug, Error)]

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::network::proxy::Network;
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::listed;
@@ -13,6 +12,7 @@ use ordalia_store::record::HealInfo;
 use tokio::time::sleep;
 
 use crate::RunError;
+use crate::network::proxy::Network;
 use crate::world::{POLL_INTERVAL, World};
 
 /// The timeout of a test connection over an idle link.

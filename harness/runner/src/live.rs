@@ -3,12 +3,12 @@
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
-use crate::target::{Client, Target};
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
 use ordalia_store::record::RunFolder;
 
 use crate::stopped::GRACE;
+use crate::target::{Client, Target};
 use crate::world::World;
 use crate::{RunError, TestSettings};
 

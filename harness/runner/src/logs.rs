@@ -1,10 +1,11 @@
 //! Closes the holes that the cap has left in the logs of a run, so that they are small in an archive too.
 
-use crate::placement::{LogGaps, copy_log, is_capped};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines,
 };
+
+use crate::placement::{LogGaps, copy_log, is_capped};
 
 /// Compacts all logs, and moves the [`LogMark`]s with their lines. All processes must have ended.
 pub(crate) fn compact_logs(folder: &RunFolder, nodes: u16) -> Result<(), RecordError> {

@@ -8,7 +8,6 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::target::{NodeReport, Target};
 use futures_util::future::join_all;
 use ordalia_nemesis::{ClusterView, Leader, Roles};
 use ordalia_node::{NodeId, Status, Trigger};
@@ -16,6 +15,7 @@ use ordalia_store::record::{LogMark, RunFolder, StatusSample};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::Recorder;
+use crate::target::{NodeReport, Target};
 use crate::world::World;
 
 /// The time between two polls of a node.

@@ -8,11 +8,11 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::target::{ClientKind, Target};
 use futures_util::future::join_all;
 use ordalia_node::{Body, NodeId};
 use tokio::time::sleep;
 
+use crate::target::{ClientKind, Target};
 use crate::world::World;
 
 /// A signal takes a moment to reach all threads and children of a process, so earlier requests prove nothing.

@@ -9,7 +9,6 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use crate::target::Client;
 use futures_util::FutureExt;
 use futures_util::future::join_all;
 use ordalia_history::verdict::objects_read;
@@ -19,6 +18,7 @@ use ordalia_store::record::Retry;
 use tokio::task::JoinHandle;
 
 use crate::clients::Job;
+use crate::target::Client;
 use crate::world::World;
 
 /// An early retry costs no time, because the run goes on beside it.

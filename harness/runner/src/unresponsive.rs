@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::placement::first_traceback;
 use futures_util::future::join_all;
 use ordalia_node::NodeId;
 use ordalia_store::record::{NodeLog, Retry};
@@ -10,6 +9,7 @@ use tokio::net::TcpStream;
 use tokio::time::timeout;
 
 use crate::RunError;
+use crate::placement::first_traceback;
 use crate::world::{LOG_LINES, World};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 
+use ordalia_node::NodeId;
+
 use crate::network::namespaces::Router;
 use crate::network::proxy::Network;
 use crate::placement::{PortBlock, own_address, reserve_port};
 use crate::target::{Companion, Ports, Target, Transport, Wiring};
-use ordalia_node::NodeId;
-
 use crate::{RunError, TestSettings};
 
 /// The first port of a node that has a namespace, unless its target names one.

@@ -6,10 +6,6 @@ use std::path::PathBuf;
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-use crate::network::namespaces::Router;
-use crate::network::proxy::Network;
-use crate::placement::{Cluster, Exit, LaunchSpec};
-use crate::target::{ClientKind, Companion, NodePlace, Target};
 use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
 use tokio::sync::RwLock;
@@ -18,7 +14,11 @@ use tokio::time::sleep;
 use crate::client_cuts::ClientCuts;
 use crate::disks::DiskCounts;
 use crate::monitor::{SharedView, ask_all};
+use crate::network::namespaces::Router;
+use crate::network::proxy::Network;
+use crate::placement::{Cluster, Exit, LaunchSpec};
 use crate::stopped::Stopped;
+use crate::target::{ClientKind, Companion, NodePlace, Target};
 use crate::wires::Wires;
 use crate::{NotReady, RunError, TestSettings};
 

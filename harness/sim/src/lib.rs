@@ -38,12 +38,11 @@ mod trace;
 mod verdict;
 mod world;
 
-use ordalia_generator::Workload;
-use ordalia_node::Node;
-
 pub use branch::Branch;
 pub use choices::Choices;
 pub use corpus::{Corpus, Variation};
+use ordalia_generator::Workload;
+use ordalia_node::Node;
 pub use run::{Effort, Reached, SimRun, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};

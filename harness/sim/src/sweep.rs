@@ -1,10 +1,9 @@
 //! Runs many tests in parallel.
 
-use std::io;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
-use std::thread;
+use std::{io, thread};
 
 /// Runs a function for every seed on a number of threads, and passes each result to `seen`, in any order. Ends early
 /// when `stop` is true or `seen` returns [`Go::Stop`]. Results so far are kept.

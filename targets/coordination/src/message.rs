@@ -1,11 +1,10 @@
 //! The messages between the nodes of the cluster.
 
-use crate::{Answer, Request};
 use ordalia_node::Refusal;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, Event, SessionNumber};
 use serde::{Deserialize, Serialize};
 
-use crate::Tree;
+use crate::{Answer, Request, Tree};
 
 /// A message. The members of the ensemble use Raft among themselves. Other nodes send requests to any member; each
 /// sender numbers its own requests.

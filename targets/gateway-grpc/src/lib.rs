@@ -21,12 +21,11 @@ mod proto {
 use std::io;
 use std::net::SocketAddr;
 
+pub use client::client;
 use ordalia_algorithms::gateway::Gateway;
 use ordalia_host::{HostError, HostSettings};
 use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
-
-pub use client::client;
 
 /// The usual port of gRPC. Each node has it on a loopback address of its own.
 const PORT: u16 = 50_051;

@@ -164,8 +164,9 @@ fn weight(value: &Value) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn x() -> Key {
         Key::new("x")

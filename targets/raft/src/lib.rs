@@ -55,26 +55,24 @@ mod transfer;
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{NodeId, Recovered, StartError, Status, Ticket, Time, Value};
-
+use compaction::Incoming;
 pub use cx::Cx;
 pub use faults::fault_model;
+use gateway::Gateway;
 pub use invariants::invariants;
 pub use log::Log;
 pub use machine::StateMachine;
-pub use points::POINTS;
-pub use record::Record;
-pub use session::Sessions;
-pub use settings::{MAX_COMMAND_BYTES, Reads, Settings};
-
-use compaction::Incoming;
-use gateway::Gateway;
 use message::{Message, Op, Proposal, SessionId};
+use ordalia_node::{NodeId, Recovered, StartError, Status, Ticket, Time, Value};
+pub use points::POINTS;
 use reads::ReadCounts;
+pub use record::Record;
 use record::{Snapshot, Stored};
 use role::Role;
 use rules::Monitor;
+pub use session::Sessions;
 use settings::MAX_TERM_STEP;
+pub use settings::{MAX_COMMAND_BYTES, Reads, Settings};
 
 /// The timers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -14,6 +14,9 @@ mod logs;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use anomalies::Anomalies;
+use committed::CommittedOffsets;
+use logs::Logs;
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
@@ -26,9 +29,6 @@ use serde_json::json;
 
 use crate::keys::rng;
 use crate::settings::{lenient_stats, paced};
-use anomalies::Anomalies;
-use committed::CommittedOffsets;
-use logs::Logs;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "kafka";

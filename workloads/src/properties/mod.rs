@@ -26,8 +26,6 @@ mod synced;
 mod translated;
 mod watch;
 
-use ordalia_checker::CheckerInfo;
-
 pub use barrier_safety::BarrierSafety;
 pub use configuration::Configuration;
 pub use ephemeral::Ephemeral;
@@ -37,6 +35,7 @@ pub use leadership::Leadership;
 pub use means::Means;
 pub use membership::Membership;
 pub use one_leader::OneLeader;
+use ordalia_checker::CheckerInfo;
 pub use passes_counted::PassesCounted;
 pub use progress::Progress;
 pub use sessions_kept::SessionsKept;

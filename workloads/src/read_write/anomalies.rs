@@ -3,8 +3,7 @@
 //! Source: Lamport, *On Interprocess Communication*, 1986, part II. A value is *older* than another if its write had
 //! completed before that of the other began. Concurrent writes may take effect in any order.
 
-use std::collections::HashSet;
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{

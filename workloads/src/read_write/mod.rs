@@ -5,6 +5,7 @@
 mod anomalies;
 mod balance;
 
+use anomalies::Promised;
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
@@ -13,7 +14,6 @@ use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
 use serde_json::json;
 
 use crate::register::{Register, Variant};
-use anomalies::Promised;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "read-write";

@@ -12,10 +12,10 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-
-use crate::settings::{paced, reads_value, request_key};
 use plan::Plan;
 pub(crate) use variants::Variant;
+
+use crate::settings::{paced, reads_value, request_key};
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "register";

@@ -13,6 +13,9 @@ mod stable_latency;
 
 use std::collections::BTreeMap;
 
+use at_each_node::AtEachNode;
+use causal_order::CausalOrder;
+use final_sum::FinalSum;
 use ordalia_checker::properties::SetFull;
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -24,9 +27,6 @@ use serde_json::json;
 
 use crate::keys::rng;
 use crate::settings::{has_elements, paced};
-use at_each_node::AtEachNode;
-use causal_order::CausalOrder;
-use final_sum::FinalSum;
 
 /// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
 const USUAL_RATE: f64 = 50.0;

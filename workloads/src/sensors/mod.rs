@@ -13,10 +13,10 @@ use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSett
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use plan::Plan;
 
 use crate::properties;
 use crate::settings::key_text;
-use plan::Plan;
 
 /// The name on the command line.
 pub(crate) const NAME: &str = "sensors";

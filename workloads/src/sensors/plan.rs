@@ -1,6 +1,7 @@
 //! The sequence of configuration changes.
 
-use ordalia_generator::{Op, generators::ClientGenerator};
+use ordalia_generator::Op;
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_history::{Event, EventType, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -5,17 +5,17 @@ mod plan;
 
 use std::collections::BTreeMap;
 
+pub(crate) use bank::Bank;
 use ordalia_checker::transactions::{Isolation, Level};
 use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
+use plan::{Plan, read};
 use serde_json::json;
 
 use crate::settings::paced;
-pub(crate) use bank::Bank;
-use plan::{Plan, read};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = Txn::TYPES;

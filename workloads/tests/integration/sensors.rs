@@ -2,13 +2,14 @@
 //! reported as a violation, even if sensors crash, lose their sessions, join late and change their leader. Each
 //! injected violation must be found, and the message must name the sensor.
 
-use crate::simulation;
-use crate::simulation::Simulation;
 use ordalia_checker::{Budget, Checker, History, Judgement, Verdict};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_workloads::properties::{Configuration, PassesCounted, Progress, SessionsKept};
 use proptest::prelude::*;
 use serde_json::{Value, json};
+
+use crate::simulation;
+use crate::simulation::Simulation;
 
 const NAMES: [&str; 7] =
     ["barrier-safety", "one-leader", "means", "passes-counted", "configuration", "sessions-kept", "progress"];

@@ -82,9 +82,10 @@ pub enum KvAnswer {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_node::Body;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn keys_may_be_numbers() {

@@ -31,14 +31,6 @@ mod wgl;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
-use ordalia_history::Operation;
-use rayon::iter::{ParallelBridge, ParallelIterator};
-use rayon::{ThreadPool, ThreadPoolBuilder};
-
-use crate::certificate::{Proved, Refusal};
-use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Scope, Verdict, View};
-
-pub use crate::models::MODELS;
 pub use algorithm::{Algorithm, Call, Counterexample, Finding, Reached, Task};
 pub use barrier::Barrier;
 pub use choice::{ALGORITHMS, UnknownAlgorithm, algorithm};
@@ -47,21 +39,27 @@ pub use decision_procedures::{
 };
 pub use frontier::Frontier;
 pub use model::{Dependency, Model, Parsed};
+use ordalia_history::Operation;
 pub use ordalia_history::verdict::{
     Core, Examination, Failure, KeyExamination, KeyVisualization, LinearizabilityChecker, Progress, Shrunk,
     Unsupported, Visualization,
 };
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
+use partition::{KeyTask, partition};
 pub use portfolio::Auto;
 pub use procedure::{Decision, DecisionProcedure};
+use rayon::iter::{ParallelBridge, ParallelIterator};
+use rayon::{ThreadPool, ThreadPoolBuilder};
 pub use reachable::Reachable;
 pub use registry::{MakeChecker, ModelError, ModelInfo, Words, linearizability_checker};
 pub use tracker::{BudgetTracker, Limit, MemoryReservation};
 pub use values::{ValueId, Values};
+use verify::verify;
 pub use wgl::Wgl;
 
-use partition::{KeyTask, partition};
-use verify::verify;
+use crate::certificate::{Proved, Refusal};
+pub use crate::models::MODELS;
+use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Scope, Verdict, View};
 
 /// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
 static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());

@@ -78,10 +78,11 @@ impl<M: Model> KeyTask<M> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::models::Register;
     use ordalia_history::{Outcome, Process};
     use serde_json::json;
+
+    use super::*;
+    use crate::models::Register;
 
     fn write(value: u64, span: (u64, u64)) -> Operation {
         Operation {

@@ -101,9 +101,10 @@ impl Checker for LeaseLock {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::{History, Verdict};
-    use serde_json::json;
 
     /// Process, operation, input, output, outcome, and the indices of its events.
     type RecordedCall = (u64, &'static str, Value, Value, Outcome, [u64; 2]);

@@ -193,8 +193,9 @@ impl DecisionProcedure<Leader> for OnePerTerm {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn part(f: &str, input: Value, output: Value, outcome: Outcome) -> Result<Parsed<Leads>, Unsupported> {
         let operation = Operation {

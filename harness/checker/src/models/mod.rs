@@ -18,8 +18,6 @@ mod value_set;
 mod versioned_register;
 mod words;
 
-use crate::linearizable::{ModelInfo, barrier};
-
 pub use buffer::{Buffer, BufferOp, Discipline};
 pub use counter::{Counter, CounterOp};
 pub(crate) use counter::{change, integer, returned};
@@ -35,6 +33,8 @@ pub use set::{Elements, Set, SetOp};
 pub use stack::{Lifo, Stack};
 pub use unordered_queue::{Bag, Unordered, UnorderedQueue};
 pub use versioned_register::{Versioned, VersionedOp, VersionedRegister};
+
+use crate::linearizable::{ModelInfo, barrier};
 
 /// All models by their names on the command line.
 pub static MODELS: &[ModelInfo] = &[

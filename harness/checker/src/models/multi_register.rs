@@ -283,8 +283,9 @@ impl Model for MultiRegister {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn operation(f: &str, input: Value, output: Value, outcome: Outcome) -> Operation {
         Operation {

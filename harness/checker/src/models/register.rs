@@ -257,9 +257,10 @@ impl Model for Register {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::OpError;
     use serde_json::json;
+
+    use super::*;
 
     fn operation(f: &str, input: Value, output: Value, outcome: Outcome) -> Operation {
         Operation {

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::shapes;
 use ordalia_checker::linearizable::{Barrier, LinearizabilityChecker};
 use ordalia_checker::{Budget, History, Verdict};
 use ordalia_history::{Operation, Outcome, Process, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
+
+use crate::support::shapes;
 
 /// An arrival or a passage: its operation, generation and party.
 struct Point {

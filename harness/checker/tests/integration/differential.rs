@@ -10,10 +10,6 @@
 
 use std::time::Duration;
 
-use crate::support::objects::{
-    Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, Terms, flip, simulate, task,
-};
-use crate::support::{compare, oracle, replay, shapes};
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{BudgetTracker, Call, Decision, Model, Parsed, Task, Values};
 use ordalia_checker::models::{
@@ -23,6 +19,11 @@ use ordalia_history::{OpError, Operation, Outcome};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
+
+use crate::support::objects::{
+    Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, Terms, flip, simulate, task,
+};
+use crate::support::{compare, oracle, replay, shapes};
 
 /// The results for the histories of one model.
 #[derive(Debug, Default)]

@@ -4,11 +4,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::histories::{Golden, assert_judged, files, judge, parse};
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_checker::{Availability, Checker, Recovery, Scope, Stats, linearizability_checker};
 use ordalia_history::{Event, EventType, Process};
 use serde_json::Value;
+
+use crate::histories::{Golden, assert_judged, files, judge, parse};
 
 const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");
 

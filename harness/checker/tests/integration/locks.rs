@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use crate::support::{compare, compare_all, replay, search, shapes};
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Finding, Holds, Model, Task, ValueId,
@@ -15,6 +14,8 @@ use ordalia_checker::models::{Fence, FencedLock, FencedLockOp, Mutex, MutexOp, V
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
+
+use crate::support::{compare, compare_all, replay, search, shapes};
 
 #[test]
 fn all_histories_of_four_calls_of_a_mutex() {

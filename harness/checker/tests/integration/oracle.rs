@@ -1,10 +1,8 @@
 //! Compares the searches with brute force: on all tiny histories, on random ones with crashed operations, and
 //! on modified ones.
 
-use crate::support;
 use std::time::Duration;
 
-use crate::support::compare_all;
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     Algorithm, BudgetTracker, Call, Finding, Frontier, Model, Task, ValueId, Values, Wgl,
@@ -13,6 +11,9 @@ use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+use crate::support;
+use crate::support::compare_all;
 
 type Calls = Vec<Call<RegisterOp>>;
 

@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use crate::support::oracle;
 use ordalia_checker::certificate::{KeyOrder, Proved, Refusal, Violation};
 use ordalia_checker::linearizable::{
     Call, Core, Dependency, Examination, LinearizabilityChecker, Linearizable, Model, Parsed, Shrunk, Task,
@@ -19,6 +18,8 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
+
+use crate::support::oracle;
 
 /// A possible exchange of a client: the operation, its input, the type and value of its completion, and the
 /// error kind.

@@ -3,11 +3,9 @@
 
 // Tests may panic.
 
-use crate::support;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::objects::{Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, simulate};
 use ordalia_checker::certificate::Proved;
 use ordalia_checker::linearizable::{Model, Parsed, Values};
 use ordalia_checker::models::{
@@ -19,6 +17,9 @@ use ordalia_history::{Event, EventType, Process};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
+
+use crate::support;
+use crate::support::objects::{Cell, Elements, End, Entry, Line, Maker, Numbered, Pair, Tally, simulate};
 
 /// An operation: its name, its argument and its result.
 type Exchange = (&'static str, Value, Value);

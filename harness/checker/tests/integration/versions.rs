@@ -6,7 +6,6 @@
 
 use std::time::Duration;
 
-use crate::support::{confirm, oracle, replay, shapes};
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     Algorithm, Auto, BudgetTracker, Call, Decision, DecisionProcedure, Finding, Frontier, Task, ValueId,
@@ -16,6 +15,8 @@ use ordalia_checker::models::{VersionedOp, VersionedRegister};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
+
+use crate::support::{confirm, oracle, replay, shapes};
 
 type Calls = Vec<Call<VersionedOp>>;
 type Held = Option<(ValueId, u64)>;

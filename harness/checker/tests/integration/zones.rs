@@ -6,7 +6,6 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use crate::support::{oracle, replay, search, shapes};
 use ordalia_checker::Budget;
 use ordalia_checker::linearizable::{
     Algorithm, BudgetTracker, Call, Decision, DecisionProcedure, Dependency, Finding, Model, Task, ValueId,
@@ -16,6 +15,8 @@ use ordalia_checker::models::{Register, RegisterOp};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+use crate::support::{oracle, replay, search, shapes};
 
 type Calls = Vec<Call<RegisterOp>>;
 

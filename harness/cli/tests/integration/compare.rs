@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 use serde_json::{Value, json};
+
+use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 
 /// Compares with these arguments, and expects status 254 and these words in the error message.
 fn refused(args: &[&str], words: &[&str]) {

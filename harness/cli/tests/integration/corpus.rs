@@ -4,18 +4,19 @@
 //! names their folder. Its table `verdicts.tsv` has the file, format, model, initial value and verdict of each history.
 //! The tests of the program itself use small histories of our own.
 
-use crate::support;
 use std::fs;
 use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use crate::support::{ordalia_with, results, status, stderr_of};
 use ordalia_checker::certificate::Proved;
 use ordalia_checker::linearizable::{ALGORITHMS, LinearizabilityChecker};
 use ordalia_checker::{Budget, Certificate, History, Verdict, initial_value, linearizability_checker};
 use ordalia_history::{Format, Value, read, read_auto};
+
+use crate::support;
+use crate::support::{ordalia_with, results, status, stderr_of};
 
 /// The limits for one history.
 const BUDGET: Budget = Budget { time: Duration::from_secs(60), memory_bytes: 1 << 30 };

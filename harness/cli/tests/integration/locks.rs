@@ -6,8 +6,9 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
-use crate::support::{json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of};
 use serde_json::Value;
+
+use crate::support::{json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of};
 
 /// Starts a run whose nodes add events to the history, and waits until a sensor has and the load began.
 fn begin(results: &Path) -> (Child, PathBuf) {

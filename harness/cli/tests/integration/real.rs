@@ -1,10 +1,10 @@
 //! Tests with installed systems: ZooKeeper and etcd. If a system is missing, its test is skipped, or fails if
 //! `ORDALIA_DEMAND_REAL` is set, as in `.ci/run`.
 
-use crate::support;
 use std::fs;
 use std::sync::{Mutex, PoisonError};
 
+use crate::support;
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
 /// Only one of these tests runs at a time, because two systems would overload a small machine.

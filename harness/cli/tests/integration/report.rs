@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 use serde_json::{Value, json};
+
+use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 
 /// Stores a run with sequential operations on one key: `None` writes the next number, and `Some` is a read that
 /// returned this value.

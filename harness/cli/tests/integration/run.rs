@@ -6,10 +6,11 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use serde_json::Value;
+
 use crate::support::{
     assert_same_verdict_again, json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of,
 };
-use serde_json::Value;
 
 /// The operations of the load in order: kind, key and value of each invocation.
 fn operations(run: &Path) -> Vec<(Value, Value, Value)> {

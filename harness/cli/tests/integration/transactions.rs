@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use crate::support::{ROOT, expect_in, results};
 use tempfile::TempDir;
+
+use crate::support::{ROOT, expect_in, results};
 
 /// A folder with a history in the file `h`.
 struct Case(TempDir);

@@ -1,11 +1,12 @@
 //! `ordalia check --certificate --minimal`, and `ordalia verify`.
 
-use crate::support;
 use std::fs;
 use std::path::PathBuf;
 
-use crate::support::{json, ordalia_with, results, status, stderr_of};
 use tempfile::TempDir;
+
+use crate::support;
+use crate::support::{json, ordalia_with, results, status, stderr_of};
 
 /// A history of sequential writes and reads: `w1 r1` writes 1 and then reads it.
 fn history(words: &str) -> String {

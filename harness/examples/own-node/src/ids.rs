@@ -1,11 +1,12 @@
 //! Unique identifiers without communication between the nodes. An identifier consists of the node's name, the number of
 //! its starts, and a counter. The number of starts is durable before the first identifier is sent.
 
+use std::collections::BTreeMap;
+
 use ordalia::node::{
     BugInfo, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]

@@ -4,7 +4,8 @@ mod ids;
 
 use ids::{Answer, Ids, Request};
 use ordalia::Catalog;
-use ordalia::checker::{Checker, Stats, properties::UniqueIds};
+use ordalia::checker::properties::UniqueIds;
+use ordalia::checker::{Checker, Stats};
 use ordalia::node::{Body, Value};
 use ordalia::workload::{
     Completion, Generator, Op, Reply, Workload, WorkloadInfo, WorkloadSettings, generators,

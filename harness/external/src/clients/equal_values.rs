@@ -75,8 +75,9 @@ impl Client for EqualValues {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn results_are_made_canonical_and_ids_are_not() {

@@ -20,11 +20,19 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use answer::{Answer, contains, plain};
+pub(crate) use equal_values::{EqualValues, Spellings};
+pub(crate) use http::Http;
+pub(crate) use json_lines::{CLIENT_LOG, reply_of};
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
 use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::kv::KvAnswer;
+pub(crate) use redis::{Redis, encode};
+use sql::Sql;
+use sql::mysql::Mysql;
+use sql::postgres::Postgres;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -33,14 +41,6 @@ use crate::deployment::{Deployment, Member};
 use crate::error::{ProtocolError, impossible};
 use crate::file::{Description, Protocol, RequestSpec};
 use crate::template::Values;
-pub(crate) use answer::{Answer, contains, plain};
-pub(crate) use equal_values::{EqualValues, Spellings};
-pub(crate) use http::Http;
-pub(crate) use json_lines::{CLIENT_LOG, reply_of};
-pub(crate) use redis::{Redis, encode};
-use sql::Sql;
-use sql::mysql::Mysql;
-use sql::postgres::Postgres;
 
 /// The most nodes that one request is sent to.
 const HOPS: usize = 3;

@@ -8,11 +8,10 @@ mod values;
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
 
+pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec};
 use ordalia_nemesis::FaultKind;
 use ordalia_node::NodeId;
 use serde::Deserialize;
-
-pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec};
 pub(crate) use source::Source;
 pub(crate) use values::{Pointer, Span, Words};
 

@@ -25,6 +25,8 @@ use ordalia_node::{Body, NodeId};
 use ordalia_runner::placement::Pipes;
 use ordalia_runner::target::{Async, Client, NodePlace};
 use ordalia_store::record::{Finding, Traffic};
+pub(crate) use settings::Settings;
+use switch::{Onward, Switch};
 use tokio::io::{AsyncWrite, AsyncWriteExt, BufReader, BufWriter};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::net::{TcpListener, TcpStream};
@@ -33,8 +35,6 @@ use tokio::time::{sleep, timeout};
 
 use crate::lines::line;
 use crate::{excerpt, lock};
-pub(crate) use settings::Settings;
-use switch::{Onward, Switch};
 
 /// The most lines that wait for a node or a link. Further ones are lost, as in a network.
 const QUEUE: usize = 100_000;

@@ -1,10 +1,10 @@
 //! Generators that control the time of operations.
 
+use ordalia_history::Event;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::{Context, Generator, Next};
-use ordalia_history::Event;
 
 /// Spaces the operations of all threads with exponentially distributed intervals, like requests of many independent
 /// clients.

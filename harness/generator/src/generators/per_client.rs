@@ -66,10 +66,11 @@ impl<D: ClientGenerator> Generator for PerClient<D> {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::{OpError, Value};
+
     use super::super::testing::{op, play_with};
     use super::*;
     use crate::Completion;
-    use ordalia_history::{OpError, Value};
 
     #[test]
     fn each_thread_gets_the_results_of_its_own_operations() {

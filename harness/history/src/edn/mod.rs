@@ -24,11 +24,11 @@ mod writer;
 use std::io::{BufReader, Read};
 use std::path::Path;
 
-use crate::{Event, Format, Import, ParseError};
-
 pub(crate) use operations::Operations;
 pub(crate) use parser::Parser;
 pub use writer::write_event;
+
+use crate::{Event, Format, Import, ParseError};
 
 /// How keys are written.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -15,8 +15,9 @@ pub(super) fn number(word: &str) -> Option<Value> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn numbers_are_exact() {

@@ -17,12 +17,6 @@ mod words;
 use std::io::BufRead;
 use std::path::Path;
 
-use serde_json::{Map, Value};
-
-use crate::edn::{Keys, Operations};
-use crate::sessions::{self, SessionTxn};
-use crate::source::{CHUNK_BYTES, open, with_head};
-use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
 use adjust::Effects;
 pub use adjust::coerce;
 pub(crate) use csv::is_header;
@@ -31,7 +25,13 @@ pub(crate) use fields::Field;
 pub(crate) use jepsen::{has_more_than_registers, is_jepsen};
 use order::Collector;
 use records::Records;
+use serde_json::{Map, Value};
 use time::Time;
+
+use crate::edn::{Keys, Operations};
+use crate::sessions::{self, SessionTxn};
+use crate::source::{CHUNK_BYTES, open, with_head};
+use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
 
 /// How a file is read.
 #[derive(Clone, Debug, Default)]

@@ -22,12 +22,12 @@ mod etcd;
 use std::io::BufRead;
 use std::path::Path;
 
+pub(crate) use etcd::is_log;
+
 use crate::edn::{Operations, after_blanks};
 use crate::import::Entries;
 use crate::source::{CHUNK_BYTES, with_head};
 use crate::{Event, Format, Import, ParseError};
-
-pub(crate) use etcd::is_log;
 
 /// Reads a history, and detects which of the two logs it is.
 ///

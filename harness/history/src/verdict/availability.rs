@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use crate::{FaultWindow, Operation, Outcome, fault_windows};
 use serde::Serialize;
 
 use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View};
+use crate::{FaultWindow, Operation, Outcome, fault_windows};
 
 /// Measures the fraction of operations that were ok, and the gaps in which clients waited and none was
 /// answered. A refusal because of the object's state is an answer.

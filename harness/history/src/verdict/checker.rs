@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::Value;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::Value;
 use crate::verdict::{EvidenceFile, Figure, History, Judgement, Measured, Scope, Verdict, View};
 
 /// The limits of a check. If they are reached, the verdict is unknown, with the reason.

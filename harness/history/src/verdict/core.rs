@@ -1,7 +1,8 @@
 //! A part of a history, and how it is written as a history.
 
-use crate::{Event, EventType, Operation, Outcome, Process, Value};
 use serde_json::json;
+
+use crate::{Event, EventType, Operation, Outcome, Process, Value};
 
 /// The result of shrinking a failure.
 #[derive(Clone, Debug, PartialEq, Eq)]

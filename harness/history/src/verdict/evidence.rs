@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use crate::jsonl;
-
 use crate::verdict::{Budget, Examination, History, Judgement, LinearizabilityChecker, Verdict};
 
 /// What a picture of a history that is not linearizable needs beside the history: a [`Visualization`](crate::verdict::Visualization).

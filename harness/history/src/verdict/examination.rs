@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use crate::{Operation, Value};
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
@@ -10,6 +9,7 @@ use crate::verdict::certificate::{Certificate, Proved, Refusal};
 use crate::verdict::{
     Budget, Checker, Finding, History, Judgement, Progress, Shrunk, Verdict, Visualization, message, wording,
 };
+use crate::{Operation, Value};
 
 /// A judgement with the detailed result for each key.
 #[derive(Clone, Debug)]

@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
-use crate::{FaultWindow, Operation, Outcome, Value};
-
 use crate::verdict::wording::values;
 use crate::verdict::{Judgement, message};
+use crate::{FaultWindow, Operation, Outcome, Value};
 
 /// With fewer writes, a key can miss a commit by chance.
 const ENOUGH_WRITES: usize = 5;
@@ -132,10 +131,10 @@ fn keys<'a>(
 
 #[cfg(test)]
 mod tests {
-    use crate::Process;
     use serde_json::json;
 
     use super::*;
+    use crate::Process;
     use crate::verdict::Verdict;
 
     /// The kinds of the findings about transactions that follow each other. Each commits or is aborted.

@@ -4,10 +4,9 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
-use crate::{Operation, Outcome, Value};
-
 use crate::verdict::wording::{at, describe, node};
 use crate::verdict::{Judgement, Message, message};
+use crate::{Operation, Outcome, Value};
 
 /// Fewer writes in a row can be missed because replication lags.
 const ENOUGH_MISSED: usize = 10;
@@ -146,10 +145,10 @@ pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgem
 
 #[cfg(test)]
 mod tests {
-    use crate::Process;
     use serde_json::json;
 
     use super::*;
+    use crate::Process;
     use crate::verdict::Verdict;
 
     /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.

@@ -31,8 +31,6 @@ mod verdict;
 mod visualization;
 pub mod wording;
 
-pub use self::core::{Core, Shrunk};
-pub use crate::message;
 pub use availability::{Availability, Gap, gaps};
 pub use certificate::Certificate;
 pub use checker::{Budget, Checker, CheckerInfo, Inputs, TestVerdict};
@@ -51,3 +49,6 @@ pub use stats::{Stats, WriteCounts};
 pub use unit::Unit;
 pub use verdict::Verdict;
 pub use visualization::{KeyVisualization, Visualization};
+
+pub use self::core::{Core, Shrunk};
+pub use crate::message;

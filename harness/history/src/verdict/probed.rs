@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::OpError;
 use serde::{Deserialize, Serialize};
+
+use crate::OpError;
 
 /// The number of requests without a reply, and of all failed requests, from which on failure is no accident. Refusals need
 /// more, because a working system also refuses, for example a cas that finds another value.

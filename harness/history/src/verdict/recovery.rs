@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{FaultWindow, Operation, Outcome, fault_windows};
 use serde::Serialize;
 
 use crate::verdict::text::duration;
 use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
+use crate::{FaultWindow, Operation, Outcome, fault_windows};
 
 /// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
 const FAILING_ROW: usize = 5;
@@ -245,9 +245,8 @@ impl Answers {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Process, Value};
-
     use super::*;
+    use crate::{Process, Value};
 
     /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
     /// outcomes.

@@ -1,9 +1,8 @@
 //! Simple transactions that commit are no evidence for the others: most anomalies need several steps.
 
-use crate::{Operation, Outcome, Value};
-
 use crate::verdict::Judgement;
 use crate::verdict::text::count;
+use crate::{Operation, Outcome, Value};
 
 /// If the other transactions let us expect so many commits, and there was none, that is no accident.
 const ENOUGH_EXPECTED_COMMITS: u64 = 10;
@@ -57,10 +56,10 @@ pub(crate) fn judge_shapes(operations: &[Operation], judgement: &mut Judgement) 
 
 #[cfg(test)]
 mod tests {
-    use crate::Process;
     use serde_json::json;
 
     use super::*;
+    use crate::Process;
     use crate::verdict::Verdict;
 
     /// The reasons about rounds of four transactions, of which those commit whose position in the run `commits` accepts.

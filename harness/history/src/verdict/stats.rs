@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Operation, Outcome, fault_windows};
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::key_evidence::{Accesses, judge_keys};
@@ -10,6 +9,7 @@ use crate::verdict::late_evidence::judge_late_writes;
 use crate::verdict::shape_evidence::judge_shapes;
 use crate::verdict::text::{count, many};
 use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
+use crate::{Operation, Outcome, fault_windows};
 
 /// Counts operations by kind and outcome. The verdict is unknown if a kind was answered too rarely, or if no
 /// [write was seen](Self::observing). It is never invalid.

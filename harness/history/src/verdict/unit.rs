@@ -1,8 +1,9 @@
 //! The units of figures, and their format.
 
-use crate::verdict::text::{count, duration, three_digits};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::verdict::text::{count, duration, three_digits};
 
 /// The unit of a figure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

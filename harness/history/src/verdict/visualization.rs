@@ -1,8 +1,8 @@
 //! The result of a check with texts: all that a picture of it needs in addition to the history.
 
-use crate::Value;
 use serde::{Deserialize, Serialize};
 
+use crate::Value;
 use crate::verdict::{Examination, Failure, Finding, KeyExamination, Shrunk, Verdict};
 
 /// The result of a check with texts. It is stored with a run, so that the picture can be drawn without

@@ -2,10 +2,9 @@
 
 use std::collections::HashMap;
 
-use crate::{Operation, Value};
-
 use crate::verdict::finding::bounded;
 use crate::verdict::{Facts, Message, Part, message};
+use crate::{Operation, Value};
 
 /// The most items of a list that are shown.
 const SHOWN: usize = 10;

@@ -18,7 +18,9 @@ use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
+use link::Link;
 use ordalia_node::{Node, NodeConfig, NodeId};
+use router::Router;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::net::{TcpListener, TcpStream};
@@ -33,8 +35,6 @@ use crate::inbox::Inbox;
 use crate::node_events::NodeEventLog;
 use crate::storage::Disk;
 use crate::{HostError, HostSettings};
-use link::Link;
-use router::Router;
 
 /// The pause after an error in accepting a connection, such as too many open files.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);

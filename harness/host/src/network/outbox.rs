@@ -186,8 +186,9 @@ impl Lines {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::io::Write;
+
+    use super::*;
 
     const LIMIT: Limit = Limit { messages: 2, bytes: 100 };
 

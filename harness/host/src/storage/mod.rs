@@ -24,14 +24,13 @@ mod tests;
 
 use std::io;
 
-use ordalia_node::Recovered;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-
 pub use disk::{Disk, Folder};
 pub use error::StorageError;
 use frame::Found;
 use generation::{Generations, log_name, snapshot_name, temporary_name};
+use ordalia_node::Recovered;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 
 /// The durable state of one node.
 #[derive(Debug)]

@@ -9,6 +9,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use memory::{Image, MemoryDisk};
 use ordalia_node::{
     Body, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, Recovered, Refusal, Status, Ticket, Time,
 };
@@ -19,7 +20,6 @@ use crate::driver::{Driver, Inbound, Outbound};
 use crate::inbox::Inbox;
 use crate::network::tickets::{PendingRequest, Tickets};
 use crate::storage::Storage;
-use memory::{Image, MemoryDisk};
 
 /// The maximum number of waiting inputs.
 const INBOX: usize = 1024;

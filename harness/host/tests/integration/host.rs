@@ -9,7 +9,6 @@ use std::path::Path;
 use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
-use crate::ledger::{Ledger, Reply, Request};
 use ordalia_host::client::{ClientError, WireClient, status};
 use ordalia_host::storage::{Disk, Folder};
 use ordalia_host::{Host, HostError, HostSettings};
@@ -18,6 +17,8 @@ use ordalia_node::{Body, ErrorCode, Key, NodeConfig, NodeId, Refusal, Value};
 use serde_json::json;
 use socket2::{Domain, Socket, Type};
 use tempfile::tempdir;
+
+use crate::ledger::{Ledger, Reply, Request};
 
 /// Much longer than any step here takes. Only a hang reaches it.
 const TIMEOUT: Duration = Duration::from_secs(30);

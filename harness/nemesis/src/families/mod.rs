@@ -17,12 +17,11 @@ mod reorder;
 mod replay;
 mod restart_all;
 
+pub use disk::DiskFault;
+pub use partition::PartitionShape;
 use serde::{Deserialize, Serialize};
 
 use crate::family::{Family, FamilyInfo};
-
-pub use disk::DiskFault;
-pub use partition::PartitionShape;
 
 /// Defines [`FaultKind`] and [`Fault`] for all kinds, in the order in which they are shown and drawn.
 macro_rules! families {

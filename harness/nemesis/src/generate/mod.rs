@@ -4,9 +4,10 @@ mod episodes;
 #[cfg(test)]
 mod tests;
 
+use episodes::Episodes;
+
 use crate::rng::Rng;
 use crate::{Profile, Schedule, Subject};
-use episodes::Episodes;
 
 /// Generates the faults for a load of `duration_ms` and a cluster of `nodes` nodes.
 ///

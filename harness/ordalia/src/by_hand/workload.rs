@@ -3,8 +3,7 @@
 use ordalia_checker::{Checker, linearizability_checker};
 use ordalia_generator::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};
 use ordalia_history::Value;
-use ordalia_node::Key;
-use ordalia_node::{Body, ErrorCode};
+use ordalia_node::{Body, ErrorCode, Key};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 
 /// The workload of `up`. It invokes nothing by itself.

@@ -6,6 +6,7 @@ mod known;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use executor::LocalExecutor;
 use ordalia_history::verdict::text::many;
 use ordalia_store::campaign::{
     CampaignError, CampaignFolder, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
@@ -16,7 +17,6 @@ use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::exit::Failure;
-use executor::LocalExecutor;
 
 /// Reads and checks the file of a campaign.
 ///

@@ -6,18 +6,18 @@ mod testing;
 use std::path::Path;
 
 use anyhow::Context;
+pub use markdown::markdown;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Claim;
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde::{Deserialize, Serialize};
+pub use testing::Tester;
 
 use crate::Catalog;
 use crate::catalog::TargetEntry;
 use crate::exit::Failure;
-pub use markdown::markdown;
-pub use testing::Tester;
 
 /// A claim of a target, with its results if there are any.
 #[derive(Clone, Debug)]

@@ -14,22 +14,22 @@ mod stored;
 use std::path::Path;
 use std::time::Duration;
 
+pub use by::By;
+use conditions::Conditions;
+pub use folder::Folder;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, Entry, Unit, Unlike, compare};
 use ordalia_store::metrics::figures_of;
 use ordalia_store::plan::{Command, Mode, TestPlan, span};
 use ordalia_store::record::{RunFolder, RunInfo, read_json};
+use side::Side;
+pub use stored::stored;
 use tokio::sync::watch;
 
 use crate::Catalog;
 use crate::exit::Failure;
 use crate::test::info_of;
-pub use by::By;
-use conditions::Conditions;
-pub use folder::Folder;
-use side::Side;
-pub use stored::stored;
 
 /// The sides to compare, and how.
 pub struct Sides<'a> {

@@ -18,6 +18,7 @@ use axum::http::{StatusCode, header};
 use axum::response::{Html, IntoResponse};
 use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
+use layout::Problem;
 use maud::Markup;
 use ordalia_store::record::ConfinedPath;
 
@@ -26,7 +27,6 @@ use crate::exit::Outcome;
 use crate::http;
 use crate::store::{StoredRun, results_folder};
 use crate::streams::stdout;
-use layout::Problem;
 
 struct Site {
     /// Without links in its path.

@@ -9,16 +9,16 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+pub(crate) use differences::Differences;
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
     ConfinedPath, RecordError, RunInfo, TargetSettings, each_line, folders, read_json,
 };
+pub use removal::{remove, repair_links};
 use serde::{Deserialize, Serialize};
 
 use crate::exit::Failure;
 use crate::test::target_of;
-pub(crate) use differences::Differences;
-pub use removal::{remove, repair_links};
 
 /// The folders in the results folder that have no runs.
 const OTHERS: [&str; 3] = ["campaigns", "comparisons", "baselines"];

@@ -14,13 +14,10 @@ mod shrinking;
 mod simulated;
 mod stored;
 
+pub use keep::{Kept, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Subject, generate_for};
 use ordalia_store::plan::{TestPlan, span, unknown};
-
-use crate::exit::Failure;
-
-pub use keep::{Kept, keep, repeat_command};
 pub(crate) use rate::with_usual_rate;
 pub use real::RealTest;
 pub(crate) use real::{as_usage, block_on, runtime};
@@ -31,6 +28,8 @@ pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
 pub use stored::{info_of, plan_of, repeated};
 pub(crate) use stored::{read_info, target_of};
+
+use crate::exit::Failure;
 
 /// The error for a wrong list of faults.
 pub(crate) fn wrong_faults(error: &ProfileError) -> Failure {

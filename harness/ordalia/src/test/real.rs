@@ -218,9 +218,10 @@ fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_runner::RunError;
+
     use super::*;
     use crate::exit::code;
-    use ordalia_runner::RunError;
 
     #[test]
     fn a_node_that_panics_when_it_starts_is_wrong_usage() {

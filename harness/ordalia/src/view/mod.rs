@@ -12,16 +12,16 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use board::Board;
+pub use board::{Tally, changes};
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, Orders, Progress, Remote};
-
-use crate::streams::{lock, note};
-use board::Board;
-pub use board::{Tally, changes};
 use screen::Screen;
 pub use terminal::restore;
 pub use waiting::waiting;
+
+use crate::streams::{lock, note};
 
 /// The time between two plain lines.
 const PLAIN_PERIOD: Duration = Duration::from_secs(2);

@@ -7,13 +7,13 @@ mod table;
 
 use std::collections::BTreeMap;
 
+pub use curves::draw_curves;
 use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::record::{ConfinedPath, RunFolder};
 
 use crate::ReportError;
 use crate::load::Loaded;
 use crate::plots::comparison::{Picture, SideRun, ink, pictures};
-pub use curves::draw_curves;
 
 /// Writes the page of a comparison. Each run is given with the position of its side and its seed. Runs that cannot be
 /// read are left out of the plots.

@@ -8,10 +8,8 @@ use ordalia_store::metrics::comparison::{ComparedRun, Comparison, Side, Unit};
 
 use super::recoveries;
 use super::table::{swatch, table};
-use crate::format;
-use crate::page;
-use crate::palette;
 use crate::plots::comparison::Picture;
+use crate::{format, page, palette};
 
 /// The style sheet of this page alone.
 const STYLE: &str = include_str!("comparison.css");

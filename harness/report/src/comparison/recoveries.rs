@@ -7,9 +7,8 @@ use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::metrics::statistics::median;
 use ordalia_store::metrics::{AfterFault, Mark};
 
-use crate::format;
-use crate::palette;
 use crate::plots::comparison::ink;
+use crate::{format, palette};
 
 const WIDTH: f64 = 1080.0;
 /// The left edge of the dots. The names of the sides are to the left of it.

@@ -16,10 +16,10 @@ use ordalia_checker::transactions::Isolation;
 use ordalia_history::verdict::{Failure, Finding, Interval, Judgement, Verdict};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::NodeId;
+pub use story::Story;
 
 use crate::load::Loaded;
 use crate::{Reporter, format, violation};
-pub use story::Story;
 
 /// The most operations that are shown.
 const MOST_OPERATIONS: usize = 7;

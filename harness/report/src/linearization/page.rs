@@ -2,8 +2,7 @@
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_history::Operation;
-use ordalia_history::verdict::KeyVisualization;
-use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::{KeyVisualization, Verdict};
 
 use super::LinearizationPage;
 use super::data::Data;

@@ -40,8 +40,9 @@ pub(super) fn rows(operations: &[Operation]) -> Vec<usize> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::{Outcome, Value};
+
+    use super::*;
 
     fn operation(process: u64, invoke_index: u64, complete_index: Option<u64>) -> Operation {
         Operation {

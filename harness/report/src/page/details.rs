@@ -117,8 +117,9 @@ fn are_counts(members: &Map<String, Value>) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn details_have_labels_and_units() {

@@ -6,10 +6,9 @@ use ordalia_store::record::{FaultRecord, HealInfo};
 use serde_json::Value;
 
 use super::{or_dash, scrolling};
-use crate::format;
 use crate::load::Loaded;
-use crate::palette;
 use crate::summary::{Recovery, recoveries};
+use crate::{format, palette};
 
 /// A row for each fault.
 pub(super) fn section(loaded: &Loaded) -> Markup {

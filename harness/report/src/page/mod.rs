@@ -16,11 +16,10 @@ use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_checker::transactions::Isolation;
 
 use crate::finding::{self, Explanation};
-use crate::format;
 use crate::load::Loaded;
-use crate::palette;
 use crate::plots::Plot;
 use crate::section::Shown;
+use crate::{format, palette};
 
 /// The style sheet. The palette declares the variables of its colours.
 pub(crate) const STYLE: &str = include_str!("style.css");

@@ -6,11 +6,10 @@ use serde_json::Value;
 
 use super::details;
 use crate::finding::Explanation;
-use crate::format;
 use crate::load::Loaded;
 use crate::quantiles::Basis;
-use crate::statistics;
 use crate::summary::{by_severity, recoveries};
+use crate::{format, statistics};
 
 /// The verdict as a word.
 pub(super) fn word(loaded: &Loaded) -> String {

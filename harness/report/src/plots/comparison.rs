@@ -5,11 +5,9 @@ use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend};
 use super::raw_latency::{LogSpan, logarithm, span};
-use crate::ReportError;
-use crate::format;
 use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
-use crate::throughput;
+use crate::{ReportError, format, throughput};
 
 /// The heights of the plotting areas.
 const LATENCY_HEIGHT: f64 = 190.0;

@@ -11,11 +11,10 @@ use plotters::coord::types::RangedCoordf64;
 use plotters::prelude::*;
 
 use super::Plot;
-use crate::ReportError;
 use crate::bands::{Rows, Span, stagger, text_width};
-use crate::format;
 use crate::palette::{self, Ink};
 use crate::quantiles::round_step;
+use crate::{ReportError, format};
 
 /// The width of every plot, in pixels. A file has twice this size, so its text can be read at half size.
 const WIDTH: f64 = 840.0;

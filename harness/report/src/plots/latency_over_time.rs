@@ -5,11 +5,10 @@ use plotters::prelude::*;
 use super::Plot;
 use super::frame::{Chart, Drawn, Frame, Mark, legend};
 use super::raw_latency::{logarithm, span};
-use crate::ReportError;
-use crate::format;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
+use crate::{ReportError, format};
 
 /// The height of the plotting area.
 const HEIGHT: f64 = 280.0;

@@ -4,12 +4,11 @@ use maud::{Markup, html};
 
 use super::Plot;
 use super::frame::{Axis, Frame, LEFT, Mark, SMALL, px, with_legend};
-use crate::ReportError;
 use crate::bands::text_width;
-use crate::format;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
 use crate::terms::{Segment, State, outages, segments};
+use crate::{ReportError, format};
 
 /// The height of a row.
 const ROW: f64 = 30.0;

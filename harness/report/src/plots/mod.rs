@@ -12,11 +12,10 @@ mod throughput_over_time;
 
 use maud::{Markup, PreEscaped, html};
 
-use crate::ReportError;
 use crate::finding::{Explanation, timeline};
 use crate::load::Loaded;
-use crate::palette;
 use crate::quantiles::Basis;
+use crate::{ReportError, palette};
 
 /// A plot, for the page and for its own file.
 #[derive(Debug)]

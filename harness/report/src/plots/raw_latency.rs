@@ -5,14 +5,13 @@ use ordalia_history::Outcome;
 
 use super::Plot;
 use super::frame::{Axis, Frame, Mark, RIGHT, cross, legend, px, triangle};
-use crate::ReportError;
 use crate::finding::Explanation;
-use crate::format;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Sample, sample};
 use crate::scatter::{Dot, thin};
 use crate::statistics::names;
+use crate::{ReportError, format};
 
 /// The most points drawn, not counting extremes. Each takes about ten bytes of the page.
 const MOST_POINTS: usize = 24_000;
@@ -181,9 +180,10 @@ pub(super) fn span(latencies: impl Iterator<Item = u64> + Clone) -> Option<LogSp
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::Operation;
     use serde_json::Value;
+
+    use super::*;
 
     #[test]
     fn ticks_are_round() {

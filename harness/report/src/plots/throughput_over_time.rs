@@ -5,12 +5,11 @@ use plotters::prelude::*;
 
 use super::Plot;
 use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend, px};
-use crate::ReportError;
-use crate::format;
 use crate::load::{Loaded, number};
 use crate::palette::{self, Ink};
 use crate::quantiles::window_ns;
 use crate::throughput::{Rates, over_time};
+use crate::{ReportError, format};
 
 /// The height of the plotting area.
 const HEIGHT: f64 = 240.0;

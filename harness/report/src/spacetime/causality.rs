@@ -86,8 +86,9 @@ impl Clocks {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     /// V(a) < V(b): nowhere greater, and somewhere less.
     fn is_less(a: &[u32], b: &[u32]) -> bool {

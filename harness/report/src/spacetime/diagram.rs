@@ -365,8 +365,9 @@ impl Message {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::{Value, json};
+
+    use super::*;
 
     fn diagram(events: Value) -> Diagram {
         let trace: Vec<TraceEvent> = serde_json::from_value(events).unwrap();

@@ -14,17 +14,16 @@ mod shiviz;
 mod states;
 mod window;
 
+use causality::Clocks;
+use data::Data;
+use diagram::Diagram;
 use ordalia_store::record::RunFolder;
+use window::{cut, focus};
 
 use crate::format::many;
 use crate::load::Loaded;
 use crate::packing::packed;
 use crate::{ReportError, write};
-
-use causality::Clocks;
-use data::Data;
-use diagram::Diagram;
-use window::{cut, focus};
 
 /// The file of the diagram.
 pub(crate) const PAGE: &str = "space-time.html";

@@ -73,9 +73,10 @@ fn after(span: &Span, event: &Event) -> Span {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_store::record::TraceEvent;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn spans_follow_conditions_roles_and_terms() {

@@ -115,8 +115,9 @@ pub(super) fn cut(times: &[i64], start: i64, end: i64, most: usize) -> Range<usi
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
-use crate::packed::data;
 use ordalia_checker::linearizability_checker;
 use ordalia_history::verdict::{Budget, History, KeyVisualization, Verdict, Visualization};
 use ordalia_history::{Operation, Outcome, fault_windows};
 use ordalia_report::LinearizationPage;
 use serde_json::{Value, json};
+
+use crate::packed::data;
 
 /// A history in which one process writes and another reads, in turns. The last read is stale.
 fn stale(value: impl Fn(u64) -> Value) -> History {

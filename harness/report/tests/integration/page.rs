@@ -1,11 +1,12 @@
 //! Draws a synthetic run, complete and with missing files, and checks the report.
 
-use crate::synthetic;
 use std::fs;
 use std::path::Path;
 
 use ordalia_report::Reporter;
 use ordalia_store::record::RunFolder;
+
+use crate::synthetic;
 
 const SECTIONS: [&str; 10] =
     ["verdict", "violation", "why", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];

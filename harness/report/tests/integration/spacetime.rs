@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use crate::packed::data;
 use ordalia_report::Reporter;
 use ordalia_store::record::RunFolder;
 use serde_json::{Value, json};
+
+use crate::packed::data;
 
 const HOSTILE: &str = "</script><script>alert('x')</script>\n\"'&\u{2028}{}";
 

@@ -3,6 +3,8 @@
 mod calls;
 mod faults;
 
+pub(crate) use calls::Calls;
+pub(crate) use faults::Faults;
 use futures_util::{StreamExt, stream};
 use ordalia_generator::Op;
 use ordalia_history::Event;
@@ -12,8 +14,6 @@ use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;
 use crate::monitor::{STATUS_TIMEOUT, ask_all};
-pub(crate) use calls::Calls;
-pub(crate) use faults::Faults;
 
 /// A request to a running test.
 #[derive(Clone, Debug)]

@@ -8,10 +8,9 @@
 //! This uses hyper and no web framework: there is only one route, and a framework cannot close a connection without a
 //! reply.
 
-use std::fmt;
-use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::{fmt, io};
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -147,11 +146,12 @@ fn plain(status: StatusCode) -> Response<Full<Bytes>> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::time::Duration;
 
     use ordalia_node::NodeEventKind;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
 
     /// Replies with the status in the body. For 0 there is no reply.
     #[derive(Debug)]

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::network::proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
-use crate::target::Transport;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
 use serde_json::{Value, json};
 
 use super::Effect;
+use crate::network::proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
+use crate::target::Transport;
 
 /// The change of one fault on one link, and the counters when it began.
 #[derive(Clone, Copy, Debug)]
@@ -177,8 +177,9 @@ pub(super) fn affected(count: u64, offered: u64) -> Option<bool> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_node::NodeId;
+
+    use super::*;
 
     fn seen(before: u64, after: u64) -> Vec<(Link, LinkCounters, LinkCounters)> {
         let counters = |delivered_messages| LinkCounters {

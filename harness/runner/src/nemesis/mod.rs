@@ -14,19 +14,18 @@ mod trigger;
 use std::io;
 use std::time::Duration;
 
+pub(crate) use agenda::Agenda;
 use futures_util::future::join_all;
+use links::Links;
 use ordalia_history::FaultPhase;
 use ordalia_nemesis::{Injection, TimedFault};
 use ordalia_node::byzantine::Order;
 use ordalia_store::record::FaultRecord;
+use packets::{Change, Filter};
+use processes::Processes;
 use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
-
-pub(crate) use agenda::Agenda;
-use links::Links;
-use packets::{Change, Filter};
-use processes::Processes;
 
 use crate::journal::Journal;
 use crate::world::World;

@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use crate::network::namespaces::{End, Packets, Path, Router, Rule};
 use ordalia_nemesis::{CutMode, Injection, LinkChange, compose};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
 use super::Effect;
 use super::links::affected;
+use crate::network::namespaces::{End, Packets, Path, Router, Rule};
 
 /// What a fault does to packets.
 #[derive(Clone)]

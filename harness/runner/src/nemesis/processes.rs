@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
 
-use crate::placement::ClusterError;
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
 use ordalia_node::NodeId;
@@ -11,6 +10,7 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::Effect;
+use crate::placement::ClusterError;
 use crate::world::World;
 
 /// The faults that keep a node down or paused.

@@ -82,8 +82,9 @@ fn listening_socket(table: &str, address: SocketAddrV4) -> Option<&str> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::net::TcpListener;
+
+    use super::*;
 
     #[test]
     fn each_reserved_port_has_its_own_address() {

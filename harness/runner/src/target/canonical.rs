@@ -23,8 +23,9 @@ pub fn canonical(value: Value) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn numbers_are_equal_in_all_spellings() {

@@ -17,16 +17,16 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Duration;
 
-use crate::placement::LaunchSpec;
+pub use canonical::canonical;
+pub use client_kind::ClientKind;
 use ordalia_generator::Reply;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
 use ordalia_store::record::{Finding, TargetSettings, Traffic};
-
-pub use canonical::canonical;
-pub use client_kind::ClientKind;
 pub use system::{Expected, Sample, Samples, System};
 pub use wiring::{Ports, Transport, Wiring};
+
+use crate::placement::LaunchSpec;
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.
 pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

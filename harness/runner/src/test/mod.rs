@@ -6,7 +6,6 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::target::Target;
 use ordalia_generator::{
     Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
 };
@@ -29,6 +28,7 @@ use crate::monitor::{SharedView, mark_logs, watch};
 use crate::observer::Observer;
 use crate::stalls::StallMeter;
 use crate::stamp::{binary_checksum, time_stamp, time_text};
+use crate::target::Target;
 use crate::timeouts::Timeouts;
 use crate::wires::has_router;
 use crate::world::World;

@@ -24,9 +24,10 @@ fn spanning(a: &TimedFault, b: &TimedFault, fault: Fault) -> TimedFault {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_nemesis::{Kill, Pause, Role, Targets};
     use ordalia_node::NodeId;
+
+    use super::*;
 
     fn kill(nodes: &[u16], at_ms: u64, for_ms: u64) -> TimedFault {
         let nodes = nodes.iter().copied().map(NodeId::new).collect();

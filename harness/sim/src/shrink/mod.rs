@@ -296,9 +296,10 @@ fn renumbered(schedule: &Schedule, faults: Vec<TimedFault>) -> Schedule {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_nemesis::{Kill, Targets};
     use ordalia_node::NodeId;
+
+    use super::*;
 
     fn kill(node: u16, at_ms: u64) -> TimedFault {
         TimedFault::new(at_ms, 1_000, Kill { targets: Targets::Nodes(vec![NodeId::new(node)]) })

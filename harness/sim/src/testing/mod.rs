@@ -20,9 +20,9 @@ mod points;
 pub mod regression;
 mod script;
 
-#[doc(hidden)]
-pub use crate::world::testing::{Event, SimulatedCluster};
-
 pub use cluster::{Observed, TestCluster};
 pub use points::points_in;
 pub use script::{Dialect, Plain, ScriptedCluster, play};
+
+#[doc(hidden)]
+pub use crate::world::testing::{Event, SimulatedCluster};

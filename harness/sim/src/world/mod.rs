@@ -12,6 +12,11 @@ mod process;
 mod stepping;
 pub(crate) mod testing;
 
+use clients::Clients;
+use coverage::Coverage;
+use external::External;
+use invariants::Invariants;
+use nemesis::Nemesis;
 use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
@@ -20,6 +25,7 @@ use ordalia_node::{
     Assertions, Effect, Group, HttpCallError, Input, Node, NodeConfig, NodeId, Refusal, Ticket, Trigger,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
+use process::{Arrival, SimNode};
 
 use crate::network::Network;
 use crate::queue::Queue;
@@ -27,13 +33,6 @@ use crate::rng::{Purpose, Rng};
 use crate::run::Effort;
 use crate::trace::{Happened, Tracer};
 use crate::{SimSettings, Watch};
-
-use clients::Clients;
-use coverage::Coverage;
-use external::External;
-use invariants::Invariants;
-use nemesis::Nemesis;
-use process::{Arrival, SimNode};
 
 /// A future event on the queue.
 #[derive(Debug)]

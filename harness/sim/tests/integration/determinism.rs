@@ -1,6 +1,5 @@
 //! The same seed gives the same run, event by event. Nondeterminism is detected.
 
-use crate::toy;
 use std::collections::HashMap;
 use std::time::Duration;
 
@@ -10,6 +9,7 @@ use ordalia_node::{
 };
 use ordalia_sim::{SimRun, SimSettings, Watch, first_difference, simulate};
 
+use crate::toy;
 use crate::toy::{Message, Toy, Writes};
 
 const ALL: Watch = Watch { status: true, trace: true, coverage: true };

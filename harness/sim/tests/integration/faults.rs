@@ -2,7 +2,6 @@
 
 // Tests may fail by panicking.
 
-use crate::toy;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -14,6 +13,7 @@ use ordalia_nemesis::{
 use ordalia_node::NodeId;
 use ordalia_sim::{Happened, SimRun, SimSettings, Watch, simulate};
 
+use crate::toy;
 use crate::toy::{Toy, Writes};
 
 fn settings(faults: Vec<TimedFault>) -> SimSettings {

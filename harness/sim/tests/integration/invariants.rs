@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::toy::Writes;
 use ordalia_history::verdict::{Budget, Verdict};
 use ordalia_nemesis::{Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{
@@ -13,6 +12,8 @@ use ordalia_node::{
 };
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
 use ordalia_store::record::TargetSettings;
+
+use crate::toy::Writes;
 
 /// A node that counts its ticks on disk.
 #[derive(Debug)]

@@ -2,7 +2,6 @@
 
 // Tests may fail by panicking.
 
-use crate::toy;
 use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
@@ -16,6 +15,7 @@ use ordalia_node::{
 use ordalia_sim::{SimSettings, Watch, simulate};
 use ordalia_store::record::{RunFolder, TargetSettings, judge_folder};
 
+use crate::toy;
 use crate::toy::{Message, Toy, Writes};
 
 /// The number of requests that a node serves before its defect shows.

@@ -3,7 +3,6 @@
 #[allow(dead_code, reason = "shared with other tests")]
 use std::time::Duration;
 
-use crate::toy::{Toy, Writes};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{Schedule, Scope};
@@ -13,6 +12,8 @@ use ordalia_node::{
 use ordalia_sim::{Branch, Corpus, SimRun, SimSettings, Swarm, Variation, Watch, first_difference, simulate};
 use ordalia_store::plan::TestPlan;
 use rand::RngExt;
+
+use crate::toy::{Toy, Writes};
 
 /// Tests of three seconds for three nodes.
 fn swarm() -> Swarm {

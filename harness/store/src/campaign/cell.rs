@@ -1,7 +1,8 @@
 //! The cells of a matrix, and their jobs.
 
-use crate::plan::TestPlan;
 use serde::{Deserialize, Serialize};
+
+use crate::plan::TestPlan;
 
 /// One cell of the matrix.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

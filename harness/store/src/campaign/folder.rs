@@ -10,9 +10,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::record::{ConfinedPath, RecordError, create_folder, folders, link_latest, read_json, write_json};
-
 use crate::campaign::{CampaignError, PlanRecord, Summary};
+use crate::record::{ConfinedPath, RecordError, create_folder, folders, link_latest, read_json, write_json};
 
 /// The folder of one campaign.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -9,10 +9,10 @@ use std::fs::{File, TryLockError};
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::PathBuf;
 
-use crate::record::{ConfinedPath, each_json_line};
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{CampaignError, JobResult};
+use crate::record::{ConfinedPath, each_json_line};
 
 /// A line of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::plan::Mode;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{Cell, Job};
+use crate::plan::Mode;
 
 /// The estimated time of a real test beyond its load: start, heal, final phase.
 const REAL_EXTRA: Duration = Duration::from_secs(10);

@@ -1,8 +1,9 @@
 //! The result of a job.
 
-use crate::metrics::Figures;
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
+
+use crate::metrics::Figures;
 
 /// The complaint of one checker about a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,12 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::metrics::Figures;
-use crate::metrics::statistics::{bootstrap_median, median};
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{Cell, Complaint, Detection, Ended, Job, JobResult, Plan, PlanRecord, Worked};
+use crate::metrics::Figures;
+use crate::metrics::statistics::{bootstrap_median, median};
 
 /// The version of the format of `summary.json`.
 pub const SUMMARY_VERSION: u32 = 1;

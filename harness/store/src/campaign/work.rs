@@ -6,11 +6,11 @@ use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::plan::Mode;
 use ordalia_history::verdict::Verdict;
 
 use crate::campaign::journal::{Journal, Line, Past};
 use crate::campaign::{CampaignError, Cell, Job, JobExecutor, JobOutcome, JobResult, Plan, StopEarly};
+use crate::plan::Mode;
 
 /// Receives the progress of a campaign. It is called from the threads that run the jobs.
 pub trait Watcher: Sync {

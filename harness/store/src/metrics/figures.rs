@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 use ordalia_history::verdict::{Answers, Gap, gaps};
 use ordalia_history::{FaultWindow, Operation, Outcome};
 use serde::{Deserialize, Serialize};
@@ -10,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::metrics::faults::{AfterFault, after};
 use crate::metrics::latency::{Latency, latency};
 use crate::metrics::load::Load;
+use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 
 /// The minimum length of an unavailable time span. Verdicts use half a second, but most elections are shorter, and
 /// figures must show them.

@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
-use crate::record::RunInfo;
 use ordalia_history::Operation;
+
+use crate::record::RunInfo;
 
 /// The client operations of the load, and its length.
 pub(crate) struct Load<'a> {

@@ -2,15 +2,15 @@
 
 use std::path::PathBuf;
 
-use crate::record::{
-    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
-    read_json, read_json_lines,
-};
 use ordalia_history::{PairError, fault_windows, pair};
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
 use crate::metrics::{Figures, RunRecord, figures};
+use crate::record::{
+    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
+    read_json, read_json_lines,
+};
 
 /// Why the figures of a stored run cannot be computed.
 #[derive(Debug, Error)]

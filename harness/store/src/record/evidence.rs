@@ -104,12 +104,13 @@ fn describe(record: &FaultRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::record::HealInfo;
     use ordalia_history::FaultPhase;
     use ordalia_nemesis::{Kill, Pause, Targets};
     use ordalia_node::NodeId;
     use serde_json::Value;
+
+    use super::*;
+    use crate::record::HealInfo;
 
     fn kill(at_ms: u64) -> TimedFault {
         TimedFault::new(at_ms, 1, Kill { targets: Targets::Nodes(vec![NodeId::new(1)]) })

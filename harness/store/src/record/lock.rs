@@ -105,8 +105,9 @@ impl Drop for LockFile {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::fs;
+
+    use super::*;
 
     fn run(results: &Path) -> RunFolder {
         let folder = RunFolder::create(results, "t.w", "20260102T030405Z", 7).unwrap();

@@ -26,9 +26,8 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Context;
-use clap::Parser;
-
 use args::Args;
+use clap::Parser;
 use page::{Summary, Totals};
 
 fn main() -> ExitCode {

@@ -1,12 +1,11 @@
 //! Looks for a seed that shows that the program was changed.
 
 use std::fs::{self, File};
-use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{io, thread};
 
 use anyhow::{Context, ensure};
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,8 @@
 //! The copy of the workspace in which the mutants are built.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// What is not copied: no source needs it.
 const LEFT_OUT: [&str; 2] = ["target", "results"];

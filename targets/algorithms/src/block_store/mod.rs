@@ -31,15 +31,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use data_node::DataNode;
+use name_node::NameNode;
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node,
     NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use serde::{Deserialize, Serialize};
-
-use data_node::DataNode;
-use name_node::NameNode;
 
 /// The interval of reports and repairs.
 const TICK: Duration = Duration::from_millis(100);

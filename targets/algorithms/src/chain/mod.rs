@@ -25,6 +25,11 @@ mod ledger;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use attacker::Attacker;
+use finality::Finality;
+pub use finality::Link;
+pub use ledger::{Block, Id};
+use ledger::{GENESIS, Ledger};
 use ordalia_node::{
     Assumptions, Claim, Cluster, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant,
     InvariantInfo, Node, NodeConfig, NodeEvent, NodeEventKind, NodeId, NodeInfo, OptionInfo, Purpose,
@@ -33,12 +38,6 @@ use ordalia_node::{
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, REORGANISE};
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
-
-use attacker::Attacker;
-use finality::Finality;
-pub use finality::Link;
-pub use ledger::{Block, Id};
-use ledger::{GENESIS, Ledger};
 
 /// The mean time between two blocks of all honest nodes.
 const INTERVAL: Duration = Duration::from_millis(250);

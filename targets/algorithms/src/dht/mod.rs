@@ -28,18 +28,17 @@ mod stabilization;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use circle::Circle;
 use ordalia_node::{
     Assumptions, Claim, CrashLimit, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, Node,
     NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory,
 };
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
-use serde::{Deserialize, Serialize};
-
-use circle::Circle;
 pub use replication::Replication;
 use replication::Store;
 use routing::Router;
 pub use routing::Routing;
+use serde::{Deserialize, Serialize};
 use stabilization::Neighbours;
 
 /// The interval of all repairs.

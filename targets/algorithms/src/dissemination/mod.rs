@@ -5,11 +5,10 @@ pub mod gossip;
 
 use std::collections::BTreeMap;
 
-use ordalia_node::{Crashes, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
-use ordalia_vocabulary::replicated::LEARN;
-
 pub use causal::CausalBroadcast;
 pub use gossip::Gossip;
+use ordalia_node::{Crashes, Key, NodeEvent, NodeEventKind, NodeId, OptionInfo, Value};
+use ordalia_vocabulary::replicated::LEARN;
 
 /// The name of an update: the node where it was made, and its number there, from 1.
 pub type Dot = (NodeId, u32);

@@ -29,9 +29,8 @@ use ordalia_node::{
     NodeId, NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Time, Timing,
 };
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
-use serde::{Deserialize, Serialize};
-
 use phi::Arrivals;
+use serde::{Deserialize, Serialize};
 pub use swim::Packet;
 use swim::Swim;
 

@@ -9,11 +9,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::state_machine::CommandId;
 use ordalia_node::{Cluster, Env, Invariant, InvariantInfo, Key, NodeConfig, NodeId};
 use rand::seq::IndexedRandom;
 
 use crate::gateway::{BALANCE, Bug, Bugs, Gateway};
+use crate::state_machine::CommandId;
 
 /// The points of each replica on the circle.
 pub(crate) const POINTS: u16 = 64;

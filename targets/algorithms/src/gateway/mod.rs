@@ -23,17 +23,17 @@ mod router;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::state_machine::{Command, CommandId, Outcome, REQUESTS};
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Group, Input, Invariant, Key, Node, NodeConfig, NodeId, NodeInfo,
     OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvRequest, Qualified};
-use serde::{Deserialize, Serialize};
-
 use replica::Replica;
 pub use replica::Store;
 use router::Router;
+use serde::{Deserialize, Serialize};
+
+use crate::state_machine::{Command, CommandId, Outcome, REQUESTS};
 
 /// The interval at which replicas report, and gateways repeat requests.
 const TICK: Duration = Duration::from_millis(50);

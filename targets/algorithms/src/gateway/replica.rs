@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::identity;
 
-use crate::state_machine::{Command, CommandId, Machine, Outcome};
 use ordalia_node::{Effects, Env, ErrorCode, Input, Key, NodeConfig, NodeId, Recovered, StartError, Ticket};
 use ordalia_raft::message::{Op, Outcome as Ordered};
 use ordalia_raft::{Cx, Event, Raft, Record, StateMachine};
 use ordalia_vocabulary::kv::KvRequest;
 
 use crate::gateway::{Gateway, Message, Out, TICK, Timer};
+use crate::state_machine::{Command, CommandId, Machine, Outcome};
 
 /// The most reads that wait for their position.
 const WAITING: usize = 256;

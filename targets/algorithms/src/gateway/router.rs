@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::state_machine::{Clients, Command, CommandId, Outcome};
 use ordalia_node::{Cluster, Env, Input, Invariant, InvariantInfo, NodeConfig, NodeId, StartError, Time};
 use ordalia_vocabulary::kv::{Guarantee, KvRequest, Qualified};
 
 use crate::gateway::balancer::Balancer;
 use crate::gateway::{Bug, Bugs, Gateway, Message, Out, TICK, Timer};
+use crate::state_machine::{Clients, Command, CommandId, Outcome};
 
 /// After this time a silent replica gets no reads.
 const SILENCE: Duration = Duration::from_millis(250);

@@ -22,14 +22,13 @@ mod worker;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use master::Master;
 use ordalia_node::{
     Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Purpose, Recovered,
     StartError, Status,
 };
 use ordalia_vocabulary::word_count::{CountWords, Counts};
 use serde::{Deserialize, Serialize};
-
-use master::Master;
 use worker::Worker;
 
 const MASTER: NodeId = NodeId::new(1);

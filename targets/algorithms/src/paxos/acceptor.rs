@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::state_machine::CommandId;
 use ordalia_node::{Env, NodeId};
 
 use crate::paxos::{Ballot, Bug, Message, Out, Paxos, Proposal, Record, Slot};
+use crate::state_machine::CommandId;
 
 /// The number of votes that are kept for the invariants.
 const VOTES: usize = 4_096;

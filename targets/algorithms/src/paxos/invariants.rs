@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::state_machine::CommandId;
 use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId};
 
 use crate::paxos::{Ballot, Paxos, Slot};
+use crate::state_machine::CommandId;
 
 const PROMISE_KEPT: InvariantInfo = InvariantInfo {
     name: "promise-kept",

@@ -2,10 +2,10 @@
 //!
 //! Snapshots are as in Chandra, Griesemer and Redstone, *Paxos Made Live*, PODC 2007, §5.5.
 
-use crate::state_machine::{CommandId, Machine, Outcome};
 use ordalia_node::Env;
 
 use crate::paxos::{Ballot, Message, Out, Paxos, Proposal, Record, Slot, Value};
+use crate::state_machine::{CommandId, Machine, Outcome};
 
 /// A node that lacks more slots gets the whole state.
 const MOST_VALUES: usize = 200;

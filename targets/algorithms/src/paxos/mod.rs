@@ -28,17 +28,17 @@ mod proposer;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::state_machine::{AGREEMENT, Clients, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
+use acceptor::Acceptor;
 use ordalia_node::{
     Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo, OptionInfo,
     Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use proposer::Proposer;
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
-use acceptor::Acceptor;
-use proposer::Proposer;
+use crate::state_machine::{AGREEMENT, Clients, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
 
 /// The interval of heartbeats and of repeated messages.
 const TICK: Duration = Duration::from_millis(50);

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::state_machine::{Command, Machine};
 use ordalia_node::{Env, NodeId, Time};
 
 use crate::paxos::{Ballot, Bug, Message, Out, Paxos, Proposal, Slot, TICK, Value, await_leader};
+use crate::state_machine::{Command, Machine};
 
 /// The most slots that are open at a time, the paper's α, and the most commands that wait for one.
 const WINDOW: usize = 256;

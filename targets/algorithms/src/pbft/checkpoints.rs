@@ -4,11 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::state_machine::Machine;
 use ordalia_node::NodeId;
 
 use crate::pbft::votes::{Phase, Signed, Vote, digest};
 use crate::pbft::{Message, Out, Pbft, Record};
+use crate::state_machine::Machine;
 
 /// The sequence numbers between two checkpoints.
 const PERIOD: u64 = 64;

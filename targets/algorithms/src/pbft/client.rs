@@ -1,10 +1,10 @@
 //! The client (§4.1). It runs in the node that a client of the test talks to, and trusts that replica no more than others.
 
-use crate::state_machine::{CommandId, Outcome};
 use ordalia_node::{NodeId, Ticket, Time};
 use ordalia_vocabulary::kv::KvRequest;
 
 use crate::pbft::{Message, Out, Pbft};
+use crate::state_machine::{CommandId, Outcome};
 
 impl Pbft {
     pub(crate) fn invoke(&mut self, ticket: Ticket, request: KvRequest, now: Time, out: &mut Out) {

@@ -35,22 +35,22 @@ mod votes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQUESTS, agreement};
+use checkpoints::Checkpoints;
+use normal_case::Slot;
 use ordalia_node::byzantine::Lie;
 use ordalia_node::{
     Assumptions, Claim, Effects, Env, FaultModel, Input, Invariant, Liars, Node, NodeConfig, NodeId,
     NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
-use serde::{Deserialize, Serialize};
-
-use checkpoints::Checkpoints;
-use normal_case::Slot;
 pub use retransmission::Progress;
+use serde::{Deserialize, Serialize};
 use view_change::Views;
 pub use view_change::{NewView, ViewChange};
 pub use votes::{Certificate, Request, Signed};
 use votes::{Keys, Phase};
+
+use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQUESTS, agreement};
 
 /// The interval at which a replica says what it has.
 const TICK: Duration = Duration::from_millis(100);

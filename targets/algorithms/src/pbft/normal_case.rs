@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::state_machine::{CommandId, Outcome};
 use ordalia_node::NodeId;
 
 use crate::pbft::votes::{Certificate, Phase, Request, Signed, Vote, digest_of};
 use crate::pbft::{Bug, Message, Out, Pbft, Record};
+use crate::state_machine::{CommandId, Outcome};
 
 /// What a replica knows of one sequence number.
 #[derive(Debug, Default)]

@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
-use crate::state_machine::Command;
 use hmac::{Hmac, KeyInit, Mac};
 use ordalia_node::{NodeConfig, NodeId};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
+
+use crate::state_machine::Command;
 
 /// The first 128 bits of a SHA-256.
 pub(crate) type Digest = [u64; 2];

@@ -29,16 +29,16 @@ mod view_service;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::state_machine::{AGREEMENT, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
 use ordalia_node::{
     Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant, Node, NodeConfig, NodeId, NodeInfo,
     OptionInfo, Purpose, Recovered, StartError, Status, Theory,
 };
 use ordalia_vocabulary::kv::{KvRequest, Qualified};
-use serde::{Deserialize, Serialize};
-
 use replica::Replica;
+use serde::{Deserialize, Serialize};
 use view_service::ViewService;
+
+use crate::state_machine::{AGREEMENT, Command, CommandId, Machine, Outcome, REQUESTS, agreement};
 
 /// The interval of reports to the view service, and of asynchronous replication.
 const TICK: Duration = Duration::from_millis(50);

@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use crate::state_machine::{Command, CommandId, Machine, Outcome};
 use ordalia_node::NodeId;
 
 use crate::primary_backup::replica::Replica;
 use crate::primary_backup::{Bug, Message, Out, View};
+use crate::state_machine::{Command, CommandId, Machine, Outcome};
 
 /// A backup that is behind and has not answered for so many ticks gets a new checkpoint.
 const PATIENCE: u32 = 3;

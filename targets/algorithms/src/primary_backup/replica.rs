@@ -1,6 +1,5 @@
 //! A replica: its disk, its clients, and its work as a backup.
 
-use crate::state_machine::{Clients, Command, CommandId, Machine, Outcome};
 use ordalia_node::{Input, NodeConfig, NodeId, Recovered, StartError, Status, Time};
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee};
 
@@ -8,6 +7,7 @@ use crate::primary_backup::primary::Primary;
 use crate::primary_backup::{
     Bug, Bugs, Message, Out, Position, PrimaryBackup, REPLICATION, Record, TICK, Tick, View,
 };
+use crate::state_machine::{Clients, Command, CommandId, Machine, Outcome};
 
 /// The number of commands between two checkpoints on disk.
 const CHECKPOINT_EVERY: u64 = 1_000;

@@ -19,14 +19,14 @@ mod resource;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::{Coordination, Message, Request};
 use ordalia_node::{Effects, Env, ErrorCode, Key, NodeConfig, NodeId, Refusal, Status, Ticket, Time, Value};
 use ordalia_vocabulary::coordination::{CoordinationRequest, SessionNumber};
 use ordalia_vocabulary::detection::NODES;
 use ordalia_vocabulary::recipes::RecipeRequest;
+use owners::Owners;
 use rand::RngExt;
 
-use owners::Owners;
+use crate::{Coordination, Message, Request};
 
 /// The interval at which the unanswered requests are checked.
 const TICK: Duration = Duration::from_millis(100);

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::{Answer, Coordination};
 use ordalia_node::{Effects, Env, ErrorCode, NodeEvent, NodeEventKind, NodeId, Refusal, Ticket, Time, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Event, SessionNumber};
 use ordalia_vocabulary::recipes::RecipeRequest;
@@ -14,6 +13,7 @@ use super::owner::{ClientReply, Owner};
 use crate::client::clock::Clock;
 use crate::client::{Session, SessionEvent, SessionSettings};
 use crate::tree::path;
+use crate::{Answer, Coordination};
 
 /// The time-out of an owner's session.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(2);

@@ -35,7 +35,6 @@ use std::time::Duration;
 
 use ordalia_node::Refusal;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Event, SessionNumber};
-
 pub use session::Session;
 
 /// The settings of a session.

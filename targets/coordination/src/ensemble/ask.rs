@@ -1,6 +1,5 @@
 //! Translates requests into commands and queries, and their responses into answers.
 
-use crate::{Answer, Request};
 use ordalia_node::{ErrorCode, Key, Refusal};
 use ordalia_raft::message::Op;
 use ordalia_raft::{MAX_COMMAND_BYTES, StateMachine};
@@ -10,10 +9,10 @@ use ordalia_vocabulary::coordination::{
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use ordalia_vocabulary::leader::LeaderRequest;
 
-use crate::Tree;
 use crate::bugs::Bugs;
 use crate::tree::command::{Action, Command, Query, Reply, View, Writer};
 use crate::tree::{TIMEOUTS_MS, path};
+use crate::{Answer, Request, Tree};
 
 /// The maximum of writes in one `multi`.
 const MAX_MULTI: usize = 1000;

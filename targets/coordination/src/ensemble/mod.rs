@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 use std::time::Duration;
 
-use crate::{Answer, Request};
+use ask::{Form, Plan};
+use duplicates::Duplicates;
 use ordalia_node::{
     Effects, Emits, Env, ErrorCode, NodeId, Recovered, Refusal, StartError, Status, Ticket, Time, Value,
 };
@@ -24,15 +25,13 @@ use ordalia_vocabulary::coordination::{
 };
 use ordalia_vocabulary::kv::KvAnswer;
 use ordalia_vocabulary::leader::LeaderAnswer;
+use session_tracker::SessionTracker;
+use waiting::{Awaited, Done, Waiting};
 
 use crate::bugs::{Bug, Bugs};
 use crate::tree::command::{Action, Command, Query, Reply};
 use crate::tree::{Changes, Ended};
-use crate::{Message, Tree};
-use ask::{Form, Plan};
-use duplicates::Duplicates;
-use session_tracker::SessionTracker;
-use waiting::{Awaited, Done, Waiting};
+use crate::{Answer, Message, Request, Tree};
 
 /// A record in a member's durable storage.
 pub type Record = ordalia_raft::Record<Command>;

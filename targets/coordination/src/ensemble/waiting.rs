@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::Answer;
 use ordalia_node::{ErrorCode, Refusal, Time};
 use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, Event, SessionNumber, Zxid};
 
 use super::Requester;
-use crate::Tree;
 use crate::tree::{Changes, expired, path};
+use crate::{Answer, Tree};
 
 /// The maximum of waiting requests; more are answered at once.
 const MAX_WAITING: usize = 4096;

@@ -3,8 +3,7 @@
 use ordalia_node::Refusal;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat, WatchMode};
 
-use super::unexpected;
-use super::{View, WatchedNode};
+use super::{View, WatchedNode, unexpected};
 use crate::client::{Session, SessionEvent};
 
 /// When a barrier is open.

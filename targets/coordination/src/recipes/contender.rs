@@ -7,8 +7,7 @@ use ordalia_vocabulary::coordination::{
     Change, CoordinationAnswer, CoordinationRequest, CreateMode, Stat, WatchMode, Zxid,
 };
 
-use super::unexpected;
-use super::{Creation, View, WatchedNode};
+use super::{Creation, View, WatchedNode, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome for a contender.

@@ -3,8 +3,7 @@
 use ordalia_node::{ErrorCode, Refusal, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, Stat};
 
-use super::Creation;
-use super::unexpected;
+use super::{Creation, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome of one addition.

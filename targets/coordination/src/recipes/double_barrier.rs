@@ -3,8 +3,7 @@
 use ordalia_node::{ErrorCode, Refusal, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
 
-use super::unexpected;
-use super::{Barrier, BarrierOutcome, Creation, Opens, View, WatchedNode};
+use super::{Barrier, BarrierOutcome, Creation, Opens, View, WatchedNode, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 /// The outcome of entering or leaving.

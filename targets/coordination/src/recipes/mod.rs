@@ -44,11 +44,10 @@ pub use double_barrier::{DoubleBarrier, DoubleBarrierOutcome};
 pub use election::{Election, ElectionOutcome};
 pub use lock::{Lock, LockOutcome};
 pub use membership::{Members, Membership, MembershipOutcome};
-pub use queue::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
-pub use watched_node::{View, WatchedNode};
-
 use ordalia_node::{ErrorCode, Refusal};
 use ordalia_vocabulary::coordination::CoordinationAnswer;
+pub use queue::{Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
+pub use watched_node::{View, WatchedNode};
 
 /// The error for an answer of the wrong type. The effect of the request is unknown.
 fn unexpected(answer: &CoordinationAnswer) -> Refusal {

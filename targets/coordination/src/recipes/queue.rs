@@ -5,8 +5,7 @@ use std::collections::VecDeque;
 use ordalia_node::{ErrorCode, Refusal, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
 
-use super::Creation;
-use super::unexpected;
+use super::{Creation, unexpected};
 use crate::client::{CallId, Session, SessionEvent};
 
 const PREFIX: &str = "q-";

@@ -19,23 +19,21 @@ mod weight;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use command::{Action, Command, Query, Reply, View, Writer};
+pub use nodes::Touched;
+use nodes::{Edits, Nodes};
 use ordalia_node::{ErrorCode, Refusal, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{
     Change, CoordinationAnswer, CreateMode, Event, SessionNumber, WatchMode, WriteOp, Zxid,
 };
-
-use crate::bugs::{Bug, Bugs};
-use command::{Action, Command, Query, Reply, View, Writer};
-use nodes::{Edits, Nodes};
 pub(crate) use sessions::MAX_OUTBOX;
-pub use sessions::TIMEOUTS_MS;
+pub use sessions::{Changes, Ended, TIMEOUTS_MS};
 use sessions::{LastWrite, MAX_SESSIONS, MAX_WATCHES, Session};
+pub use snapshot::Snapshot;
 use watches::Watches;
 
-pub use nodes::Touched;
-pub use sessions::{Changes, Ended};
-pub use snapshot::Snapshot;
+use crate::bugs::{Bug, Bugs};
 
 /// The whole state.
 #[derive(Clone, Debug, Default)]

@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use ordalia_coordination::{Answer, Request};
-use ordalia_coordination::{Coordination, Message, Timer, ensemble};
+use ordalia_coordination::{Answer, Coordination, Message, Request, Timer, ensemble};
 use ordalia_node::{
     Effect, Effects, Env, ErrorCode, Input, Node, NodeConfig, NodeId, Recovered, Refusal, Ticket, Time,
 };

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use ordalia_coordination::Message;
-use ordalia_coordination::{Answer, Request};
+use ordalia_coordination::{Answer, Message, Request};
 use ordalia_node::{NodeId, Refusal, Ticket, Time, Value};
 use ordalia_vocabulary::coordination::{
     CoordinationAnswer, CoordinationRequest as Ask, CreateMode, SessionNumber, WatchMode, WriteOp,

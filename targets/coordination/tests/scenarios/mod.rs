@@ -25,9 +25,8 @@
 mod driver;
 mod show;
 
-use ordalia_sim::testing::golden;
-
 use driver::TestDriver;
+use ordalia_sim::testing::golden;
 
 /// Plays the commands of a script.
 fn play(script: &str) -> String {

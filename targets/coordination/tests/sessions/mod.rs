@@ -8,9 +8,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ordalia_coordination::Message;
-use ordalia_coordination::Request;
 use ordalia_coordination::tree::command::{Query, View};
+use ordalia_coordination::{Message, Request};
 use ordalia_node::{NodeId, Refusal, Ticket, Time, Value};
 use ordalia_raft::StateMachine;
 use ordalia_vocabulary::coordination::{

@@ -16,9 +16,9 @@ use omnipaxos::{ClusterConfig, ServerConfig, messages};
 use ordalia_algorithms::state_machine::Command;
 use ordalia_node::{Effects, Env, NodeConfig, NodeId, OptionInfo, StartError};
 use serde::{Deserialize, Serialize};
+use storage::{Change, Entry, Journal, Storage};
 
 use crate::{Library, OmniPaxos, Record, node};
-use storage::{Change, Entry, Journal, Storage};
 
 const REJOIN: OptionInfo = OptionInfo::one_of(
     "rejoin",

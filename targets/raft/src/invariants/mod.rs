@@ -21,15 +21,15 @@ mod replica_consistency;
 mod state_machine_safety;
 mod step;
 
-use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
-
-use crate::{Raft, StateMachine};
 use committed::Committed;
 use election_safety::Leaders;
 use log_matching::Entries;
+use ordalia_node::{Cluster, Invariant, InvariantInfo, NodeId, Violation};
 use read_index::Reads;
 use replica_consistency::Replicas;
 use step::{Seen, Step};
+
+use crate::{Raft, StateMachine};
 
 const INFOS: &[InvariantInfo] = &[
     election_safety::INFO,

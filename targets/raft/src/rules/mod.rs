@@ -27,12 +27,12 @@ mod snapshots;
 mod step;
 mod transfer;
 
+use cause::Cause;
 use ordalia_node::{Effect, InvariantInfo, Time, Violation};
+use step::{State, Step};
 
 use crate::role::Role;
 use crate::{Cx, Event, Raft, StateMachine};
-use cause::Cause;
-use step::{State, Step};
 
 /// All rules.
 pub(crate) const INFOS: &[InvariantInfo] = &[

@@ -6,10 +6,9 @@
 mod node;
 mod trio;
 
+use node::{Greeting, Message, Timer};
 use ordalia_node::{Key, Value};
 use serde_json::json;
-
-use node::{Greeting, Message, Timer};
 use trio::Trio;
 
 #[test]

@@ -11,19 +11,19 @@ mod sweep;
 
 use std::collections::BTreeSet;
 
+use mean::Mean;
 use ordalia_coordination::client::{CallId, SessionEvent};
 use ordalia_coordination::recipes::Members;
 use ordalia_node::{ErrorCode, HttpCallError, NodeEventKind, Refusal, Value};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use posting::{Posted, Posting};
+use round::Round;
 use serde_json::json;
+use sweep::Sweep;
 
 use crate::bugs::Bug;
 use crate::paths;
 use crate::sensor::{Cx, EVENTS, LEADER, config};
-use mean::Mean;
-use posting::{Posted, Posting};
-use round::Round;
-use sweep::Sweep;
 
 /// The current step.
 #[derive(Debug)]

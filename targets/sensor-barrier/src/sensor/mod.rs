@@ -11,10 +11,12 @@ mod participant;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use config::Config;
 use ordalia_coordination::Message;
 use ordalia_coordination::client::{Session, SessionEvent, SessionSettings};
 use ordalia_coordination::recipes::{Election, ElectionOutcome, Membership, MembershipOutcome};
 use ordalia_node::{Effects, Env, HttpCallError, NodeEvent, NodeEventKind, NodeId, Status, Value};
+use participant::Participant;
 use rand::RngExt;
 use serde_json::json;
 
@@ -22,8 +24,6 @@ use crate::bugs::Bug;
 use crate::leader::Leader;
 use crate::options::Settings;
 use crate::{SensorBarrier, paths};
-use config::Config;
-use participant::Participant;
 
 /// The slot of a sensor's own round.
 pub(crate) const ROUND: u16 = 0;

@@ -38,23 +38,21 @@ mod watches;
 mod zk_session;
 
 use std::collections::BTreeMap;
-use std::io;
 use std::net::{SocketAddr, SocketAddrV4};
 use std::sync::Arc;
-use std::thread;
+use std::{io, thread};
 
+use endpoint::Endpoint;
+use hub::Hub;
 use ordalia_node::NodeId;
 use ordalia_node::wire::peer_head;
 use ordalia_runner::placement::Listeners;
+use peers::PeerLink;
+use shared_session::SharedSession;
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{mpsc, oneshot};
-
-use endpoint::Endpoint;
-use hub::Hub;
-use peers::PeerLink;
-use shared_session::SharedSession;
 
 /// The number of connections that may wait to be accepted.
 const BACKLOG: i32 = 256;

@@ -3,10 +3,10 @@
 //! Numbers and formats are from `ZooDefs.OpCode` and `zookeeper.jute` in ZooKeeper 3.8. The client of the registers
 //! has its own five requests. These here are for clients with watches, ephemeral nodes and transactions.
 
+use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 use ordalia_vocabulary::coordination::CreateMode;
 
 use crate::Code;
-use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 
 /// The number of pings and their replies.
 const PING: i32 = -2;

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 use std::time::Duration;
 
+use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 use thiserror::Error;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -17,7 +18,6 @@ use tokio::task::AbortHandle;
 
 use super::protocol::{self, Message, Op, Outcome, Reply, WatchEvent};
 use crate::Code;
-use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 
 /// The maximum length of a message.
 const MAX_MESSAGE: usize = 4 << 20;

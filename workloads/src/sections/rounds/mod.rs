@@ -15,10 +15,9 @@ mod view;
 
 use std::collections::BTreeMap;
 
-use ordalia_report::{Drawn, ReportError, Run, Section};
-
 pub(crate) use marks::Marks;
 pub(crate) use means::{Agreement, Compared};
+use ordalia_report::{Drawn, ReportError, Run, Section};
 pub(crate) use scene::{Lane, Scene};
 pub(crate) use sensor_log::{Absence, AbsenceKind, Leadership};
 pub(crate) use view::{View, views};

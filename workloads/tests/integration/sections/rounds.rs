@@ -1,15 +1,16 @@
 //! Draws synthetic rounds, and compares the plots with them.
 
-use crate::sections::synthetic;
 use std::fs;
 
-use crate::sections::synthetic::HistoryBuilder;
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType};
 use ordalia_report::Reporter;
 use ordalia_store::record::{RunFolder, write_json};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
+
+use crate::sections::synthetic;
+use crate::sections::synthetic::HistoryBuilder;
 
 /// Draws a history; returns the page, the plot, and the detailed plot if there is one.
 fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Option<String>) {

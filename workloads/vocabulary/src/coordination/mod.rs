@@ -5,10 +5,9 @@
 
 mod answers;
 
+pub use answers::{Change, CoordinationAnswer, Event, Stat};
 use ordalia_node::Value;
 use serde::{Deserialize, Serialize};
-
-pub use answers::{Change, CoordinationAnswer, Event, Stat};
 
 /// The number of a change to the tree; the same on all nodes of an ensemble.
 pub type Zxid = u64;
@@ -326,8 +325,9 @@ pub enum WatchMode {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn requests_have_the_documented_format() {

@@ -24,6 +24,7 @@ mod report;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use generation::Generation;
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Outcome, Value};
 use serde_json::json;
@@ -34,8 +35,6 @@ use super::{
     ValueId, Values,
 };
 use crate::{Budget, Checker, History, Judgement, Scope, View, clients};
-
-use generation::Generation;
 
 /// For the command line and for lists.
 pub(crate) const INFO: ModelInfo = ModelInfo {

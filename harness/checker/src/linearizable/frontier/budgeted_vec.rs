@@ -110,9 +110,10 @@ impl<T> BudgetedVec<'_, T> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::Budget;
-    use std::time::Duration;
 
     #[test]
     fn an_item_beyond_the_budget_is_not_added() {

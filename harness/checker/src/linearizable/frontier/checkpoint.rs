@@ -1,13 +1,12 @@
 //! Checkpoints, to which a pass can go back.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::events::Events;
 use super::layer::Configuration;
 use super::mask::Mask;
 use super::pending::Underway;
 use super::search::{Search, Stop};
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// The number of completions between two checkpoints.
 const SPACING: u64 = 64;

@@ -1,11 +1,10 @@
 //! The crashed calls: how many of each class a configuration has used.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::index::{Index, NONE};
 use super::mask::{Mask, mix};
 use super::objects::Objects;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// A class of identical crashed calls.
 #[derive(Debug)]

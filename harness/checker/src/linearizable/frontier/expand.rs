@@ -1,11 +1,10 @@
 //! Computes the successors of a configuration.
 
-use crate::linearizable::Limit;
-
 use super::index::NONE;
 use super::layer::Configuration;
 use super::mask::Mask;
 use super::search::Search;
+use crate::linearizable::Limit;
 
 impl<K: Mask> Search<'_, K> {
     /// Adds all configurations with one more mutator. Returns the number of new ones in which the operation

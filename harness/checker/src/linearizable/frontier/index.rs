@@ -1,8 +1,7 @@
 //! A hash index.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// No number.
 pub(super) const NONE: u32 = u32::MAX;

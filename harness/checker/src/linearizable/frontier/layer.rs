@@ -1,11 +1,10 @@
 //! The configurations that are reached while one completion is handled.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::crashes::Crashes;
 use super::index::NONE;
 use super::mask::{Mask, mix};
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// The pending operations that are placed, and the state of the object.
 #[derive(Clone, Copy, Debug)]

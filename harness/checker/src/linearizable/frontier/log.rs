@@ -1,9 +1,8 @@
 //! The order of mutators in each configuration: a tree, of which only the branches in use are kept.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// Mutators in the order in which they were placed.
 #[derive(Debug)]
@@ -144,9 +143,10 @@ impl<'a> Log<'a> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
     use crate::Budget;
-    use std::time::Duration;
 
     #[test]
     fn the_common_beginning_moves_to_the_trunk_and_paths_stay_the_same() {

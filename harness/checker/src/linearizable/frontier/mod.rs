@@ -63,11 +63,12 @@ mod steps;
 #[cfg(test)]
 mod tests;
 
-use super::{Algorithm, BudgetTracker, Finding, Limit, Model, Reached, Task};
 use mask::{Mask, Wide};
 use numbers::Numbers;
 use objects::Numbered;
 use search::{Outcome, Search, Stop};
+
+use super::{Algorithm, BudgetTracker, Finding, Limit, Model, Reached, Task};
 
 /// The search.
 #[derive(Clone, Copy, Debug, Default)]

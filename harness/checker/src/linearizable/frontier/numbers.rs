@@ -2,15 +2,14 @@
 
 use std::hash::{Hash, Hasher};
 
-use crate::linearizable::wgl::Mix;
-use crate::linearizable::{BudgetTracker, Counterexample, Finding, Limit, Model, Task};
-
 use super::budgeted_vec::BudgetedVec;
 use super::index::{Index, NONE};
 use super::mask::mix;
 use super::objects::{Interval, Numbered};
 use super::replay::Replay;
 use super::search::Outcome;
+use crate::linearizable::wgl::Mix;
+use crate::linearizable::{BudgetTracker, Counterexample, Finding, Limit, Model, Task};
 
 /// A task with the states that were reached and the classes of identical operations, both numbered.
 pub(super) struct Numbers<'a, M: Model> {

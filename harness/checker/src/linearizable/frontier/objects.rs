@@ -1,9 +1,8 @@
 //! Numbers for states and operations, and a cache of the steps of the model.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::index::NONE;
 use super::steps::Steps;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// When an operation took effect, in event indices, and whether it is an observation.
 #[derive(Clone, Copy, Debug)]

@@ -1,11 +1,10 @@
 //! The pending operations that will complete, each in a slot.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
 use super::mask::Mask;
 use super::objects::Objects;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// A pending operation.
 #[derive(Clone, Copy, Debug)]

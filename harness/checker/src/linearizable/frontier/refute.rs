@@ -8,13 +8,12 @@
 //! the completion, the history is illegal. The beam search had passed all earlier completions, so this is the
 //! first one that fails.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::events::Event;
 use super::layer::Configuration;
 use super::mask::Mask;
 use super::objects::Objects;
 use super::search::{Search, Stop};
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// If there are more states, the search gives up.
 const MAX_STATES: usize = 64;

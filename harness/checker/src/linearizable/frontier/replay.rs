@@ -3,9 +3,8 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-use crate::linearizable::{BudgetTracker, Limit, Model, Task};
-
 use super::budgeted_vec::BudgetedVec;
+use crate::linearizable::{BudgetTracker, Limit, Model, Task};
 
 /// Marks a call that is not in the order.
 const OUT: u32 = u32::MAX;

@@ -1,7 +1,5 @@
 //! One pass of the frontier search.
 
-use crate::linearizable::{BudgetTracker, Counterexample, Limit, Reached};
-
 use super::budgeted_vec::BudgetedVec;
 use super::checkpoint::Checkpoints;
 use super::crashes::Crashes;
@@ -14,6 +12,7 @@ use super::objects::{Numbered, Objects};
 use super::pending::Pending;
 use super::refute::{refutes, states};
 use super::steps::Steps;
+use crate::linearizable::{BudgetTracker, Counterexample, Limit, Reached};
 
 /// Why a pass ended without a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

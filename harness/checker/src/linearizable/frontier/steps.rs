@@ -1,10 +1,9 @@
 //! A cache of steps: from a state and a class of operations to the next state.
 
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::budgeted_vec::BudgetedVec;
 use super::index::NONE;
 use super::mask::mix;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// A direct-mapped cache: each step has one place, given by its hash, and a new step overwrites the old one
 /// there.

@@ -24,17 +24,16 @@ mod trial;
 
 use std::time::Duration;
 
+use groups::without_groups;
+use illustration::illustrate;
+use minimal::minimal;
 use ordalia_history::Operation;
+use pieces::{Piece, Pieces};
+use trial::Trial;
 
 use super::reachable::unreachable;
 use super::{BudgetTracker, Core, KeyExamination, Model, Shrunk};
 use crate::Budget;
-
-use groups::without_groups;
-use illustration::illustrate;
-use minimal::minimal;
-use pieces::{Piece, Pieces};
-use trial::Trial;
 
 /// The time limit for shrinking; the best result so far is used.
 const TIME_LIMIT: Duration = Duration::from_secs(5);

@@ -26,12 +26,13 @@ mod timeline;
 
 use std::collections::HashMap;
 
-use super::{Algorithm, BudgetTracker, Call, Counterexample, Finding, Limit, Model, Task};
 use crashed::Crashed;
 use placed::Placed;
 pub(super) use seen::Mix;
 use seen::{Configuration, Seen};
 use timeline::{ENDS, Timeline};
+
+use super::{Algorithm, BudgetTracker, Call, Counterexample, Finding, Limit, Model, Task};
 
 /// The search.
 #[derive(Clone, Copy, Debug, Default)]

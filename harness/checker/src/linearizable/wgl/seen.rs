@@ -3,11 +3,10 @@
 use std::collections::HashSet;
 use std::hash::{BuildHasherDefault, Hash, Hasher};
 
-use crate::linearizable::tracker::MemoryReservation;
-use crate::linearizable::{BudgetTracker, Limit};
-
 use super::crashed::Crashed;
 use super::placed::Placed;
+use crate::linearizable::tracker::MemoryReservation;
+use crate::linearizable::{BudgetTracker, Limit};
 
 /// The placed calls and the state of the object.
 ///

@@ -18,14 +18,13 @@ mod reachable;
 mod text;
 
 use ordalia_history::{Operation, Outcome, Value};
+use reachable::EverHeld;
+pub use text::Text;
 
 use super::words::is_contradicted;
 use crate::Checker;
 use crate::linearizable::registry::{ModelInfo, any, checker};
 use crate::linearizable::{Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values};
-
-use reachable::EverHeld;
-pub use text::Text;
 
 /// `kv` for the command line and for lists.
 pub(super) const INFO: ModelInfo = ModelInfo {

@@ -1,8 +1,9 @@
 //! Tests of the model `kv`.
 
-use super::*;
 use ordalia_history::OpError;
 use serde_json::json;
+
+use super::*;
 
 fn operation(f: &str, value: Value, outcome: Outcome, error: Option<&str>) -> Operation {
     Operation {

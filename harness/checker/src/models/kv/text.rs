@@ -204,8 +204,9 @@ fn reduced(number: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::HashSet;
+
+    use super::*;
 
     /// All ways to build a string from pieces.
     fn ways(text: &str) -> Vec<Text> {

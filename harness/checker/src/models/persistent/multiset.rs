@@ -241,10 +241,11 @@ impl fmt::Debug for Multiset {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::BTreeMap;
 
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

@@ -214,10 +214,11 @@ impl fmt::Debug for Sequence {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::VecDeque;
 
     use proptest::prelude::*;
+
+    use super::*;
 
     proptest! {
         #[test]

@@ -22,13 +22,13 @@
 mod search;
 
 use ordalia_history::{Operation, Outcome, Value};
+use search::{Answer, Program, Search};
 
 use super::{Guarantee, SessionGuarantee};
 use crate::linearizable::{BudgetTracker, Model, Values};
 use crate::models::Register;
 use crate::wording::{describe, listed, of_key};
 use crate::{Budget, Checker, Inputs, Judgement, Message, Scope, Verdict, View, message};
-use search::{Answer, Program, Search};
 
 /// Checks sequential consistency against a model.
 pub struct Sequential<M: Model> {

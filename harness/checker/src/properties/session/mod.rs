@@ -37,13 +37,13 @@ mod constraints;
 mod order;
 mod traces;
 
+use constraints::constraints;
 use ordalia_history::Value;
+use order::judge;
+use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
 use crate::{Budget, Checker, Findings, Inputs, Judgement, Scope, View};
-use constraints::constraints;
-use order::judge;
-use traces::Traces;
 
 /// One of the four guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

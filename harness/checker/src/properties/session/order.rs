@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::constraints::{Constraint, Why};
 use super::traces::{Key, Traces};
-use crate::Findings;
 use crate::wording::{actor, events, listed, of_key, show, wrong};
-use crate::{Message, message};
+use crate::{Findings, Message, message};
 
 /// Reports the constraints that cannot be satisfied.
 pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], findings: &mut Findings) {

@@ -4,9 +4,8 @@ use std::collections::HashMap;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
 
-use crate::Findings;
 use crate::wording::{describe, of_key, show};
-use crate::{message, wording};
+use crate::{Findings, message, wording};
 
 /// The writes and reads of one key.
 pub(super) struct Key<'a> {

@@ -6,14 +6,14 @@
 mod cycles;
 mod view;
 
+pub(crate) use cycles::cycles;
 use ordalia_history::Outcome;
 use serde::{Deserialize, Serialize};
+pub(crate) use view::{Hop, Paths, View};
 
 use crate::transactions::facts::Facts;
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE, Order};
-pub(crate) use cycles::cycles;
-pub(crate) use view::{Hop, Paths, View};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]

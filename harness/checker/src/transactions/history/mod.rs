@@ -4,14 +4,14 @@ mod atoms;
 mod builder;
 mod steps;
 
+use atoms::{Atom, Atoms};
+pub use builder::Builder;
 use ordalia_history::verdict::text::{self, shorten};
 use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
 use serde_json::json;
 
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
-use atoms::{Atom, Atoms};
-pub use builder::Builder;
 
 /// A history of transactions, in the order of their completion. [`Builder`] makes it.
 pub struct Transactions {

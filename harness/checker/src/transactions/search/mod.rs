@@ -10,13 +10,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 
 use ordalia_history::Outcome;
+use order::Sorted;
 
 use crate::transactions::facts::Facts;
 use crate::transactions::finding::{Edge, Proof, Step};
 use crate::transactions::graph::{Hop, Kind, View};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
-use order::Sorted;
 
 /// Versions of a register, each of whose writers has read the one before. At these levels nothing can come between them.
 /// An append that nobody has read is a chain alone.

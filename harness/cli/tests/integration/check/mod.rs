@@ -7,10 +7,11 @@ use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use crate::support::{ordalia, ordalia_with, results, status, stderr_of};
 use ordalia_checker::linearizable::MODELS;
 use serde_json::Value;
 use tempfile::TempDir;
+
+use crate::support::{ordalia, ordalia_with, results, status, stderr_of};
 
 /// A history of sequential operations: key, name, value of the invocation, value of the completion.
 fn history(operations: &[(&str, &str, &str, &str)]) -> (TempDir, PathBuf) {

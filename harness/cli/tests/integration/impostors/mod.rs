@@ -10,6 +10,8 @@ mod impostor;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use central::Central;
+use impostor::{Defect, Impostor};
 use ordalia_algorithms::chain::Chain;
 use ordalia_algorithms::dht::Dht;
 use ordalia_algorithms::dissemination::{CausalBroadcast, Gossip};
@@ -26,9 +28,6 @@ use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
-
-use central::Central;
-use impostor::{Defect, Impostor};
 
 /// The pairs in which the impostor is a correct system.
 const CORRECT: [(&str, &[Defect]); 4] = [

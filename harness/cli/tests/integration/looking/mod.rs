@@ -7,11 +7,11 @@ mod serve;
 mod stranger;
 mod terminal;
 
-use crate::support;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::Stdio;
 
+use crate::support;
 use crate::support::Background;
 
 /// Starts a command that keeps running, and waits for its first line.

@@ -233,9 +233,11 @@ async fn read_frame(stream: &mut TcpStream) -> Result<Vec<u8>, ConnectionError> 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::net::{Ipv4Addr, SocketAddr};
+
     use tokio::net::TcpListener;
+
+    use super::*;
 
     const TIMEOUT: Duration = Duration::from_secs(20);
 

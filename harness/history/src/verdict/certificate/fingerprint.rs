@@ -2,8 +2,9 @@
 
 use std::fmt::{self, Write};
 
-use crate::Operation;
 use serde::{Deserialize, Serialize};
+
+use crate::Operation;
 
 /// The number of operations, and a checksum of their requests and answers in order. Times and error messages
 /// are not included, so that it does not depend on the file format.

@@ -18,13 +18,12 @@ mod fingerprint;
 
 use std::io::{self, Read, Write};
 
-use crate::Value;
+pub use fingerprint::Fingerprint;
 use serde::{Deserialize, Deserializer, Serialize};
 use thiserror::Error;
 
+use crate::Value;
 use crate::verdict::{Core, Examination, History, Unsupported, Verdict};
-
-pub use fingerprint::Fingerprint;
 
 /// The version of the format.
 const VERSION: u32 = 1;
@@ -236,8 +235,9 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn certificate(keys: Vec<KeyOrder>) -> Certificate {
         Certificate {

@@ -1,8 +1,9 @@
 //! The facts of a finding: what a report needs to draw it.
 
-use crate::{Operation, Value};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+
+use crate::{Operation, Value};
 
 /// A span of time, in nanoseconds since the start of the load. Both ends belong to it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

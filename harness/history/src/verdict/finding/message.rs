@@ -3,12 +3,12 @@
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write};
 
-use crate::{Process, Value};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Facts;
 use crate::verdict::text;
+use crate::{Process, Value};
 
 /// A part of a sentence.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

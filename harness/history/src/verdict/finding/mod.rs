@@ -10,16 +10,15 @@ mod message;
 
 use std::fmt;
 
-use crate::FaultWindow;
-use schemars::JsonSchema;
-use serde::{Deserialize, Serialize};
-
-use crate::verdict::Verdict;
-
 pub(crate) use bounded::{bounded, shallow};
 pub use collector::Findings;
 pub use facts::{Facts, Interval};
 pub use message::{Message, MessageWriter, Part};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use crate::FaultWindow;
+use crate::verdict::Verdict;
 
 /// A violation of a property, or a reason why the property could not be decided.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -1,9 +1,9 @@
-use crate::{Operation, Outcome, Process, Value};
 use serde_json::json;
 
 use super::*;
 use crate::verdict::wording::{at, describe, expected, found, of_key, wrong};
 use crate::verdict::{Judgement, message};
+use crate::{Operation, Outcome, Process, Value};
 
 fn operation(f: &str, process: u64, node: &str, invoke_index: u64) -> Operation {
     Operation {

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use crate::conformance::{Action, HostDriver, Script, Setup, SimDriver, TestDriver};
 use ordalia_node::{NodeId, Ticket};
 use proptest::collection::vec;
 use proptest::prelude::*;
+
+use crate::conformance::{Action, HostDriver, Script, Setup, SimDriver, TestDriver};
 
 const N1: NodeId = NodeId::new(1);
 const N2: NodeId = NodeId::new(2);

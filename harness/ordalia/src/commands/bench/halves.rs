@@ -65,8 +65,9 @@ impl Workload for Halves {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::collections::BTreeMap;
+
+    use super::*;
 
     #[test]
     fn half_of_the_operations_are_reads_and_all_keys_are_equally_frequent() {

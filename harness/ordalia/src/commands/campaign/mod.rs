@@ -5,6 +5,7 @@ mod summary;
 
 use std::time::{Duration, Instant};
 
+pub use display::Display;
 use ordalia_store::campaign::Limits;
 
 use crate::Catalog;
@@ -12,7 +13,6 @@ use crate::args::CampaignArgs;
 use crate::campaign::{Campaign, read};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
-pub use display::Display;
 
 /// What happens when a campaign is interrupted.
 pub const INTERRUPTED: &str = "stopping the campaign; run the same command to resume it";

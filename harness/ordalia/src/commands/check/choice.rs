@@ -107,8 +107,9 @@ pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> 
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_checker::History;
+
+    use super::*;
 
     fn operations(lines: &[&str]) -> Vec<Operation> {
         let event = |(index, line): (usize, &&str)| -> Event {

@@ -54,8 +54,9 @@ fn plain(key: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     #[test]
     fn keys_are_selected_by_their_text_or_their_json() {

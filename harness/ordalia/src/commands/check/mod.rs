@@ -17,6 +17,9 @@ pub mod ties;
 pub mod transactions;
 pub mod writes;
 
+pub(super) use choice::model;
+pub(super) use flags::for_reading;
+use input::Input;
 use ordalia_checker::linearizability_checker;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_history::Value;
@@ -25,10 +28,6 @@ use crate::Catalog;
 use crate::args::CheckArgs;
 use crate::exit::{Failure, Outcome};
 use crate::view::waiting;
-
-pub(super) use choice::model;
-pub(super) use flags::for_reading;
-use input::Input;
 
 /// Checks a history.
 pub fn check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {

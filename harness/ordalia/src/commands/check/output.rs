@@ -244,8 +244,9 @@ fn time(ns: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use serde_json::json;
+
+    use super::*;
 
     fn judgement(valid: Verdict, reasons: &[&str], details: Value) -> Judgement {
         let Value::Object(details) = details else { unreachable!("written as an object") };

@@ -7,8 +7,10 @@ mod update;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use machine::machine;
 use ordalia_checker::Verdict;
-use ordalia_store::campaign::gate::{Baseline, BaselineError, GateReport, compare, order::order};
+use ordalia_store::campaign::gate::order::order;
+use ordalia_store::campaign::gate::{Baseline, BaselineError, GateReport, compare};
 use ordalia_store::campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_store::plan::unknown;
 
@@ -19,7 +21,6 @@ use crate::commands::campaign::{Display, INTERRUPTED};
 use crate::commands::interrupt;
 use crate::exit::{Failure, Outcome};
 use crate::streams::note;
-use machine::machine;
 
 /// The number of rounds whose median decides whether real runs are slower. A busy moment of the machine makes all runs
 /// of one round worse, a regression those of all rounds.

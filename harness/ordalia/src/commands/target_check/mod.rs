@@ -6,6 +6,7 @@ use std::fmt::Display;
 use std::io::Write;
 use std::time::{Duration, Instant};
 
+use diagnosis::{Problem, describe, fits, is_definite_failure};
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
@@ -22,7 +23,6 @@ use crate::catalog::Startable;
 use crate::exit::{Failure, Outcome};
 use crate::streams::stdout;
 use crate::test::{RealTest, as_usage, block_on};
-use diagnosis::{Problem, describe, fits, is_definite_failure};
 
 /// The time-out of a request, unless that of the clients is longer.
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -197,8 +197,9 @@ impl Frames {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use rand::SeedableRng;
+
+    use super::*;
 
     /// Splits chunks, each with its rule, and returns the queued bytes.
     fn split(frames: &mut Frames, chunks: &[(&[u8], Rule)]) -> Vec<u8> {

@@ -85,8 +85,9 @@ impl Queue {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use std::time::Duration;
+
+    use super::*;
 
     #[test]
     fn pieces_keep_their_order_for_any_due_times() {

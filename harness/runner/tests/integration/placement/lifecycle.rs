@@ -1,13 +1,14 @@
 //! Starting, killing, pausing, restarting and terminating processes, with evidence.
 
-use crate::placement::support;
 use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
-use crate::placement::support::{eventually, numbers_in_log, one, runs, script};
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{Cluster, ClusterError, Exit};
+
+use crate::placement::support;
+use crate::placement::support::{eventually, numbers_in_log, one, runs, script};
 
 fn by_signal(signal: &str, asked: bool) -> Exit {
     Exit { code: None, signal: Some(signal.to_owned()), asked }

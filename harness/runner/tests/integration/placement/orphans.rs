@@ -7,11 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::placement::support::{DEADLINE, eventually, numbers_in_log, one, runs, script};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{Cluster, LaunchSpec};
+
+use crate::placement::support::{DEADLINE, eventually, numbers_in_log, one, runs, script};
 
 /// The environment variable with the folder, for the test executable as the controller.
 const ROOT: &str = "ORDALIA_TEST_ROOT";

@@ -4,10 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 
-use crate::placement::support::{DEADLINE, eventually, script};
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{Cluster, LaunchSpec, reserve_port};
 use socket2::{Domain, Socket, Type};
+
+use crate::placement::support::{DEADLINE, eventually, script};
 
 /// The environment variable with the address, for the test executable as the node.
 const ADDRESS: &str = "ORDALIA_TEST_ADDRESS";

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
-use crate::proxy::support::{
-    DEADLINE, FOREVER, FROM, TO, assert_closed, assert_dial_is_reset, assert_reset, test_network,
-};
 use ordalia_node::NodeId;
 use ordalia_runner::network::proxy::{Network, ProxyError, Rule};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
+
+use crate::proxy::support::{
+    DEADLINE, FOREVER, FROM, TO, assert_closed, assert_dial_is_reset, assert_reset, test_network,
+};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_link_forwards_data_in_both_directions() {

@@ -2,10 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::proxy::support::{DEADLINE, FOREVER, test_network, test_network_with_seed};
 use ordalia_runner::network::proxy::Rule;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
+
+use crate::proxy::support::{DEADLINE, FOREVER, test_network, test_network_with_seed};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_delay_is_a_minimum_and_ends_with_its_rule() {

@@ -13,17 +13,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::plan::{span, unknown};
-use crate::record::read_text;
-use toml::Spanned;
-use toml::de::{DeTable, DeValue};
-
 pub use place::FileError;
-
-use crate::campaign::{Plan, PlanCatalog, StopEarly};
 use place::Source;
 use product::{Choices, ParsedCell};
 use setting::{Choice, Key, Reader, integer};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use crate::campaign::{Plan, PlanCatalog, StopEarly};
+use crate::plan::{span, unknown};
+use crate::record::read_text;
 
 /// The keys of the whole file.
 const KEYS: [&str; 11] = [

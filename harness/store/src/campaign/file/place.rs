@@ -2,8 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::record::RecordError;
 use thiserror::Error;
+
+use crate::record::RecordError;
 
 /// Why a campaign's file is invalid.
 #[derive(Debug, Error)]

@@ -2,11 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::{PlanError, Seeds, TestPlan};
-
 use super::place::{FileError, Source};
 use super::setting::{Choice, Key, Reader, Setting};
 use crate::campaign::Cell;
+use crate::plan::{PlanError, Seeds, TestPlan};
 
 /// The maximum number of cells and of jobs. A larger number is probably a mistake.
 const MAX_CELLS: usize = 20_000;

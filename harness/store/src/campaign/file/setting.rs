@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
-use crate::plan::{Concurrency, Mode, Rate, Seeds, TestPlan, span, unknown};
-use crate::record::read_text;
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
 use super::place::{FileError, Source};
 use crate::campaign::PlanCatalog;
+use crate::plan::{Concurrency, Mode, Rate, Seeds, TestPlan, span, unknown};
+use crate::record::read_text;
 
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
 const MAX_SEEDS: u64 = 1_000_000;

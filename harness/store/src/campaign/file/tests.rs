@@ -3,10 +3,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::plan::{Mode, PlanError, TestPlan, unknown};
-
 use super::parse_plan;
 use crate::campaign::{Cell, Plan, PlanCatalog, StopEarly};
+use crate::plan::{Mode, PlanError, TestPlan, unknown};
 
 /// A catalog with two targets.
 struct Fake;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::record::{ConfinedPath, RecordError, read_json, write_json};
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
@@ -11,6 +10,7 @@ use thiserror::Error;
 use crate::campaign::gate::cell_runs::CellRuns;
 use crate::campaign::gate::figure::Figure;
 use crate::campaign::gate::noise::BySeed;
+use crate::record::{ConfinedPath, RecordError, read_json, write_json};
 
 /// The version of the file format. Other versions are not read.
 pub const VERSION: u32 = 1;

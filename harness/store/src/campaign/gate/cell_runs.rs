@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::Mode;
 use ordalia_history::verdict::Verdict;
 
 use crate::campaign::gate::figure::Figure;
 use crate::campaign::gate::noise::BySeed;
 use crate::campaign::{CellSummary, Finding, JobResult, Summary};
+use crate::plan::Mode;
 
 /// The completed runs of one cell of a campaign.
 #[derive(Clone, Debug)]

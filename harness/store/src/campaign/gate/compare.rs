@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::campaign::{Finding, Summary};
 use ordalia_history::verdict::Verdict;
 
 use crate::campaign::gate::baseline::{Baseline, CellBaseline, KnownFinding};
 use crate::campaign::gate::cell_runs::CellRuns;
 use crate::campaign::gate::figure::Figure;
 use crate::campaign::gate::noise::{self, Change, Worsening};
+use crate::campaign::{Finding, Summary};
 
 /// A reason not to merge a change.
 #[derive(Clone, Debug, PartialEq)]

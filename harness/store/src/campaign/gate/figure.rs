@@ -1,9 +1,10 @@
 //! The figures of a run that are compared with a baseline.
 
+use serde::{Deserialize, Serialize};
+
 use crate::metrics::Figures;
 use crate::metrics::comparison::Unit;
 use crate::metrics::statistics::median;
-use serde::{Deserialize, Serialize};
 
 /// A figure that is compared with a baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

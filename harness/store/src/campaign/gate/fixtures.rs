@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use ordalia_history::verdict::Verdict;
+
+use crate::campaign::gate::baseline::{Baseline, VERSION};
+use crate::campaign::gate::compare::Concern;
 use crate::campaign::{
     Cell, Complaint, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary, Worked,
 };
 use crate::metrics::Figures;
 use crate::plan::{Mode, TestPlan};
-use ordalia_history::verdict::Verdict;
-
-use crate::campaign::gate::baseline::{Baseline, VERSION};
-use crate::campaign::gate::compare::Concern;
 
 pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
     let plan = TestPlan {

@@ -16,11 +16,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::metrics::statistics::median;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use crate::campaign::gate::figure::Figure;
+use crate::metrics::statistics::median;
 
 /// The largest accepted deviation of a real run, as a multiple of the noise. With five repetitions, the largest
 /// deviation is about 1.2 standard deviations, so this is between 3 and 4 of them.

@@ -2,10 +2,9 @@
 
 use std::cmp::Reverse;
 
-use crate::plan::Mode;
-
 use crate::campaign::gate::baseline::Baseline;
 use crate::campaign::{Job, Plan};
+use crate::plan::Mode;
 
 /// The jobs of a plan in the best order if time is limited: first the simulated ones, because they are fast and
 /// repeatable. In each mode, first every cell gets one run. Then come the cells with the most findings.

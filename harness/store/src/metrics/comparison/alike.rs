@@ -1,10 +1,10 @@
 //! Checks whether runs can be compared.
 
-use crate::record::RunInfo;
 use ordalia_history::verdict::text::many;
 use thiserror::Error;
 
 use super::{Conditions, Entry};
+use crate::record::RunInfo;
 
 /// Why runs cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

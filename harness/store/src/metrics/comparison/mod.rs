@@ -6,17 +6,16 @@
 mod alike;
 mod table;
 
-use crate::record::{RunInfo, TargetSettings};
+pub use alike::Unlike;
+pub use ordalia_history::verdict::{Better, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_nemesis::Schedule;
 use serde::{Deserialize, Serialize};
+pub use table::{FIGURES, FigureInfo};
 
 use crate::metrics::Figures;
 use crate::metrics::statistics::{Difference, median};
-
-pub use alike::Unlike;
-pub use ordalia_history::verdict::{Better, Unit};
-pub use table::{FIGURES, FigureInfo};
+use crate::record::{RunInfo, TargetSettings};
 
 /// The version of `compare.json`.
 pub const COMPARISON_VERSION: u32 = 1;

@@ -14,14 +14,13 @@ mod run;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+pub use folder::{JudgeError, judge_folder};
 use ordalia_history::fault_windows;
 use ordalia_history::verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
 use ordalia_nemesis::Schedule;
 use ordalia_node::Assertions;
 
 use crate::record::{FaultRecord, RunInfo, judge_faults};
-
-pub use folder::{JudgeError, judge_folder};
 
 /// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
 pub const JUDGEMENTS: [(&str, &str); 5] = [

@@ -206,10 +206,12 @@ fn kills(folder: &RunFolder, node: NodeId) -> Result<Vec<u64>, RecordError> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use ordalia_history::verdict::History;
     use std::fs::{self, File};
     use std::io::Write;
+
+    use ordalia_history::verdict::History;
+
+    use super::*;
 
     /// A run whose load began at 1000 ns. A client's operation took from 50 to 60 ns, and n1 was killed at 300 ns.
     fn run(events: &[(u16, &str)]) -> (tempfile::TempDir, RunFolder) {

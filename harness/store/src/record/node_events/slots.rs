@@ -166,8 +166,9 @@ fn event(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use ordalia_history::verdict::History;
+
+    use super::*;
 
     const N1: Actor = Actor::Node(NodeId::new(1));
     const N2: Actor = Actor::Node(NodeId::new(2));

@@ -26,6 +26,8 @@ mod crdt;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crdt::Replica;
+pub use crdt::Update;
 use ordalia_node::{
     Assumptions, Claim, Cluster, Crashes, Effects, Env, FaultModel, Group, Input, Invariant, InvariantInfo,
     Node, NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Theory,
@@ -36,8 +38,6 @@ use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
 use crate::dissemination::{Dot, STORAGE, crashes, learned};
-use crdt::Replica;
-pub use crdt::Update;
 
 /// The length of a round.
 const ROUND_MS: u64 = 100;

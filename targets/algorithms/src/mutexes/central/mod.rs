@@ -31,7 +31,7 @@ mod coordinator;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::elections::bully::{self, Alarm, Bully, DELAY};
+use coordinator::Coordinator;
 use ordalia_node::{
     Claim, Cluster, Effects, Env, ErrorCode, FaultModel, Input, Invariant, InvariantInfo, Key, Node,
     NodeConfig, NodeId, NodeInfo, Purpose, Recovered, StartError, Status, Theory, Ticket,
@@ -39,9 +39,9 @@ use ordalia_node::{
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 use serde::{Deserialize, Serialize};
 
+use crate::elections::bully::{self, Alarm, Bully, DELAY};
 use crate::mutexes::REQUEST_TIMEOUT;
 use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion, tokens_rise};
-use coordinator::Coordinator;
 
 /// How long a client holds a lock at most.
 const LEASE: Duration = Duration::from_millis(300);

@@ -32,6 +32,7 @@ mod deadlock;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+pub use deadlock::Probe;
 use ordalia_node::{
     Assumptions, Claim, Cluster, Crashes, Effects, Env, ErrorCode, FaultModel, Group, Input, Invariant,
     InvariantInfo, Key, Links, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Theory,
@@ -42,7 +43,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::mutexes::REQUEST_TIMEOUT;
 use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion, tokens_rise};
-pub use deadlock::Probe;
 
 /// After this time a client has lost its lock. It is long enough to wait for a second one.
 const HOLD_TIMEOUT: Duration = Duration::from_secs(1);

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use maud::{Markup, html};
 use ordalia_report::drawing::{Frame, RIGHT, SMALL, cross, px, text_width};
-use ordalia_report::format;
-use ordalia_report::palette;
+use ordalia_report::{format, palette};
 
-use super::{Layout, strips::strip_label};
+use super::Layout;
+use super::strips::strip_label;
 use crate::sections::rounds::{Change, Rounds, Scene};
 
 /// The height of a row.

@@ -2,8 +2,7 @@
 
 use maud::{Markup, html};
 use ordalia_report::drawing::{Frame, LEFT, Mark, RIGHT, SMALL, px, text_width, with_legend};
-use ordalia_report::format;
-use ordalia_report::palette;
+use ordalia_report::{format, palette};
 
 use super::Layout;
 use crate::sections::rounds::{Ending, Leadership, Release, Rounds, Scene, View, figure};

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use super::Stop;
 use crate::linearizable::{Call, Task, ValueId};
 use crate::models::{VersionedOp, VersionedRegister};
-
-use super::Stop;
 
 /// A call and its interval. Times are event indices plus 1; 0 is before all events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

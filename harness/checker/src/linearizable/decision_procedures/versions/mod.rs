@@ -24,11 +24,11 @@ mod bounds;
 mod fill;
 mod levels;
 
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
-use crate::models::{VersionedOp, VersionedRegister};
-
 use bounds::Bounds;
 use levels::Levels;
+
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
+use crate::models::{VersionedOp, VersionedRegister};
 
 /// The algorithm `versions`.
 #[derive(Clone, Copy, Debug, Default)]

@@ -29,14 +29,14 @@ mod failure;
 mod refused;
 mod sweep;
 
-use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, Task};
-use crate::models::Register;
-
 use chains::Chains;
 use clock::{Clock, NEVER};
 use clusters::{Clusters, GatherError, Link};
 use failure::{Failure, Side};
 use sweep::{Conflict, Zone, sweep};
+
+use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, Task};
+use crate::models::Register;
 
 /// The algorithm `zones`.
 #[derive(Clone, Copy, Debug, Default)]

@@ -1,9 +1,8 @@
 //! Tests of reading, validating and creating baselines.
 
-use crate::plan::Mode;
-
 use super::*;
 use crate::campaign::gate::fixtures::{baseline, cell, run, summary};
+use crate::plan::Mode;
 
 fn refusal(text: &str) -> String {
     let folder = tempfile::tempdir().unwrap();

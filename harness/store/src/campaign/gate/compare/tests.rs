@@ -1,9 +1,8 @@
 //! Tests of new, known and missing findings, and of figures.
 
-use crate::plan::Mode;
-
 use super::*;
 use crate::campaign::gate::fixtures::{baseline, cell, run, summary};
+use crate::plan::Mode;
 
 const SEEDS: [u64; 3] = [1, 2, 3];
 

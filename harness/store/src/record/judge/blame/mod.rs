@@ -8,6 +8,7 @@ mod cause;
 #[cfg(test)]
 mod tests;
 
+use cause::{Cause, Evidence};
 use ordalia_history::Operation;
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
@@ -15,7 +16,6 @@ use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdic
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::run::NETWORK_NOT_HEALED;
 use super::{LIVENESS, REQUIRED_AVAILABILITY, Recorded};
-use cause::{Cause, Evidence};
 
 /// What a finding about time rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
