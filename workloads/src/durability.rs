@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Recovery, Scope,
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Recovery, Scope,
     Stats, Unit, View, message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
@@ -198,7 +198,7 @@ impl Checker for Durable {
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let (mut lost, mut critical, mut longest_ns) = (0, 0, 0);
         for of in by_key(&run.history.operations) {
             let mut fates = fates(&of).unwrap_or_default();
@@ -220,15 +220,15 @@ impl Checker for Durable {
         }
         let writes = run.load("cas").filter(|write| write.outcome == Outcome::Ok);
         vec![
-            Figure::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
-            Figure::cost("lost_critical", "lost writes of critical keys", Unit::Count, critical as f64),
-            Figure::cost(
+            Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64),
+            Metric::cost("lost_critical", "lost writes of critical keys", Unit::Count, critical as f64),
+            Metric::cost(
                 "lost_ms",
                 "longest time whose writes were lost",
                 Unit::Milliseconds,
                 longest_ns as f64 / 1e6,
             ),
-            Figure::cost(
+            Metric::cost(
                 "write_ms",
                 "mean latency of a write",
                 Unit::Milliseconds,

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Recovery, Scope, Stats, Unit,
+    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Recovery, Scope, Stats, Unit,
     Verdict, View, message, models, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -142,7 +142,7 @@ impl Checker for SameLeader {
     }
 
     /// A node is without a leader if it knows none, or one that is down. Each new epoch is an election.
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let outages = Outages::of(&run.history.events);
         let is_without = |read: &Operation| {
             read.output[1].as_str().is_none_or(|leader| outages.kill(leader, read.invoked_ns).is_some())
@@ -152,13 +152,13 @@ impl Checker for SameLeader {
         let epochs: BTreeSet<u64> = run.load(NAME).filter_map(|read| read.output[0].as_u64()).collect();
         let messages = run.messages_per(epochs.len().saturating_sub(1), |sent| sent.election);
         vec![
-            Figure::cost(
+            Metric::cost(
                 "leaderless_ms",
                 "time without a leader per fault",
                 Unit::Milliseconds,
                 without_ms / outages.all.len() as f64,
             ),
-            Figure::cost("messages_per_election", "messages per election", Unit::Count, messages),
+            Metric::cost("messages_per_election", "messages per election", Unit::Count, messages),
         ]
     }
 }

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Findings, Judgement, Measured, Message, Recovery,
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Message, Metric, Recovery,
     Scope, Unit, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -209,25 +209,25 @@ impl Checker for LedgerGrows {
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let seconds = run.load_ns as f64 / 1e9;
         let height = run.load("ledger").filter_map(|read| read.output["height"].as_f64()).fold(0.0, f64::max);
         let depths = || run.load(REORGANISE).filter_map(|event| event.output.as_f64());
         vec![
-            Figure::cost(
+            Metric::cost(
                 "caught_up",
                 "races in which the attacker caught up",
                 Unit::Fraction,
                 mean(run.load(RACE).map(|race| race.output == true)),
             ),
-            Figure::quality("growth", "confirmed blocks", Unit::PerSecond, height / seconds),
-            Figure::cost(
+            Metric::quality("growth", "confirmed blocks", Unit::PerSecond, height / seconds),
+            Metric::cost(
                 "reorganisations",
                 "reorganisations per node and minute",
                 Unit::Count,
                 depths().count() as f64 * 60.0 / seconds / f64::from(run.nodes),
             ),
-            Figure::cost(
+            Metric::cost(
                 "deepest",
                 "blocks given up in the deepest one",
                 Unit::Count,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Figure, Judgement, Measured, Message, Recovery, Scope, Stats,
+    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Recovery, Scope, Stats,
     Unit, Verdict, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
@@ -217,8 +217,8 @@ impl Checker for LostWrites {
         judgement
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let lost = Fates::of(&run.history.operations).lost.len();
-        vec![Figure::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64)]
+        vec![Metric::cost("lost", "acknowledged writes that were lost", Unit::Count, lost as f64)]
     }
 }

@@ -3,8 +3,8 @@
 //! The clients are saturated: each begins its next operation as soon as one completes. In an illegal history
 //! one read, after nine tenths of the history, returns a value that was never written, or one that was
 //! overwritten some time before. Usage: `cargo run --release -p ordalia-checker --example speed -- [ROW]
-//! [ALGORITHM,…] [FOLDER]`. ROW is a part of the name of the rows. The peak memory of the process is printed
-//! after each row, so run a row alone to see its own. With FOLDER the histories are written there as JSON
+//! [ALGORITHM,…] [DIRECTORY]`. ROW is a part of the name of the rows. The peak memory of the process is printed
+//! after each row, so run a row alone to see its own. With DIRECTORY the histories are written there as JSON
 //! Lines and not checked, so that other checkers can check the same ones.
 
 #![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a program for developers")]
@@ -206,8 +206,8 @@ fn main() {
         }
         let (task, values) = generate(7, &row);
         match args.get(3) {
-            Some(folder) => {
-                write(&task, &values, &Path::new(folder).join(format!("{}.jsonl", name.replace(' ', "-"))))
+            Some(directory) => {
+                write(&task, &values, &Path::new(directory).join(format!("{}.jsonl", name.replace(' ', "-"))))
             }
             None => algorithms.split(',').for_each(|algorithm| measure(&row, &task, algorithm)),
         }

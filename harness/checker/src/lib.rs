@@ -12,8 +12,8 @@ pub mod transactions;
 pub use initial::{NoValue, initial_value};
 pub use linearizable::{Linearizable, linearizability_checker};
 pub use ordalia_history::verdict::{
-    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Figure, Findings, Gap,
-    History, Inputs, Judgement, Measured, Message, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
+    Answers, Availability, Budget, Certificate, Checker, CheckerInfo, FaultRecovery, Findings, Gap, History,
+    Inputs, Judgement, Measured, Message, Metric, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
     Verdict, View, WRITING_TXN, certificate, clients, gaps, message, recoveries, wording,
 };
 

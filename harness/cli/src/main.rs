@@ -5,7 +5,7 @@ mod catalog;
 use std::process::ExitCode;
 
 /// The simulator and the checkers allocate many small objects. This allocator makes both faster; `harness/docs/benchmarks.md`
-/// has the figures.
+/// has the measurements.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -15,7 +15,7 @@ use ordalia_runner::target::NodePlace;
 use crate::file::{Description, List, Role, Words};
 use crate::template::{Values, render};
 
-/// Runs a command as the user nobody. It keeps the right to use all files, because the folder of the run belongs to root.
+/// Runs a command as the user nobody. It keeps the right to use all files, because the directory of the run belongs to root.
 const AS_NOBODY: &str = "setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
                          --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
@@ -33,7 +33,7 @@ pub(crate) const OF_NODE: &[&str] = &[
     "extra_port",
     "data",
     "log",
-    "folder",
+    "directory",
     "nodes",
     "node_count",
     "token",
@@ -75,7 +75,7 @@ fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
 }
 
 impl Deployment {
-    /// `common` has the options and `{folder}`.
+    /// `common` has the options and `{directory}`.
     pub fn new(file: &Arc<Description>, common: &Values, places: &[NodePlace]) -> Self {
         let cast = file.cast(places.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
@@ -131,11 +131,11 @@ impl Deployment {
         let prefix = if self.file.not_as_root && is_root() { AS_NOBODY } else { "" };
         LaunchSpec {
             env: member.render_all(&member.role.env),
-            data_folder: member.place.data.clone(),
+            data_directory: member.place.data.clone(),
             log_file: member.place.log.with_file_name("commands.log"),
-            ..crate::process::in_folder(
+            ..crate::process::in_directory(
                 prefix.split_whitespace().map(str::to_owned).chain(words),
-                &member.path(member.role.working_folder.as_deref().unwrap_or_default()),
+                &member.path(member.role.working_directory.as_deref().unwrap_or_default()),
             )
         }
     }
@@ -210,9 +210,9 @@ impl Member {
         texts.iter().map(|(name, text)| (name.clone(), self.render(text))).collect()
     }
 
-    /// A path in the file is relative to its folder.
+    /// A path in the file is relative to its directory.
     pub fn path(&self, text: &str) -> PathBuf {
-        Path::new(&self.values["folder"]).join(self.render(text))
+        Path::new(&self.values["directory"]).join(self.render(text))
     }
 
     /// The bytes that its log takes on the disk, without the holes of the cap.
@@ -231,7 +231,7 @@ impl Member {
         Ok(log)
     }
 
-    /// Copies a log that has a place of its own into the folder of the run.
+    /// Copies a log that has a place of its own into the directory of the run.
     pub fn keep_log(&self) -> io::Result<()> {
         if self.path("{log}") != self.place.log {
             fs::create_dir_all(&self.place.data)?;

@@ -16,18 +16,18 @@ const ONLY: NodeId = NodeId::new(1);
 const MOST_OUTPUT: u64 = 1 << 20;
 const SHOWN_LINES: usize = 12;
 
-/// A command that runs in a folder. A program with a relative path is found from there.
-pub(crate) fn in_folder(words: impl IntoIterator<Item = String>, folder: &Path) -> LaunchSpec {
+/// A command that runs in a directory. A program with a relative path is found from there.
+pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &Path) -> LaunchSpec {
     let mut words = words.into_iter();
     let program = words.next().unwrap_or_default();
     let program = match program.contains('/') {
-        true => folder.join(program.trim_start_matches("./")),
+        true => directory.join(program.trim_start_matches("./")),
         false => ordalia_runner::placement::installed_program(&program).unwrap_or_else(|| program.into()),
     };
     LaunchSpec {
         program,
         args: words.collect(),
-        working_folder: Some(folder.to_owned()),
+        working_directory: Some(directory.to_owned()),
         ..LaunchSpec::default()
     }
 }

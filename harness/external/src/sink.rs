@@ -22,14 +22,14 @@ struct Sink {
     _server: (Process, PortBlock),
 }
 
-/// Starts Redis with its files in a folder. Each record that the service accepts is stored in the hash `posts` under its `id`,
+/// Starts Redis with its files in a directory. Each record that the service accepts is stored in the hash `posts` under its `id`,
 /// and Redis decides whether it is the `first` with that id.
 ///
 /// # Errors
 /// Redis is not installed, or does not start.
 pub fn behind_redis(
     front: Box<dyn ExternalService>,
-    folder: &Path,
+    directory: &Path,
 ) -> Async<'_, io::Result<Box<dyn ExternalService>>> {
     Box::pin(async move {
         let missing = || {
@@ -43,13 +43,13 @@ pub fn behind_redis(
             .split(' ')
             .map(str::to_owned)
             .collect();
-        let (data_folder, working_folder, log_file) =
-            (folder.to_owned(), Some(folder.to_owned()), folder.join("log"));
+        let (data_directory, working_directory, log_file) =
+            (directory.to_owned(), Some(directory.to_owned()), directory.join("log"));
         let (server, ..) = Process::start(LaunchSpec {
             program,
             args,
-            data_folder,
-            working_folder,
+            data_directory,
+            working_directory,
             log_file,
             ..LaunchSpec::default()
         })

@@ -52,8 +52,8 @@ const WORKLOADS: [(&str, &str); 8] = [
 #[derive(Debug)]
 pub(crate) struct Described {
     pub source: Source,
-    /// The folder of the file. For a built-in one, the current folder.
-    pub folder: PathBuf,
+    /// The directory of the file. For a built-in one, the current directory.
+    pub directory: PathBuf,
     pub info: NodeInfo,
     /// The description with the usual options.
     usual: &'static Description,
@@ -62,10 +62,11 @@ pub(crate) struct Described {
 
 /// The systems whose files are built in.
 pub fn shipped() -> impl Iterator<Item = &'static dyn System> {
-    let folder = std::env::current_dir().unwrap_or_default();
+    let directory = std::env::current_dir().unwrap_or_default();
     SHIPPED.into_iter().map(move |(name, text)| {
         let source = Source { name: format!("{name}.toml"), text: text.to_owned() };
-        Described::leak(source, name, folder.clone()).expect("the built-in files are tested") as &dyn System
+        Described::leak(source, name, directory.clone()).expect("the built-in files are tested")
+            as &dyn System
     })
 }
 
@@ -75,13 +76,13 @@ pub fn shipped() -> impl Iterator<Item = &'static dyn System> {
 /// It cannot be read, or has a mistake. The text names the file and the line.
 pub fn load(path: &Path) -> Result<&'static dyn System, String> {
     let text = ordalia_store::record::read_text(path).map_err(|error| error.to_string())?;
-    let folder = std::path::absolute(path)
+    let directory = std::path::absolute(path)
         .map_err(|error| error.to_string())?
         .parent()
         .map(Path::to_owned)
         .unwrap_or_default();
     let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned().leak();
-    let system = Described::leak(Source { name: path.display().to_string(), text }, name, folder)?;
+    let system = Described::leak(Source { name: path.display().to_string(), text }, name, directory)?;
     for (name, option) in &system.usual.options {
         option
             .values
@@ -92,7 +93,7 @@ pub fn load(path: &Path) -> Result<&'static dyn System, String> {
 }
 
 impl Described {
-    fn leak(source: Source, name: &'static str, folder: PathBuf) -> Result<&'static Self, String> {
+    fn leak(source: Source, name: &'static str, directory: PathBuf) -> Result<&'static Self, String> {
         let usual: &'static Description = Box::leak(Box::new(source.read(&Values::new())?));
         let names = |names: &'static [String]| &*names.iter().map(String::as_str).collect::<Vec<_>>().leak();
         let option = |(name, option): (&'static String, &'static OptionSpec)| OptionInfo {
@@ -115,7 +116,7 @@ impl Described {
                 .leak(),
             bugs: &[],
         };
-        Ok(Box::leak(Box::new(Self { source, folder, defaults: defaults(usual, &info), info, usual })))
+        Ok(Box::leak(Box::new(Self { source, directory, defaults: defaults(usual, &info), info, usual })))
     }
 }
 
@@ -150,7 +151,7 @@ impl System for Described {
     fn missing(&self) -> Option<String> {
         let is_there = |name: &str| {
             if name.contains('/') {
-                self.folder.join(name).exists()
+                self.directory.join(name).exists()
             } else {
                 installed_program(name).is_some()
             }

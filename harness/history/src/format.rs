@@ -24,7 +24,7 @@ pub enum Format {
     Plume,
     /// The bincode or JSON of dbcop.
     Dbcop,
-    /// A folder with a log of Cobra for each session.
+    /// A directory with a log of Cobra for each session.
     Cobra,
 }
 

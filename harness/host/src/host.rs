@@ -13,7 +13,7 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::oneshot;
 
 use crate::network::{self, Network};
-use crate::storage::{Disk, Folder, StorageError};
+use crate::storage::{Directory, Disk, StorageError};
 use crate::{HostError, HostSettings};
 
 /// The number of connections that may wait to be accepted.
@@ -28,7 +28,7 @@ pub fn run<N: Node + 'static>(settings: HostSettings) -> Result<(), HostError> {
     let watch_stdin = settings.exit_on_stdin_eof;
     // Before the node starts, so that SIGTERM works as soon as the node answers.
     let (signals, terminated) = watch_termination()?;
-    let host = start::<N, _>(settings, open_folder)?;
+    let host = start::<N, _>(settings, open_directory)?;
     report_termination(signals, terminated, host.ended_by.clone())?;
     if watch_stdin {
         let ended = host.ended_by.clone();
@@ -63,13 +63,13 @@ pub struct Host {
 }
 
 impl Host {
-    /// Starts a node with its data in a folder.
+    /// Starts a node with its data in a directory.
     ///
     /// # Errors
     /// The node cannot listen on the address. Later errors, including damaged storage, are returned by
     /// [`wait`](Host::wait) and [`stop`](Host::stop).
     pub fn spawn<N: Node + 'static>(settings: HostSettings) -> Result<Host, HostError> {
-        start::<N, _>(settings, open_folder)
+        start::<N, _>(settings, open_directory)
     }
 
     /// Starts a node with a disk of the caller. [`HostSettings::data`] is ignored.
@@ -128,9 +128,9 @@ pub(crate) enum End {
     Terminated,
 }
 
-fn open_folder(settings: &HostSettings) -> Result<Folder, StorageError> {
-    Folder::open(&settings.data).map_err(|source| StorageError::Io {
-        action: "create the folder",
+fn open_directory(settings: &HostSettings) -> Result<Directory, StorageError> {
+    Directory::open(&settings.data).map_err(|source| StorageError::Io {
+        action: "create the directory",
         file: settings.data.display().to_string(),
         source,
     })

@@ -108,8 +108,8 @@ mod tests {
 
     #[test]
     fn a_new_incarnation_starts_a_new_line_after_a_torn_one() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("events.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("events.jsonl");
         let mut first = NodeEventLog::new(NodeId::new(1), Some(path.clone()));
         let mut nothing: Vec<Outbound<()>> = Vec::new();
         first.write(&mut nothing).unwrap();

@@ -15,7 +15,7 @@ pub struct HostSettings {
     pub listen: SocketAddr,
     /// The address of each peer, usually of a proxy. Messages to peers that are not listed are dropped.
     pub peers: BTreeMap<NodeId, SocketAddr>,
-    /// The folder of the durable state; created if needed.
+    /// The directory of the durable state; created if needed.
     pub data: PathBuf,
     /// The file for the events that the node adds to the history; without it they only go to the log. It is created
     /// with the first event.

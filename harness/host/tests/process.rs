@@ -50,12 +50,12 @@ fn run_node(listen: SocketAddr, data: &str) -> ExitCode {
     if run::<Ledger>(settings).is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// A running node, with its folder and the socket that reserves its port.
+/// A running node, with its directory and the socket that reserves its port.
 struct Started {
     child: Child,
     address: SocketAddr,
     _reserved: Socket,
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 fn spawn(damage: bool) -> Started {
@@ -63,17 +63,17 @@ fn spawn(damage: bool) -> Started {
     reserved.set_reuse_port(true).unwrap();
     reserved.bind(&SocketAddr::from(([127, 0, 0, 1], 0)).into()).unwrap();
     let address = reserved.local_addr().unwrap().as_socket().unwrap();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     if damage {
-        std::fs::write(folder.path().join("log-1"), b"").unwrap();
+        std::fs::write(directory.path().join("log-1"), b"").unwrap();
     }
     let child = Command::new(std::env::current_exe().unwrap())
         .args(["--as-node", &address.to_string()])
-        .arg(folder.path())
+        .arg(directory.path())
         .stdin(Stdio::piped())
         .spawn()
         .unwrap();
-    Started { child, address, _reserved: reserved, folder }
+    Started { child, address, _reserved: reserved, directory }
 }
 
 /// Waits until the started process answers.
@@ -93,7 +93,7 @@ fn wait_for_end(mut started: Started) -> Option<i32> {
     let begun = Instant::now();
     loop {
         if let Some(status) = started.child.try_wait().unwrap() {
-            assert!(started.folder.path().exists());
+            assert!(started.directory.path().exists());
             return status.code();
         }
         if begun.elapsed() > TIMEOUT {

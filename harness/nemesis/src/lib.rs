@@ -11,7 +11,6 @@
 //!
 //! This crate does not inject faults. That is the task of the runner and the simulator.
 
-mod by_hand;
 mod check;
 mod clause;
 mod cluster_view;
@@ -22,6 +21,7 @@ mod fault;
 mod figure_8;
 mod file;
 mod generate;
+mod interactive;
 mod kind;
 mod label;
 mod limits;

@@ -73,14 +73,14 @@ impl crate::InvariantInfo {
     }
 }
 
-/// The value that theory predicts for a figure. `ordalia compare --by` draws it beside the measured one.
+/// The value that theory predicts for a metric. `ordalia compare --by` draws it beside the measured one.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Theory {
-    /// The name of the figure: `messages_per_op`.
-    pub figure: &'static str,
+    /// The name of the metric: `messages_per_op`.
+    pub metric: &'static str,
     /// The formula, for people: `2(n−1)`.
     pub formula: &'static str,
-    /// Its value for this cluster, in the unit of the figure.
+    /// Its value for this cluster, in the unit of the metric.
     pub value: f64,
 }
 

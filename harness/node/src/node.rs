@@ -126,7 +126,7 @@ pub trait Node: Sized + Debug {
         Purpose::Operation
     }
 
-    /// The figures that theory predicts for a cluster of `n` nodes with these options.
+    /// The metrics that theory predicts for a cluster of `n` nodes with these options.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let _ = (n, options);
         Vec::new()

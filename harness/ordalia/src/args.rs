@@ -1,7 +1,6 @@
 //! The command line.
 
 mod bench;
-mod by_hand;
 mod campaign;
 mod check;
 mod compare;
@@ -9,6 +8,7 @@ mod examples;
 mod files;
 mod gate;
 mod import;
+mod interactive;
 mod list;
 mod looking;
 mod maelstrom;
@@ -24,7 +24,6 @@ mod test;
 use std::collections::BTreeMap;
 
 pub use bench::BenchArgs;
-pub use by_hand::{Action, At, CtlArgs, UpArgs};
 pub use campaign::CampaignArgs;
 pub use check::CheckArgs;
 use clap::{Parser, Subcommand};
@@ -32,6 +31,7 @@ pub use compare::CompareArgs;
 pub use files::{ConvertArgs, ReportArgs, VerifyArgs, Written};
 pub use gate::GateArgs;
 pub use import::ImportArgs;
+pub use interactive::{Action, At, CtlArgs, UpArgs};
 pub use list::{ClaimsArgs, ListArgs, Listing};
 pub use looking::{OpenArgs, ServeArgs};
 pub use mutants::MutantsArgs;
@@ -113,10 +113,10 @@ pub enum Command {
     },
     /// Write the man pages
     Man {
-        /// Folder for a page of each command [default: print the main page]
-        folder: Option<std::path::PathBuf>,
+        /// Directory for a page of each command [default: print the main page]
+        directory: Option<std::path::PathBuf>,
         /// Print the whole reference as Markdown
-        #[arg(long, conflicts_with = "folder")]
+        #[arg(long, conflicts_with = "directory")]
         markdown: bool,
     },
     /// Run one node of a target; `run` starts nodes with it

@@ -87,7 +87,7 @@ fn is_under_way(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(RecordError::UnderWay { .. }))
 }
 
-/// Whether a file or a folder does not exist.
+/// Whether a file or a directory does not exist.
 fn is_missing_file(error: &anyhow::Error) -> bool {
     matches!(error.downcast_ref(), Some(RecordError::NoRun { .. }))
         || error.chain().any(|cause| {

@@ -20,7 +20,6 @@
 //! This crate names no target and no workload.
 
 mod args;
-mod by_hand;
 pub mod campaign;
 pub mod catalog;
 pub mod claims;
@@ -28,6 +27,7 @@ mod commands;
 pub mod comparison;
 mod exit;
 mod http;
+mod interactive;
 pub mod mutants;
 pub mod requests;
 mod serve;

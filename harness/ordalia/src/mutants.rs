@@ -40,7 +40,7 @@ pub struct Search<'a> {
     pub jobs: usize,
     /// The time limit for shrinking the first failing test of each bug; `None` disables shrinking.
     pub shrink: Option<Duration>,
-    /// The folder for the shrunk tests, one file for each bug.
+    /// The directory for the shrunk tests, one file for each bug.
     pub keep: Option<PathBuf>,
 }
 
@@ -260,9 +260,9 @@ impl Search<'_> {
             Ok(Tried { fails: verdict.valid != Verdict::Invalid, events: effort.events })
         };
         let shrunk = shrink_if(test, &checkers, &Budget::default(), time, &because_of_bug)?;
-        if let Some(folder) = &self.keep {
-            std::fs::create_dir_all(folder).with_context(|| folder.display().to_string())?;
-            test.with(&shrunk.settings).write(&folder.join(format!("{}.json", bug.name)))?;
+        if let Some(directory) = &self.keep {
+            std::fs::create_dir_all(directory).with_context(|| directory.display().to_string())?;
+            test.with(&shrunk.settings).write(&directory.join(format!("{}.json", bug.name)))?;
         }
         let (_, effort) = test.with(&shrunk.settings).check(&Budget::default())?;
         Ok((fault_lines(&shrunk.settings), effort.operations))

@@ -1,6 +1,6 @@
 //! The report of a stored run: a self-contained page with plots, and a short summary in plain text.
 //!
-//! [`Reporter`] reads a run's folder ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG files. If the
+//! [`Reporter`] reads a run's directory ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG files. If the
 //! linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a space–time
 //! diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
 //! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
@@ -49,7 +49,7 @@ pub use finding::Story;
 pub use isolation::isolation_page;
 pub use linearization::LinearizationPage;
 use load::Loaded;
-use ordalia_store::record::{ConfinedPath, RunFolder};
+use ordalia_store::record::{ConfinedPath, RunDirectory};
 pub use plots::Plot;
 pub use section::{Drawn, Run, Section};
 use thiserror::Error;
@@ -60,7 +60,7 @@ pub enum ReportError {
     /// A file of the report cannot be written.
     #[error("{}: {source}", path.display())]
     Write {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -96,17 +96,17 @@ impl Reporter<'_> {
     ///
     /// # Errors
     /// The report cannot be written, or a plot cannot be drawn.
-    pub fn draw(&self, run: &RunFolder) -> Result<PathBuf, ReportError> {
+    pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         let mut loaded = Loaded::read(run);
         let plots = plots::all(&loaded)?;
         let sections = section::Shown::all(&loaded, self.sections)?;
-        let folder = run.report();
-        folder
+        let directory = run.report();
+        directory
             .create_dir_all()
-            .map_err(|source| ReportError::Write { path: folder.path().to_owned(), source })?;
+            .map_err(|source| ReportError::Write { path: directory.path().to_owned(), source })?;
         loaded.space_time = spacetime::draw(run, &mut loaded, self)?;
         for plot in plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)) {
-            write(&folder.join(plot.file), &plot.stand_alone())?;
+            write(&directory.join(plot.file), &plot.stand_alone())?;
         }
         if let Some(visualization) = &loaded.visualization {
             let page = LinearizationPage {
@@ -117,7 +117,7 @@ impl Reporter<'_> {
                 clients: loaded.info.as_ref().map(|info| info.concurrency),
                 back: Some("index.html"),
             };
-            write(&folder.join(LINEARIZATION), &page.render())?;
+            write(&directory.join(LINEARIZATION), &page.render())?;
         }
         let story = run.file(Story::FILE);
         match finding::Explanation::of(&loaded) {
@@ -125,7 +125,7 @@ impl Reporter<'_> {
             // An earlier check, with other limits, may have left one.
             None => drop(story.remove()),
         }
-        let index = folder.join("index.html");
+        let index = directory.join("index.html");
         write(&index, &page::render(&loaded, self, &plots, &sections).into_string())?;
         Ok(index.path().to_owned())
     }
@@ -134,7 +134,7 @@ impl Reporter<'_> {
     ///
     /// # Errors
     /// As for [`draw`](Self::draw), or no font is installed.
-    pub fn draw_png(&self, run: &RunFolder) -> Result<(), ReportError> {
+    pub fn draw_png(&self, run: &RunDirectory) -> Result<(), ReportError> {
         let loaded = Loaded::read(run);
         let (plots, sections) = (plots::all(&loaded)?, section::Shown::all(&loaded, self.sections)?);
         plots::png::write(
@@ -144,14 +144,14 @@ impl Reporter<'_> {
     }
 
     /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.
-    pub fn story(&self, run: &RunFolder, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
+    pub fn story(&self, run: &RunDirectory, verdict: ordalia_history::verdict::TestVerdict) -> Option<Story> {
         let loaded = Loaded { verdict: Some(verdict), ..Loaded::read(run) };
         Some(Story::of(&finding::Explanation::of(&loaded)?, self))
     }
 
     /// The summary that the command line prints after a run: the verdict with its reasons, operations by outcome, latency,
     /// recovery, the finding, and the path of the report. Plain text, ending in a newline.
-    pub fn summary(&self, run: &RunFolder) -> String {
+    pub fn summary(&self, run: &RunDirectory) -> String {
         summary::text(&Loaded::read(run), self, &run.report().join("index.html"))
     }
 }

@@ -7,7 +7,7 @@ use ordalia_history::verdict::{TestVerdict, Visualization};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample,
+    ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunDirectory, RunInfo, StatusSample,
     read_history, read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
@@ -18,7 +18,7 @@ use crate::names::Names;
 /// The data of a run.
 #[derive(Debug, Default)]
 pub(crate) struct Loaded {
-    /// The run's folder.
+    /// The run's directory.
     pub root: ConfinedPath,
     /// The settings, if they could be read.
     pub info: Option<RunInfo>,
@@ -52,7 +52,7 @@ pub(crate) struct Loaded {
 
 impl Loaded {
     /// Reads a run. Files that cannot be read are noted in `missing`.
-    pub(crate) fn read(run: &RunFolder) -> Self {
+    pub(crate) fn read(run: &RunDirectory) -> Self {
         let mut loaded = Self { root: ConfinedPath::new(run.root()), ..Self::default() };
         loaded.info = loaded.single(&run.run_json(), "the settings of a run");
         loaded.verdict = loaded.single(&run.verdict(), "a verdict");
@@ -161,7 +161,7 @@ impl Loaded {
         });
     }
 
-    /// The path relative to the run's folder.
+    /// The path relative to the run's directory.
     fn short(&self, path: &ConfinedPath) -> String {
         path.path().strip_prefix(&self.root).unwrap_or(path.path()).display().to_string()
     }

@@ -22,8 +22,8 @@ pub struct Section {
 /// The data of a run. Times are in nanoseconds since the start of the load.
 #[derive(Clone, Copy, Debug)]
 pub struct Run<'a> {
-    /// The run's folder, for files that only this section reads.
-    pub folder: &'a ConfinedPath,
+    /// The run's directory, for files that only this section reads.
+    pub directory: &'a ConfinedPath,
     /// All operations in order of invocation: those of clients, nodes and external services.
     pub operations: &'a [Operation],
     /// The faults with their times, in order of their start.
@@ -53,7 +53,7 @@ impl Shown {
     /// Draws the sections for which the run has data, in their order.
     pub(crate) fn all(loaded: &Loaded, sections: &[Section]) -> Result<Vec<Self>, ReportError> {
         let run = Run {
-            folder: &loaded.root,
+            directory: &loaded.root,
             operations: &loaded.operations,
             faults: &loaded.windows,
             verdict: loaded.verdict.as_ref(),

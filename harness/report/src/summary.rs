@@ -39,9 +39,9 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
         lines.push(line);
     }
     lines.extend(messages(loaded));
-    for (at, figure) in loaded.verdict.iter().flat_map(|verdict| &verdict.figures).enumerate() {
-        let head = if at == 0 { "figures" } else { "" };
-        lines.push(format!("{head:12}{}: {}", one_line(&figure.title), figure.unit.text(figure.value)));
+    for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
+        let head = if at == 0 { "metrics" } else { "" };
+        lines.push(format!("{head:12}{}: {}", one_line(&metric.title), metric.unit.text(metric.value)));
     }
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
     if let Some(finding) = explanation {

@@ -107,7 +107,7 @@ impl Target for BuiltIn {
             program: self.executable.clone(),
             args,
             env: env.map(|(name, value)| (name.to_owned(), value)).into(),
-            data_folder: place.data.clone(),
+            data_directory: place.data.clone(),
             log_file: place.log.clone(),
             ..LaunchSpec::default()
         }

@@ -20,8 +20,8 @@ pub type Diagnosis = Result<String, Box<dyn Error + Send + Sync>>;
 
 /// Pauses and kills a process.
 pub async fn processes() -> Diagnosis {
-    let (data_folder, log_file) = (std::env::temp_dir(), "/dev/null".into());
-    let spec = LaunchSpec { program: "cat".into(), data_folder, log_file, ..LaunchSpec::default() };
+    let (data_directory, log_file) = (std::env::temp_dir(), "/dev/null".into());
+    let spec = LaunchSpec { program: "cat".into(), data_directory, log_file, ..LaunchSpec::default() };
     let mut cluster = Cluster::new([(ONE, spec)].into())?;
     cluster.start(ONE).await?;
     let state = cluster.pause(ONE).await?.state;

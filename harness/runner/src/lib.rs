@@ -1,7 +1,7 @@
 //! One test against real processes: set-up, load, faults, heal, final phase.
 //!
-//! [`run_test`] runs a test and records it in a folder. Then [`judge_folder`](ordalia_store::record::judge_folder) reaches a
-//! verdict from that folder alone. The system under test is a [`Target`](crate::target::Target), the operations come
+//! [`run_test`] runs a test and records it in a directory. Then [`judge_directory`](ordalia_store::record::judge_directory) reaches a
+//! verdict from that directory alone. The system under test is a [`Target`](crate::target::Target), the operations come
 //! from a [`Workload`](ordalia_generator::Workload). This crate depends on no particular target or workload.
 //!
 //! | part | content |
@@ -11,7 +11,7 @@
 //! | `load`, `clients` | the clients, which run the operations of a workload |
 //! | `recorder`, `journal` | the history, and the log of the faults |
 //! | `nemesis/` | executes the fault schedule and collects evidence |
-//! | `by_hand/` | faults and operations that a person asks for |
+//! | `interactive/` | faults and operations that a person asks for |
 //! | `monitor` | polls the status of the nodes |
 //! | `external/` | the external service that nodes call over HTTP |
 //! | `disks` | the number of fsync calls of the nodes |
@@ -20,7 +20,6 @@
 
 mod audit;
 mod builtin;
-mod by_hand;
 mod client_cuts;
 mod clients;
 mod counts;
@@ -29,6 +28,7 @@ pub mod doctor;
 mod error;
 mod external;
 mod heal;
+mod interactive;
 mod journal;
 mod live;
 mod load;
@@ -52,8 +52,8 @@ mod wires;
 mod world;
 
 pub use builtin::BuiltIn;
-pub use by_hand::{Done, Order, Orders, Remote};
 pub use error::{NotReady, RunError};
+pub use interactive::{Done, Order, Orders, Remote};
 pub use live::Live;
 pub use node_state::{Health, NodeState};
 pub use observer::{Observer, Progress, Silent};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 
 use crate::stopped::GRACE;
 use crate::target::{Client, Target};
@@ -16,13 +16,13 @@ use crate::{RunError, TestSettings};
 pub struct Live<'t>(World<'t>);
 
 impl<'t> Live<'t> {
-    /// Starts the nodes with their files in this folder, and waits until they are ready.
+    /// Starts the nodes with their files in this directory, and waits until they are ready.
     pub async fn start(
         target: &'t dyn Target,
         settings: &TestSettings,
-        folder: &RunFolder,
+        directory: &RunDirectory,
     ) -> Result<Self, RunError> {
-        let world = World::new(target, settings, folder, None).await?;
+        let world = World::new(target, settings, directory, None).await?;
         world.start().await?;
         Ok(Self(world))
     }

@@ -2,19 +2,19 @@
 
 use ordalia_node::NodeId;
 use ordalia_store::record::{
-    ConfinedPath, LogMark, RecordError, RunFolder, read_json_lines, write_json_lines,
+    ConfinedPath, LogMark, RecordError, RunDirectory, read_json_lines, write_json_lines,
 };
 
 use crate::placement::{LogGaps, copy_log, is_capped};
 
 /// Compacts all logs, and moves the [`LogMark`]s with their lines. All processes must have ended.
-pub(crate) fn compact_logs(folder: &RunFolder, nodes: u16) -> Result<(), RecordError> {
-    compact_others(&folder.file(""))?;
+pub(crate) fn compact_logs(directory: &RunDirectory, nodes: u16) -> Result<(), RecordError> {
+    compact_others(&directory.file(""))?;
     for node in NodeId::all(nodes) {
-        compact_others(&folder.node(node))?;
-        let gaps = compact(&folder.node(node).join("log"))?;
+        compact_others(&directory.node(node))?;
+        let gaps = compact(&directory.node(node).join("log"))?;
         if !gaps.is_empty() {
-            let file = folder.file(LogMark::FILE);
+            let file = directory.file(LogMark::FILE);
             let mut marks: Vec<LogMark> = read_json_lines(&file, "the length of a log")?;
             for mark in marks.iter_mut().filter(|mark| mark.node == node) {
                 mark.bytes = gaps.offset_in_copy(mark.bytes);
@@ -25,11 +25,11 @@ pub(crate) fn compact_logs(folder: &RunFolder, nodes: u16) -> Result<(), RecordE
     Ok(())
 }
 
-/// Compacts the logs of commands and clients in a folder. They have no marks.
-fn compact_others(folder: &ConfinedPath) -> Result<(), RecordError> {
-    let entries = folder.entries().map_err(RecordError::at(folder))?;
+/// Compacts the logs of commands and clients in a directory. They have no marks.
+fn compact_others(directory: &ConfinedPath) -> Result<(), RecordError> {
+    let entries = directory.entries().map_err(RecordError::at(directory))?;
     let mut logs = entries.iter().filter(|(name, _)| name.ends_with(".log"));
-    logs.try_for_each(|(name, _)| compact(&folder.join(name)).map(drop))
+    logs.try_for_each(|(name, _)| compact(&directory.join(name)).map(drop))
 }
 
 fn compact(path: &ConfinedPath) -> Result<LogGaps, RecordError> {

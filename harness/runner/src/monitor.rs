@@ -11,7 +11,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use ordalia_nemesis::{ClusterView, Leader, Roles};
 use ordalia_node::{NodeId, Status, Trigger};
-use ordalia_store::record::{LogMark, RunFolder, StatusSample};
+use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::Recorder;
@@ -120,11 +120,15 @@ pub(crate) async fn ask_all(
 }
 
 /// Records how the logs grow, until the future is dropped.
-pub(crate) async fn mark_logs(world: &World<'_>, recorder: &Recorder, folder: &RunFolder) -> io::Result<()> {
-    let (mut file, mut lengths) = (folder.file(LogMark::FILE).open_to_append()?, BTreeMap::new());
+pub(crate) async fn mark_logs(
+    world: &World<'_>,
+    recorder: &Recorder,
+    directory: &RunDirectory,
+) -> io::Result<()> {
+    let (mut file, mut lengths) = (directory.file(LogMark::FILE).open_to_append()?, BTreeMap::new());
     loop {
         for &node in &world.nodes {
-            let bytes = folder.node(node).join("log").bytes().unwrap_or(0);
+            let bytes = directory.node(node).join("log").bytes().unwrap_or(0);
             if lengths.insert(node, bytes) != Some(bytes) {
                 file.write_all(
                     (serde_json::to_string(&LogMark { time: recorder.now_ns(), node, bytes })? + "\n")

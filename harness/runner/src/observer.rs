@@ -38,8 +38,8 @@ pub struct Progress {
 
 /// Receives the progress of a test.
 pub trait Observer: Send + Sync {
-    /// The folder of the run was created.
-    fn folder(&self, root: &Path);
+    /// The directory of the run was created.
+    fn directory(&self, root: &Path);
 
     /// A phase begins. `name` describes it in a few words.
     fn phase(&self, name: &str);
@@ -67,7 +67,7 @@ pub trait Observer: Send + Sync {
 pub struct Silent;
 
 impl Observer for Silent {
-    fn folder(&self, _: &Path) {}
+    fn directory(&self, _: &Path) {}
     fn phase(&self, _: &str) {}
     fn progress(&self, _: &Progress) {}
     fn note(&self, _: &str) {}

@@ -14,7 +14,7 @@ pub struct TestSettings {
     pub plan: TestPlan,
     /// The faults, and with them the number of nodes.
     pub schedule: Schedule,
-    /// The folder of all runs.
+    /// The directory of all runs.
     pub results: PathBuf,
     /// The command that repeats the test.
     pub command: String,

@@ -7,7 +7,7 @@ use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
 use ordalia_node::{Group, NodeId};
-use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunFolder};
+use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunDirectory};
 use tokio::sync::RwLock;
 use tokio::time::sleep;
 
@@ -62,13 +62,13 @@ impl<'t> World<'t> {
     pub(crate) async fn new(
         target: &'t dyn Target,
         settings: &TestSettings,
-        folder: &RunFolder,
+        directory: &RunDirectory,
         service_url: Option<&str>,
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
-        target.build(folder.root()).await.map_err(RunError::Target)?;
+        target.build(directory.root()).await.map_err(RunError::Target)?;
         let wires = Wires::lay(target, settings)?;
-        let places = places(&wires, settings, folder, service_url)?;
+        let places = places(&wires, settings, directory, service_url)?;
         let Wires { addresses, proxies: network, router, reservations, .. } = wires;
         let what = "the companion of the nodes cannot be started";
         let not_started = |source| RunError::System { what, source };
@@ -265,12 +265,12 @@ fn ending(exit: Exit) -> Ending {
 fn places(
     wires: &Wires,
     settings: &TestSettings,
-    folder: &RunFolder,
+    directory: &RunDirectory,
     service_url: Option<&str>,
 ) -> Result<Vec<NodePlace>, RunError> {
     let token = format!("{:016x}", rand::random::<u64>());
     let place = |(&node, &listen)| {
-        let root = folder.node(node).path().to_owned();
+        let root = directory.node(node).path().to_owned();
         // The node may run in another working directory, so its paths must be absolute.
         let absolute =
             std::path::absolute(&root).map_err(|source| RunError::Recording { path: root, source })?;
@@ -286,7 +286,7 @@ fn places(
             service_url: service_url.map(str::to_owned),
             token: token.clone(),
             seed: settings.seed(),
-            trace: folder.trace().path().to_owned(),
+            trace: directory.trace().path().to_owned(),
         })
     };
     wires.addresses.iter().map(place).collect()

@@ -21,7 +21,7 @@ use ordalia_node::{
 use ordalia_runner::target::Target;
 use ordalia_runner::{BuiltIn, PANICKED, RunError, Silent, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunFolder, RunInfo, TargetSettings, read_json};
+use ordalia_store::record::{LinkTotals, NodeEventsInfo, RunDirectory, RunInfo, TargetSettings, read_json};
 use tokio::sync::watch;
 
 /// The number of nodes that serve clients. The others make HTTP calls.
@@ -261,7 +261,7 @@ fn a_panic_at_the_start_is_reported_and_the_run_is_kept() {
 }
 
 /// Runs a test.
-fn run(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunFolder {
+fn run(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunDirectory {
     tried(target, workload, settings).unwrap()
 }
 
@@ -269,14 +269,14 @@ fn tried(
     target: &dyn Target,
     workload: &dyn Workload,
     settings: &TestSettings,
-) -> Result<RunFolder, RunError> {
+) -> Result<RunDirectory, RunError> {
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().unwrap();
     let (_go_on, interrupt) = watch::channel(false);
     runtime.block_on(run_test(target, workload, settings, &Silent, interrupt))
 }
 
-fn examine(folder: &RunFolder) {
-    let history = History::new(jsonl::read(folder.history().path()).unwrap().events).unwrap();
+fn examine(directory: &RunDirectory) {
+    let history = History::new(jsonl::read(directory.history().path()).unwrap().events).unwrap();
     let of = |f: &str| -> Vec<&Operation> { history.operations.iter().filter(|op| op.f == f).collect() };
     let is_at = |op: &Operation, node: &str| op.node.as_ref().is_some_and(|name| *name == node);
     let posts = of("post");
@@ -300,9 +300,9 @@ fn examine(folder: &RunFolder) {
         "only the first group serves clients"
     );
     assert!(of("write").len() > 50);
-    let info: NodeEventsInfo = read_json(&folder.node_events_json(), "acts").unwrap();
+    let info: NodeEventsInfo = read_json(&directory.node_events_json(), "acts").unwrap();
     assert!(info.merged.is_some_and(|merged| merged.events > 100 && merged.torn == 0), "{info:?}");
-    let links: Vec<LinkTotals> = read_json(&folder.links(), "links").unwrap();
+    let links: Vec<LinkTotals> = read_json(&directory.links(), "links").unwrap();
     let strange = links.iter().filter(|link| link.from.as_str() > "n2" && link.to.as_str() > "n2");
     assert_eq!((links.len(), strange.count()), (10, 0));
 }

@@ -14,7 +14,7 @@
 //! | `trace` | the events of a run |
 //! | `swarm`, `choices` | the test that a seed selects, and what it drew in words |
 //! | `corpus`, `branch` | a search: tests that reached something new are varied |
-//! | `store`, `verdict` | the run as a folder, and its verdict |
+//! | `store`, `verdict` | the run as a directory, and its verdict |
 //! | `sweep`, `shrink` | many tests, and a smaller test that still fails |
 //! | `testing` | tools for tests of nodes |
 

@@ -1,4 +1,4 @@
-//! The verdict on a simulated test that was not stored. It is the same as from its folder.
+//! The verdict on a simulated test that was not stored. It is the same as from its directory.
 
 use ordalia_generator::Workload;
 use ordalia_history::PairError;

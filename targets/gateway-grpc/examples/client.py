@@ -15,8 +15,8 @@ if len(sys.argv) != 2:
     sys.exit(__doc__)
 
 with tempfile.TemporaryDirectory() as generated:
-    folder = pathlib.Path(__file__).resolve().parent.parent / "proto"
-    protoc.main(["protoc", f"-I{folder}", f"--python_out={generated}", f"--grpc_python_out={generated}", "gateway.proto"])
+    directory = pathlib.Path(__file__).resolve().parent.parent / "proto"
+    protoc.main(["protoc", f"-I{directory}", f"--python_out={generated}", f"--grpc_python_out={generated}", "gateway.proto"])
     sys.path.insert(0, generated)
     from gateway_pb2 import Heartbeat, PeerMessage, Request
     from gateway_pb2_grpc import NodeStub

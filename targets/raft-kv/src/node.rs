@@ -118,9 +118,9 @@ impl Node for RaftKv {
 
     fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
         vec![
-            Theory { figure: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
+            Theory { metric: "messages_per_op", formula: "2(n−1)", value: 2.0 * (n - 1.0) },
             Theory {
-                figure: "messages_per_election",
+                metric: "messages_per_election",
                 formula: "4(n−1), with pre-vote",
                 value: 4.0 * (n - 1.0),
             },

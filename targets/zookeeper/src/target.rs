@@ -111,8 +111,8 @@ impl Zookeeper {
         LaunchSpec {
             program: self.java.clone(),
             args: arguments.map(str::to_owned).to_vec(),
-            working_folder: Some(place.data.clone()),
-            data_folder: place.data.clone(),
+            working_directory: Some(place.data.clone()),
+            data_directory: place.data.clone(),
             files: files.map(|(name, text)| (name.to_owned(), text)).into(),
             log_file: place.log.clone(),
             ..LaunchSpec::default()

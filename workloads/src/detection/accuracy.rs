@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, View, message, wording,
+    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Scope, View, message, wording,
 };
 use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::time;
@@ -58,8 +58,8 @@ impl Checker for Accuracy {
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
-        super::quality::figures(run)
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+        super::quality::metrics(run)
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Judgement, Measured, Message, Scope, Unit, View, message, wording,
+    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Scope, Unit, View, message, wording,
 };
 use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::{duration, time};
@@ -58,10 +58,10 @@ impl Checker for Completeness {
     }
 
     /// A short kill proves nothing, so each run says how many it could judge.
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let judged =
             self.check(run.history, &Budget::default()).details["kills_judged"].as_f64().unwrap_or(0.0);
-        vec![Figure::quality("kills_judged", "kills long enough to judge completeness", Unit::Count, judged)]
+        vec![Metric::quality("kills_judged", "kills long enough to judge completeness", Unit::Count, judged)]
     }
 }
 

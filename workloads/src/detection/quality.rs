@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_checker::{Measured, Metric, Unit};
 
 use super::queries::{Query, monitored, queries};
 use crate::properties::averages::{mean, quantile_ms};
@@ -35,7 +35,7 @@ struct Totals {
     wrong_answers: u32,
 }
 
-pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     let (outages, mut queries) = (Outages::of(&run.history.events), queries(&run.history.operations));
     queries.retain(|query| query.invoked_ns < run.load_ns);
     let (nodes, mut totals) = (monitored(&queries), Totals::default());
@@ -52,22 +52,22 @@ pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
     let accuracy = f64::from(totals.right_answers) / f64::from(totals.right_answers + totals.wrong_answers);
     let messages = run.messages_per(run.nodes.into(), |sent| sent.maintenance) / (run.load_ns as f64 / 1e9);
     vec![
-        Figure::cost(
+        Metric::cost(
             "detection_ms",
             "detection time",
             Unit::Milliseconds,
             quantile_ms(totals.detections_ns, 0.5),
         ),
-        Figure::quality("detected", "crashes detected before the restart", Unit::Fraction, detected),
-        Figure::cost(
+        Metric::quality("detected", "crashes detected before the restart", Unit::Fraction, detected),
+        Metric::cost(
             "false_suspicions",
             "false suspicions per pair of nodes and minute",
             Unit::Count,
             f64::from(totals.mistakes) / pair_minutes,
         ),
-        Figure::cost("mistake_ms", "mistake duration", Unit::Milliseconds, mistake_ms),
-        Figure::quality("query_accuracy", "query accuracy", Unit::Fraction, accuracy),
-        Figure::cost("messages_per_node", "messages per node", Unit::PerSecond, messages),
+        Metric::cost("mistake_ms", "mistake duration", Unit::Milliseconds, mistake_ms),
+        Metric::quality("query_accuracy", "query accuracy", Unit::Fraction, accuracy),
+        Metric::cost("messages_per_node", "messages per node", Unit::PerSecond, messages),
     ]
 }
 

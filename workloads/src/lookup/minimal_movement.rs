@@ -4,7 +4,7 @@
 //! and a restart is a join. Without this property, one node more or less moves almost all keys.
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Figure, Findings, Judgement, Measured, Scope, Unit, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Scope, Unit, View, message};
 use ordalia_history::{Operation, Outcome};
 
 use super::REPAIR_NS;
@@ -56,18 +56,18 @@ impl Checker for MinimalMovement {
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let hops = mean(run.load("lookup").filter_map(|one| one.output["hops"].as_f64()));
         let requests = run.load("lookup").count() + run.load("insert").count();
         vec![
-            Figure::cost("hops", "hops per lookup", Unit::Count, hops),
-            Figure::cost(
+            Metric::cost("hops", "hops per lookup", Unit::Count, hops),
+            Metric::cost(
                 "messages_per_request",
                 "messages per request",
                 Unit::Count,
                 run.messages_per(requests, |sent| sent.operation),
             ),
-            Figure::cost("moved", "keys that move when one node leaves", Unit::Fraction, moved(run)),
+            Metric::cost("moved", "keys that move when one node leaves", Unit::Fraction, moved(run)),
         ]
     }
 }

@@ -1,4 +1,4 @@
-//! Averages for figures. Without any value they are not a number, and then the figure is left out.
+//! Averages for metrics. Without any value they are not a number, and then the metric is left out.
 
 /// The arithmetic mean. Of booleans, it is the share of those that are true.
 pub(crate) fn mean<T: Into<f64>>(values: impl IntoIterator<Item = T>) -> f64 {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Budget, Checker, Figure, Judgement, Measured, Scope, Unit, Verdict, View};
+use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Scope, Unit, Verdict, View};
 use ordalia_history::{Operation, Outcome};
 
 use super::averages::{mean, quantile_ms};
@@ -27,16 +27,16 @@ impl Checker for Fairness {
         Judgement::new(Verdict::Valid)
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let entries: Vec<&Operation> = run.load("acquire").filter(|one| one.outcome == Outcome::Ok).collect();
         let wait_ms = |q| quantile_ms(entries.iter().filter_map(|one| one.latency_ns()), q);
         let messages = run.messages_per(entries.len(), |sent| sent.operation);
         vec![
-            Figure::cost("messages_per_entry", "messages per entry", Unit::Count, messages),
-            Figure::cost("wait_p50_ms", "p50 waiting time", Unit::Milliseconds, wait_ms(0.5)),
-            Figure::cost("wait_p99_ms", "p99 waiting time", Unit::Milliseconds, wait_ms(0.99)),
-            Figure::quality("fairness", "fairness between nodes", Unit::Fraction, jain(&entries)),
-            Figure::cost("overtaken", "entries that were overtaken", Unit::Fraction, overtaken(&entries)),
+            Metric::cost("messages_per_entry", "messages per entry", Unit::Count, messages),
+            Metric::cost("wait_p50_ms", "p50 waiting time", Unit::Milliseconds, wait_ms(0.5)),
+            Metric::cost("wait_p99_ms", "p99 waiting time", Unit::Milliseconds, wait_ms(0.99)),
+            Metric::quality("fairness", "fairness between nodes", Unit::Fraction, jain(&entries)),
+            Metric::cost("overtaken", "entries that were overtaken", Unit::Fraction, overtaken(&entries)),
         ]
     }
 }

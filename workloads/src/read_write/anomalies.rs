@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Inputs, Judgement, Measured, Message, Scope, Unit, Verdict, View,
+    Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Scope, Unit, Verdict, View,
     message, models,
 };
 use ordalia_history::{Operation, Outcome, Value};
@@ -136,14 +136,14 @@ impl Checker for Promised {
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let (name, title) = match self.0 {
             Guarantee::Authentic => ("fabricated", "reads of values that nobody wrote"),
             Guarantee::Regular => ("stale", "stale reads"),
             Guarantee::Atomic => ("inverted", "reads older than an earlier read"),
-            Guarantee::Monotonic => return super::balance::figures(run),
+            Guarantee::Monotonic => return super::balance::metrics(run),
         };
         let count: usize = by_key(&run.history.operations).iter().map(|of| anomalies(of, self.0).len()).sum();
-        vec![Figure::cost(name, title, Unit::Count, count as f64)]
+        vec![Metric::cost(name, title, Unit::Count, count as f64)]
     }
 }

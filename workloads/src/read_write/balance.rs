@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::Operation;
 
 use crate::properties::averages::mean;
@@ -11,7 +11,7 @@ use crate::properties::outages::{Outages, overlaps};
 /// By this time after a crash or a restart, the balancer has noticed it.
 const NOTICED_NS: u64 = 500_000_000;
 
-pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     let outages = Outages::of(&run.history.events);
     let reads: Vec<(&Operation, &str)> =
         run.load("read").filter_map(|read| Some((read, read.output[2].as_str()?))).collect();
@@ -37,12 +37,12 @@ pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
     let busiest: u32 = periods.values().filter_map(|loads| loads.values().max()).sum();
     let average: f64 = periods.values().map(|loads| mean(loads.values().copied())).sum();
     vec![
-        Figure::cost(
+        Metric::cost(
             "load_factor",
             "load of the busiest replica over the mean",
             Unit::Count,
             f64::from(busiest) / average,
         ),
-        Figure::cost("moved", "reads that move while one node is down", Unit::Fraction, mean(moved)),
+        Metric::cost("moved", "reads that move while one node is down", Unit::Fraction, mean(moved)),
     ]
 }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Budget, Checker, Figure, Judgement, Measured, Scope, View, message, wording};
+use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Scope, View, message, wording};
 use ordalia_history::{Name, Operation, Value};
 
 use super::final_reads;
@@ -28,8 +28,8 @@ impl Checker for AtEachNode {
         Scope::Clients
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
-        [super::stable_latency::figures(run), super::spread::figures(run)].concat()
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+        [super::stable_latency::metrics(run), super::spread::metrics(run)].concat()
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{events, expected, found, wrong};
 use ordalia_checker::{
-    Budget, Checker, Figure, Findings, Judgement, Measured, Scope, View, message, wording,
+    Budget, Checker, Findings, Judgement, Measured, Metric, Scope, View, message, wording,
 };
 use ordalia_history::Outcome;
 
@@ -59,8 +59,8 @@ let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(
         findings.conclude()
     }
 
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
-        super::spread::figures(run)
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+        super::spread::metrics(run)
     }
 }
 

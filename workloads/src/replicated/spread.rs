@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::Operation;
 use ordalia_vocabulary::replicated::LEARN;
 
 use crate::properties::averages::mean;
 
-/// The figures of the updates that the nodes report with [`LEARN`].
-pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+/// The metrics of the updates that the nodes report with [`LEARN`].
+pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     let mut by_update: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for event in run.history.operations.iter().filter(|one| one.f == LEARN) {
         let update = event.key.as_ref().and_then(|key| key.as_str()).unwrap_or_default();
@@ -21,9 +21,9 @@ pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
     let messages =
         run.messages_per(run.nodes.into(), |sent| sent.operation) * spread_ms / (run.load_ns as f64 / 1e6);
     vec![
-        Figure::cost("rounds", "rounds until all nodes have an update", Unit::Count, spread_ms / round_ms),
-        Figure::cost("spread_ms", "time until all nodes have an update", Unit::Milliseconds, spread_ms),
-        Figure::cost("spread_messages", "messages per node in that time", Unit::Count, messages),
+        Metric::cost("rounds", "rounds until all nodes have an update", Unit::Count, spread_ms / round_ms),
+        Metric::cost("spread_ms", "time until all nodes have an update", Unit::Milliseconds, spread_ms),
+        Metric::cost("spread_messages", "messages per node in that time", Unit::Count, messages),
     ]
 }
 

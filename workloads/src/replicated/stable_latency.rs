@@ -7,7 +7,7 @@
 
 use std::collections::HashMap;
 
-use ordalia_checker::{Figure, Measured, Unit};
+use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -26,12 +26,12 @@ struct Element {
 }
 
 /// Quantiles of the stable latencies. Empty if no element is stable.
-pub(super) fn figures(run: &Measured<'_>) -> Vec<Figure> {
+pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
     let latencies_ns = latencies_ns(&run.history.operations);
-    let figure = |(name, title, q)| {
-        Some(Figure::cost(name, title, Unit::Milliseconds, quantile(&latencies_ns, q)? as f64 / 1e6))
+    let metric = |(name, title, q)| {
+        Some(Metric::cost(name, title, Unit::Milliseconds, quantile(&latencies_ns, q)? as f64 / 1e6))
     };
-    METRICS.into_iter().filter_map(figure).collect()
+    METRICS.into_iter().filter_map(metric).collect()
 }
 
 /// The latency of each stable element, in ascending order.

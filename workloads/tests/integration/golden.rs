@@ -120,7 +120,7 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
 
 #[test]
 fn the_operations_of_each_workload_do_not_change() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/golden");
     let mut changed = Vec::new();
     for info in ordalia_workloads::ALL {
         let settings = WorkloadSettings {
@@ -134,7 +134,7 @@ fn the_operations_of_each_workload_do_not_change() {
         let load = play(workload.as_ref(), workload.load(), 24);
         let final_phase = play(workload.as_ref(), workload.final_phase(24), 12);
         let found = format!("# {}\n\n# load\n{load}\n# final phase\n{final_phase}", info.about);
-        let file = folder.join(format!("{}.txt", info.name));
+        let file = directory.join(format!("{}.txt", info.name));
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(&file, &found).expect("a golden file");
         }

@@ -88,7 +88,7 @@ impl Analysis<'_> {
                     [edge.from, edge.to].into_iter().zip(<[Id; 2]>::from(self.versions(proof, *edge)))
                 });
                 let sentence =
-                    format!("{}. So each comes before the next, in a circle", self.circle(proof, &edges));
+                    format!("{}. So each comes before the next, in a cycle", self.circle(proof, &edges));
                 (
                     sentence,
                     edges.iter().map(|edge| edge.from).collect(),

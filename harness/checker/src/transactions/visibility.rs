@@ -221,7 +221,7 @@ impl Clocks {
             return Err("the vector clocks of so many sessions need more memory");
         }
         let mut clocks = Self { all: vec![0; width * sessions.len()], sessions, width };
-        clocks.fill(facts).then_some(clocks).ok_or("transactions read from each other in a circle")
+        clocks.fill(facts).then_some(clocks).ok_or("transactions read from each other in a cycle")
     }
 
     /// Computes the clocks of parents first. False if there is a cycle.

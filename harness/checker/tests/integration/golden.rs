@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use crate::histories::{Golden, assert_judged, files, judge, parse};
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/golden");
 
 fn property(name: &str, initial: &Value) -> Box<dyn Checker> {
     (PROPERTIES.iter().find(|info| info.name == name).unwrap().make)(initial)
@@ -31,7 +31,7 @@ fn checker(golden: &Golden) -> Box<dyn Checker> {
 
 #[test]
 fn each_history_is_judged_as_its_file_says() {
-    assert_judged(FOLDER, checker);
+    assert_judged(DIRECTORY, checker);
 }
 
 /// The events, followed by a node and a service that repeat all operations of the clients, and do more.
@@ -60,7 +60,7 @@ fn with_nodes(events: &[Event]) -> Vec<Event> {
 #[test]
 fn checkers_of_clients_ignore_operations_of_nodes() {
     let mut tried = 0;
-    for path in files(FOLDER) {
+    for path in files(DIRECTORY) {
         let golden = parse(&std::fs::read_to_string(&path).unwrap());
         let checker = checker(&golden);
         if checker.scope() == Scope::Clients {
@@ -75,7 +75,7 @@ fn checkers_of_clients_ignore_operations_of_nodes() {
 #[test]
 fn golden_histories_cover_every_verdict() {
     let verdicts: Vec<String> =
-        files(FOLDER).iter().map(|path| parse(&std::fs::read_to_string(path).unwrap()).expect).collect();
+        files(DIRECTORY).iter().map(|path| parse(&std::fs::read_to_string(path).unwrap()).expect).collect();
     for verdict in ["valid", "invalid", "unknown"] {
         assert!(verdicts.iter().any(|found| found == verdict), "{verdict}");
     }

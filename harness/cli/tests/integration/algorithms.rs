@@ -27,9 +27,9 @@ const TARGETS: &[(&str, &str)] = &[
     ("map-reduce", "double-count"),
 ];
 
-/// Runs a command in a folder, expects a status, and returns all its output.
-fn run_in(folder: &Path, command: &str, expected: i32) -> String {
-    expect_in(folder, command, expected, "")
+/// Runs a command in a directory, expects a status, and returns all its output.
+fn run_in(directory: &Path, command: &str, expected: i32) -> String {
+    expect_in(directory, command, expected, "")
 }
 
 fn run(command: &str, expected: i32) -> String {
@@ -46,9 +46,9 @@ fn each_target_is_valid_and_a_planted_bug_is_found() {
 
 #[test]
 fn the_failures_in_the_documents_happen() {
-    let folders = fs::read_dir(Path::new(ROOT).join("targets")).unwrap();
-    let text: String = folders
-        .filter_map(|folder| fs::read_to_string(folder.unwrap().path().join("README.md")).ok())
+    let directories = fs::read_dir(Path::new(ROOT).join("targets")).unwrap();
+    let text: String = directories
+        .filter_map(|directory| fs::read_to_string(directory.unwrap().path().join("README.md")).ok())
         .collect();
     let pairs = text.lines().zip(text.lines().skip(1));
     let examples: Vec<_> =
@@ -84,22 +84,22 @@ fn the_page_of_findings_is_made_from_the_stored_results() {
 
 #[test]
 fn claims_are_tested_stored_and_listed() {
-    let folder = results();
-    let list = |more: &str, expected| run_in(folder.path(), &format!("list claims ring {more}"), expected);
+    let directory = results();
+    let list = |more: &str, expected| run_in(directory.path(), &format!("list claims ring {more}"), expected);
     assert!(list("", 0).contains("not tested"));
     list("--run --seeds 2", 0);
     assert!(list("", 0).contains("holds in 2 seeds  fails with partitions"));
-    fs::write(folder.path().join("results/claims.json"), "[{").unwrap();
+    fs::write(directory.path().join("results/claims.json"), "[{").unwrap();
     assert!(list("", 255).contains("claims.json"));
 }
 
 #[test]
 fn curves_show_the_counts_of_theory() {
-    let folder = results();
+    let directory = results();
     let command =
         "compare ricart-agrawala central-mutex --sim --faults none -c 1n -t 3s --seeds 0..1 --by nodes=3,6";
-    run_in(folder.path(), &format!("{command} --trade-off wait_p50_ms,messages_per_entry"), 0);
-    let latest = folder.path().join("results/comparisons/latest");
+    run_in(directory.path(), &format!("{command} --trade-off wait_p50_ms,messages_per_entry"), 0);
+    let latest = directory.path().join("results/comparisons/latest");
     let lines = &json(&latest.join("compare.json"))["curves"][0]["lines"];
     for (side, value, expected) in [(0, 0, 4.0), (0, 1, 10.0), (1, 0, 2.0), (1, 1, 2.5)] {
         let measured = lines[side]["measured"][value]["median"].as_f64().unwrap();

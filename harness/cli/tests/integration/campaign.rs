@@ -10,8 +10,8 @@ use std::time::Duration;
 use crate::support::{assert_same_verdict_again, json, ordalia, ordalia_with, results, status, stderr_of};
 
 /// Writes the file of a campaign.
-fn file(folder: &Path, text: &str) -> PathBuf {
-    let path = folder.join("trial.toml");
+fn file(directory: &Path, text: &str) -> PathBuf {
+    let path = directory.join("trial.toml");
     fs::write(&path, text).unwrap();
     path
 }
@@ -40,9 +40,9 @@ fn newest(results: &Path) -> PathBuf {
 
 #[test]
 fn a_campaign_has_the_worst_verdict_and_its_page_links_to_the_findings() {
-    let folder = results();
+    let directory = results();
     let file = file(
-        folder.path(),
+        directory.path(),
         r#"
 [defaults]
 nodes = 3
@@ -59,47 +59,47 @@ time-limit = "1s"
 seeds = [5]
 "#,
     );
-    let output = campaign(folder.path(), &file, &["--json"]);
+    let output = campaign(directory.path(), &file, &["--json"]);
     assert_eq!(status(&output), 1, "{}", stderr_of(&output));
-    let newest = newest(folder.path());
+    let newest = newest(directory.path());
     let summary = json(&newest.join("summary.json"));
     assert_eq!(serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap(), summary);
     assert_eq!((&summary["verdict"], &summary["finished"]), (&false.into(), &true.into()));
     assert_eq!((&summary["totals"]["done"], &summary["cells"][0]["valid"]), (&5.into(), &2.into()));
     let finding = &summary["cells"][1]["findings"][0];
     assert_eq!(finding["checker"], "commit-rule", "{finding:#}");
-    let run = folder.path().join(finding["first"]["folder"].as_str().unwrap());
+    let run = directory.path().join(finding["first"]["directory"].as_str().unwrap());
     for kept in ["history.jsonl.zst", "trace.jsonl.zst", "report/index.html", "verdict.json"] {
         assert!(run.join(kept).is_file(), "{kept}");
     }
     assert!(!run.join("history.jsonl").exists());
     let page = fs::read_to_string(newest.join("index.html")).unwrap();
-    let link = format!("../../../{}/report/index.html", finding["first"]["folder"].as_str().unwrap());
+    let link = format!("../../../{}/report/index.html", finding["first"]["directory"].as_str().unwrap());
     assert!(page.contains(&link) && newest.join(link).is_file());
     let repeat = finding["first"]["repeat"].as_str().unwrap();
     let words: Vec<&str> =
-        repeat.split(' ').skip(1).chain(["--results", folder.path().to_str().unwrap()]).collect();
+        repeat.split(' ').skip(1).chain(["--results", directory.path().to_str().unwrap()]).collect();
     assert_eq!(status(&ordalia_with(&words)), 1, "{repeat}");
     // Compressed runs are checked like others.
     assert_same_verdict_again(&run);
-    assert_same_verdict_again(&folder.path().join(summary["runs"][4]["folder"].as_str().unwrap()));
+    assert_same_verdict_again(&directory.path().join(summary["runs"][4]["directory"].as_str().unwrap()));
     // The invariant was violated before clients saw an effect, and perhaps before there were any.
     assert_ne!(status(&ordalia_with(&["check", run.join("history.jsonl").to_str().unwrap()])), 1);
     assert_eq!(summary["runs"][4]["cell"], "real raft-kv · register · none · n3 · t1s", "{summary:#}");
-    assert!(summary["runs"][4]["figures"]["ok"].as_u64().unwrap() > 0);
+    assert!(summary["runs"][4]["metrics"]["ok"].as_u64().unwrap() > 0);
 }
 
 #[test]
 fn a_killed_campaign_is_resumed() {
-    let folder = results();
+    let directory = results();
     let text = "[matrix]\ntarget = \"raft-kv\"\nnodes = [3, 5]\ntime-limit = \"2s\"\nfaults = \"none\"\nrate = 200\nseeds = \"0..12\"\n";
-    let file = file(folder.path(), text);
+    let file = file(directory.path(), text);
     let args = ["campaign", file.to_str().unwrap(), "--plain", "-j", "2", "--results"];
-    let mut killed = ordalia().args(args).arg(folder.path()).stderr(Stdio::piped()).spawn().unwrap();
-    // The folder is printed before the first job.
+    let mut killed = ordalia().args(args).arg(directory.path()).stderr(Stdio::piped()).spawn().unwrap();
+    // The directory is printed before the first job.
     let mut lines_of_stderr = BufReader::new(killed.stderr.take().unwrap()).lines();
     assert!(lines_of_stderr.next().unwrap().unwrap().contains("24 runs in 2 cells"));
-    let newest = newest(folder.path());
+    let newest = newest(directory.path());
     let journal = newest.join("journal.jsonl");
     let written = || fs::read_to_string(&journal).unwrap_or_default().lines().count();
     while written() < 20 {
@@ -110,7 +110,7 @@ fn a_killed_campaign_is_resumed() {
     killed.wait().unwrap();
     let before = lines(&newest, "done");
     assert!(!before.is_empty() && before.len() < 24, "{before:?}");
-    let output = campaign(folder.path(), &file, &[]);
+    let output = campaign(directory.path(), &file, &[]);
     assert_eq!(status(&output), 0, "{}", stderr_of(&output));
     assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
     let done = lines(&newest, "done");
@@ -121,28 +121,28 @@ fn a_killed_campaign_is_resumed() {
     }
     assert_eq!(json(&newest.join("summary.json"))["totals"]["valid"], 24);
     // A finished campaign is not resumed.
-    let output = campaign(folder.path(), &file, &["--stop-early", "invalid"]);
+    let output = campaign(directory.path(), &file, &["--stop-early", "invalid"]);
     assert!(!stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
 }
 
 #[test]
 fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
-    let folder = results();
+    let directory = results();
     let text = "[matrix]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 7\n";
-    let file = file(folder.path(), text);
+    let file = file(directory.path(), text);
     let args = ["campaign", file.to_str().unwrap(), "--plain", "--results"];
-    let mut killed = ordalia().args(args).arg(folder.path()).stderr(Stdio::null()).spawn().unwrap();
-    let journal = folder.path().join("campaigns/trial/latest/journal.jsonl");
+    let mut killed = ordalia().args(args).arg(directory.path()).stderr(Stdio::null()).spawn().unwrap();
+    let journal = directory.path().join("campaigns/trial/latest/journal.jsonl");
     let recording = || fs::read_to_string(&journal).unwrap_or_default().contains("recording");
-    while !(recording() && folder.path().join("latest/run.json").is_file()) {
+    while !(recording() && directory.path().join("latest/run.json").is_file()) {
         assert!(killed.try_wait().unwrap().is_none(), "it ended before it could be killed");
         std::thread::sleep(Duration::from_millis(5));
     }
     killed.kill().unwrap();
     killed.wait().unwrap();
-    let output = campaign(folder.path(), &file, &[]);
+    let output = campaign(directory.path(), &file, &[]);
     assert!(stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
-    let newest = newest(folder.path());
+    let newest = newest(directory.path());
     let journal: Vec<serde_json::Value> = fs::read_to_string(newest.join("journal.jsonl"))
         .unwrap()
         .lines()
@@ -150,25 +150,26 @@ fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
         .collect();
     let kinds: Vec<&str> = journal.iter().map(|line| line["line"].as_str().unwrap()).collect();
     assert_eq!(kinds, ["begun", "recording", "abandoned", "begun", "recording", "done"]);
-    let (left, whole) = (journal[2]["folder"].as_str().unwrap(), journal[4]["folder"].as_str().unwrap());
+    let (left, whole) =
+        (journal[2]["directory"].as_str().unwrap(), journal[4]["directory"].as_str().unwrap());
     assert_ne!(left, whole);
-    let info = json(&folder.path().join(left).join("run.json"));
+    let info = json(&directory.path().join(left).join("run.json"));
     assert_eq!(info["ended_early"], "its campaign was killed");
-    assert!(folder.path().join(whole).join("history.jsonl.zst").is_file());
+    assert!(directory.path().join(whole).join("history.jsonl.zst").is_file());
 }
 
 #[test]
-fn a_journal_cannot_name_a_folder_outside_of_the_results() {
-    let folder = results();
-    let (results, victim) = (folder.path().join("results"), folder.path().join("victim"));
+fn a_journal_cannot_name_a_directory_outside_of_the_results() {
+    let directory = results();
+    let (results, victim) = (directory.path().join("results"), directory.path().join("victim"));
     let text =
         "[matrix]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 1\n";
-    let file = file(folder.path(), text);
+    let file = file(directory.path(), text);
     campaign(&results, &file, &[]);
     let newest = newest(&results);
     // Without its summary the campaign is resumed, and marks the runs that were under way.
     fs::remove_file(newest.join("summary.json")).unwrap();
-    let line = "{\"line\":\"recording\",\"cell\":\"c\",\"seed\":1,\"folder\":\"../victim\"}\n";
+    let line = "{\"line\":\"recording\",\"cell\":\"c\",\"seed\":1,\"directory\":\"../victim\"}\n";
     let journal = fs::read_to_string(newest.join("journal.jsonl")).unwrap() + line;
     fs::write(newest.join("journal.jsonl"), journal).unwrap();
     fs::create_dir(&victim).unwrap();
@@ -177,25 +178,25 @@ fn a_journal_cannot_name_a_folder_outside_of_the_results() {
     fs::write(victim.join("run.json"), info).unwrap();
     let output = campaign(&results, &file, &[]);
     assert_eq!(status(&output), 255, "{}", stderr_of(&output));
-    assert!(stderr_of(&output).contains("expected a folder in"), "{}", stderr_of(&output));
+    assert!(stderr_of(&output).contains("expected a directory in"), "{}", stderr_of(&output));
     assert_eq!(fs::read_to_string(victim.join("run.json")).unwrap(), info);
 }
 
 /// It checks all tests of the file, but no run begins after the budget.
 #[test]
 fn the_campaign_of_planted_bugs_is_possible() {
-    let folder = results();
+    let directory = results();
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../harness/examples/planted-bugs.toml");
-    let output = campaign(folder.path(), Path::new(file), &["--budget", "1ms"]);
+    let output = campaign(directory.path(), Path::new(file), &["--budget", "1ms"]);
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(text.contains("of 14 planted bugs found"), "{text}{}", stderr_of(&output));
 }
 
 #[test]
 fn errors_in_the_file_are_reported_with_line_and_suggestion() {
-    let folder = results();
+    let directory = results();
     let refused = |text: &str, words: &[&str]| {
-        let output = campaign(folder.path(), &file(folder.path(), text), &[]);
+        let output = campaign(directory.path(), &file(directory.path(), text), &[]);
         assert_eq!(status(&output), 254, "{text}: {}", stderr_of(&output));
         for word in words {
             let stderr = stderr_of(&output);
@@ -224,7 +225,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
     refused(&format!("{good}target = []"), &["toml:3", "the matrix is empty"]);
     refused("[matrix]\nseeds = \"5..5\"\ntarget = \"raft-kv\"", &["toml:2", "is empty"]);
     refused("[matrix\n", &["toml:1", "expected TOML"]);
-    assert!(!folder.path().join("campaigns").exists(), "a campaign was started");
+    assert!(!directory.path().join("campaigns").exists(), "a campaign was started");
     let missing = ordalia_with(&["campaign", "/no/such.toml"]);
     assert_eq!(status(&missing), 254);
     let wrong = ordalia_with(&["campaign", "x.toml", "--stop-early", "invald"]);
@@ -233,15 +234,15 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
 
 #[test]
 fn a_campaign_that_demands_all_places_is_unknown_without_them() {
-    let folder = results();
+    let directory = results();
     let matrix =
         "[[include]]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = [1]\n";
     let with = |head: &str| {
-        campaign(folder.path(), &file(folder.path(), &format!("{head}\n{matrix}")), &["--fresh"])
+        campaign(directory.path(), &file(directory.path(), &format!("{head}\n{matrix}")), &["--fresh"])
     };
     assert_eq!(with("").status.code(), Some(0));
     assert_eq!(with("demand-points = true").status.code(), Some(2));
-    let summary = fs::read_to_string(newest(folder.path()).join("summary.json")).unwrap();
+    let summary = fs::read_to_string(newest(directory.path()).join("summary.json")).unwrap();
     assert!(summary.contains("raft-kv: a follower truncated a conflict"), "{summary}");
     assert_eq!(with("demand-points = 1").status.code(), Some(254));
 }

@@ -61,8 +61,8 @@ fn the_error_for_an_unknown_fault_lists_the_known_ones() {
 
 /// Stores a run with two operations and these faults.
 fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf {
-    let folder = parent.join(name);
-    fs::create_dir_all(&folder).unwrap();
+    let directory = parent.join(name);
+    fs::create_dir_all(&directory).unwrap();
     let mut info = json!({"version": "0", "binary": "0", "command": format!("ordalia run {name}"),
         "started": "2026-01-02T03:04:05Z", "target": {"name": name}, "workload": "register", "seed": 1, "nodes": 3,
         "concurrency": 1, "time_limit_ms": 10, "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 1,
@@ -71,12 +71,13 @@ fn store(parent: &Path, name: &str, settings: &Value, faults: &Value) -> PathBuf
         info[key] = value.clone();
     }
     let event = |index: u64, kind: &str| json!({"index": index, "time": index * 1000, "process": 0, "type": kind, "f": "write", "key": "k", "value": 1});
-    fs::write(folder.join("history.jsonl"), format!("{}\n{}\n", event(0, "invoke"), event(1, "ok"))).unwrap();
-    fs::write(folder.join("run.json"), info.to_string()).unwrap();
+    fs::write(directory.join("history.jsonl"), format!("{}\n{}\n", event(0, "invoke"), event(1, "ok")))
+        .unwrap();
+    fs::write(directory.join("run.json"), info.to_string()).unwrap();
     let schedule = json!({"version": 1, "nodes": info["nodes"], "faults": faults});
-    fs::write(folder.join("schedule.json"), schedule.to_string()).unwrap();
-    fs::write(folder.join("verdict.json"), r#"{"valid":true,"checkers":{}}"#).unwrap();
-    folder
+    fs::write(directory.join("schedule.json"), schedule.to_string()).unwrap();
+    fs::write(directory.join("verdict.json"), r#"{"valid":true,"checkers":{}}"#).unwrap();
+    directory
 }
 
 fn kill(at_ms: u64) -> Value {
@@ -86,13 +87,13 @@ fn kill(at_ms: u64) -> Value {
 #[test]
 fn the_error_says_why_stored_runs_cannot_be_compared() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let make = |name: &str, settings: &Value, faults: &Value| {
         store(results.path(), name, settings, faults).to_str().unwrap().to_owned()
     };
     let first = make("a", &json!({}), &kill(5));
     let of = |runs: &[&str], words: &[&str]| {
-        let args = [&["--results", folder, "--runs", first.as_str()], runs].concat();
+        let args = [&["--results", directory, "--runs", first.as_str()], runs].concat();
         refused(&args, words);
         assert!(!results.path().join("comparisons/latest").exists());
     };
@@ -114,15 +115,15 @@ fn the_error_says_why_stored_runs_cannot_be_compared() {
 #[test]
 fn stored_runs_with_the_same_faults_are_compared() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let runs = ["a", "b"].map(|name| store(results.path(), name, &json!({}), &kill(5)));
     let runs = runs.each_ref().map(|run| run.to_str().unwrap());
-    let output = ordalia_with(&["compare", "--runs", runs[0], runs[1], "--results", folder, "--json"]);
+    let output = ordalia_with(&["compare", "--runs", runs[0], runs[1], "--results", directory, "--json"]);
     assert_eq!(status(&output), 0, "{}", stderr_of(&output));
     let compared: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(compared["sides"][1]["name"], "b");
     let row = &compared["rows"][0];
-    assert_eq!(row["figure"], "ok_per_s");
+    assert_eq!(row["metric"], "ok_per_s");
     assert_eq!(row["differences"][0]["significant"], false);
     assert!(row["differences"][0]["why_not"].as_str().unwrap().contains("too few"), "{compared:#}");
 }
@@ -145,11 +146,11 @@ fn shape(value: &Value, place: &str, into: &mut BTreeSet<String>) {
 #[test]
 fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let sides = ["compare", "raft-kv", "raft-kv --reads local", "raft-kv --reads lease"];
     let how =
         ["--sim", "--seeds", "0..2", "-n", "3", "-t", "3s", "-r", "100", "--faults", "kill,partition,clock"];
-    let args = [&sides[..], &how, &["--results", folder]].concat();
+    let args = [&sides[..], &how, &["--results", directory]].concat();
     let output = ordalia_with(&args);
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(status(&output), 1, "{stdout}{}", stderr_of(&output));
@@ -162,7 +163,7 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let left_out = "clock (violates the assumptions of raft-kv --reads lease";
     assert!(compared["notes"][0].as_str().unwrap().contains(left_out));
     let faults = |run: &Value| {
-        read(&made.join(run["folder"].as_str().unwrap()).join("schedule.json"))["faults"].clone()
+        read(&made.join(run["directory"].as_str().unwrap()).join("schedule.json"))["faults"].clone()
     };
     let runs = compared["runs"].as_array().unwrap();
     assert_eq!(runs.len(), 6);
@@ -178,10 +179,11 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
         assert!(page.contains(part), "{part}");
     }
 
-    // The stored runs can be compared again, with the same figures.
-    let stored: Vec<PathBuf> = runs.iter().map(|run| made.join(run["folder"].as_str().unwrap())).collect();
+    // The stored runs can be compared again, with the same metrics.
+    let stored: Vec<PathBuf> = runs.iter().map(|run| made.join(run["directory"].as_str().unwrap())).collect();
     let stored: Vec<&str> = stored.iter().map(|run| run.to_str().unwrap()).collect();
-    let again = ordalia_with(&[&["compare", "--results", folder, "--json", "--runs"], &stored[..]].concat());
+    let again =
+        ordalia_with(&[&["compare", "--results", directory, "--json", "--runs"], &stored[..]].concat());
     let again: Value = serde_json::from_slice(&again.stdout).unwrap();
     assert_eq!((&again["rows"], &again["after_faults"]), (&compared["rows"], &compared["after_faults"]));
 
@@ -197,10 +199,10 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
 #[test]
 fn real_processes_are_compared_with_one_recorded_schedule() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let sides = ["compare", "raft-kv", "raft-kv --reads local"];
     let how = ["--seeds", "7..8", "-n", "3", "-t", "2s", "-r", "200", "--faults", "kill", "--plain"];
-    let output = ordalia_with(&[&sides[..], &how, &["--results", folder, "--json"]].concat());
+    let output = ordalia_with(&[&sides[..], &how, &["--results", directory, "--json"]].concat());
     // The verdict depends on the load of this machine, but there is always one.
     assert!(matches!(status(&output), 0..=2), "{}", stderr_of(&output));
     let compared: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -208,9 +210,9 @@ fn real_processes_are_compared_with_one_recorded_schedule() {
     for run in compared["runs"].as_array().unwrap() {
         let repeat = run["repeat"].as_str().unwrap();
         assert!(repeat.contains("schedules/7.json") && repeat.contains("--seed 7"), "{repeat}");
-        assert!(run["figures"]["fsyncs_per_op"].as_f64() > Some(0.0), "{run:#}");
-        assert!(run["figures"]["messages_per_op"].as_f64() > Some(0.0), "{run:#}");
-        let folder = made.join(run["folder"].as_str().unwrap());
-        assert_eq!(read(&folder.join("schedule.json")), read(&made.join("schedules/7.json")));
+        assert!(run["metrics"]["fsyncs_per_op"].as_f64() > Some(0.0), "{run:#}");
+        assert!(run["metrics"]["messages_per_op"].as_f64() > Some(0.0), "{run:#}");
+        let directory = made.join(run["directory"].as_str().unwrap());
+        assert_eq!(read(&directory.join("schedule.json")), read(&made.join("schedules/7.json")));
     }
 }

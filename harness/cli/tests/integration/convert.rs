@@ -11,8 +11,8 @@ const HISTORY: &str = r#"{"index":0,"time":7,"process":0,"type":"invoke","f":"tx
 
 #[test]
 fn a_history_survives_a_round_trip() {
-    let folder = results();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let directory = results();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
     fs::write(path("a.jsonl"), HISTORY).unwrap();
     for (from, to) in [("a.jsonl", "b.edn.zst"), ("b.edn.zst", "c.edn.gz"), ("c.edn.gz", "d.jsonl")] {
         let output = ordalia_with(&["convert", &path(from), &path(to)]);
@@ -28,8 +28,8 @@ fn a_history_survives_a_round_trip() {
 
 #[test]
 fn a_change_of_meaning_is_reported() {
-    let folder = results();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let directory = results();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
     let edn =
         "{:process 0, :type :invoke, :f :read, :value nil}\n{:process 0, :type :ok, :f :read, :value nil}\n";
     fs::write(path("a.edn"), edn).unwrap();
@@ -49,8 +49,8 @@ fn a_change_of_meaning_is_reported() {
 
 #[test]
 fn an_unknown_output_format_is_reported_before_anything_is_written() {
-    let folder = results();
-    let path = folder.path().join("history.txt");
+    let directory = results();
+    let path = directory.path().join("history.txt");
     let output = ordalia_with(&["convert", "/no/such/file", path.to_str().unwrap()]);
     assert_eq!(status(&output), 254, "{}", stderr_of(&output));
     assert!(stderr_of(&output).contains("a name that ends in .jsonl or .edn"));

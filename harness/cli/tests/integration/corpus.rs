@@ -1,7 +1,7 @@
 //! Compares our verdicts on histories of other tools with the verdicts of these tools.
 //!
 //! The histories belong to other projects and are not in this repository. The environment variable ORDALIA_CORPUS
-//! names their folder. Its table `verdicts.tsv` has the file, format, model, initial value and verdict of each history.
+//! names their directory. Its table `verdicts.tsv` has the file, format, model, initial value and verdict of each history.
 //! The tests of the program itself use small histories of our own.
 
 use std::fs;
@@ -91,17 +91,17 @@ fn may_be_unknown(row: &Row<'_>, verdict: Verdict) -> bool {
 /// Calls a function for each row of the table. Without a corpus it prints that the test is skipped, and returns false.
 /// It writes directly to stderr, because the test harness captures `eprintln!`.
 fn for_each_row(test: &str, mut judge: impl FnMut(&Path, &Row<'_>)) -> bool {
-    let Some(folder) = std::env::var_os("ORDALIA_CORPUS") else {
+    let Some(directory) = std::env::var_os("ORDALIA_CORPUS") else {
         let reason = "skipped, because ORDALIA_CORPUS is not set";
         let mut out = io::stderr();
         writeln!(out, "{test}: {reason}").unwrap();
         return false;
     };
-    let table = Path::new(&folder).join("verdicts.tsv");
+    let table = Path::new(&directory).join("verdicts.tsv");
     let table = fs::read_to_string(&table).unwrap_or_else(|error| panic!("{}: {error}", table.display()));
     for line in table.lines().skip(1).filter(|line| !line.trim().is_empty()) {
         let row = Row::parse(line);
-        judge(&Path::new(&folder).join(row.file), &row);
+        judge(&Path::new(&directory).join(row.file), &row);
     }
     true
 }
@@ -193,7 +193,7 @@ fn the_certificates_of_recorded_histories_are_correct() {
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
-/// Histories from public bug reports, in the folder `wild` of the corpus: the beginning of a file's name, the flags,
+/// Histories from public bug reports, in the directory `wild` of the corpus: the beginning of a file's name, the flags,
 /// the exit status, and what the verdict says.
 const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("01_", &["--model", "register"], 1, "no operation ever wrote 7"),
@@ -238,13 +238,13 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
         writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
         return;
     };
-    let folder = Path::new(&corpus).join("wild");
-    let files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let directory = Path::new(&corpus).join("wild");
+    let files: Vec<_> = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     for &(name, flags, expected, words) in WILD {
         let has_name =
             |path: &&std::path::PathBuf| path.file_name().unwrap().to_string_lossy().starts_with(name);
         let file =
-            files.iter().find(has_name).unwrap_or_else(|| panic!("no {name}… in {}", folder.display()));
+            files.iter().find(has_name).unwrap_or_else(|| panic!("no {name}… in {}", directory.display()));
         let output = ordalia_with(&[&["check", file.to_str().unwrap()], flags].concat());
         let stdout = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
         assert!(status(&output) == expected && stdout.contains(words), "{name}: {stdout}");
@@ -268,8 +268,8 @@ fn the_histories_of_elle_get_a_full_answer() {
 
 /// Checks a history with this text, and returns the exit status and the standard error.
 fn checked(text: &str, args: &[&str]) -> (i32, String) {
-    let folder = results();
-    let path = folder.path().join("history");
+    let directory = results();
+    let path = directory.path().join("history");
     fs::write(&path, text).unwrap();
     let output = ordalia_with(&[&["check", path.to_str().unwrap()], args].concat());
     (status(&output), stderr_of(&output))

@@ -12,8 +12,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use ordalia::checker::Budget;
 use ordalia::test::{SimTest, info_of};
 use ordalia::workload::WorkloadSettings;
-use ordalia_store::metrics::figures_of;
-use ordalia_store::record::{RunFolder, judge_folder};
+use ordalia_store::metrics::metrics_of;
+use ordalia_store::record::{RunDirectory, judge_directory};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -34,16 +34,16 @@ const SCHEDULE: &str = r#"{"version":1,"nodes":3,"seed":4,"faults":[
 {"id":10,"at_ms":600,"for_ms":90,"kind":"restart-all","targets":{"nodes":["n3","n1","n2"]}}]}"#;
 
 /// A short simulated run.
-fn run() -> (TempDir, RunFolder) {
-    let folder = results();
-    let (root, schedule) = (folder.path().to_str().unwrap(), folder.path().join("schedule.json"));
+fn run() -> (TempDir, RunDirectory) {
+    let directory = results();
+    let (root, schedule) = (directory.path().to_str().unwrap(), directory.path().join("schedule.json"));
     fs::write(&schedule, SCHEDULE).unwrap();
     let test = ["sim", "raft-kv", "--seed", "7", "-n", "3", "-c", "2", "-r", "40", "-t", "800ms"];
     let faults = ["--beyond-assumptions", "--schedule", schedule.to_str().unwrap()];
     let rest = ["--then", "400000:8", "--results", root];
     let output = ordalia_with(&[&test[..], &faults, &rest].concat());
-    let run = RunFolder::open(&latest(folder.path()));
-    (folder, run.unwrap_or_else(|error| panic!("{error}: {}", stderr_of(&output))))
+    let run = RunDirectory::open(&latest(directory.path()));
+    (directory, run.unwrap_or_else(|error| panic!("{error}: {}", stderr_of(&output))))
 }
 
 /// The places of all values in a document, as JSON pointers. Of each list, only this number of items is included.
@@ -96,12 +96,12 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
 }
 
 /// Reads all files of a run, as the commands for stored runs do.
-fn read(folder: &RunFolder) -> Result<(), Box<dyn Error>> {
-    let info = info_of(folder).map_err(|failure| failure.to_string())?;
+fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
+    let info = info_of(directory).map_err(|failure| failure.to_string())?;
     ordalia::report::Reporter { sections: ordalia_workloads::sections::ALL, ..Default::default() }
-        .draw(folder)?;
-    ordalia::report::Reporter::default().summary(folder);
-    figures_of(folder)?;
+        .draw(directory)?;
+    ordalia::report::Reporter::default().summary(directory);
+    metrics_of(directory)?;
     let settings = WorkloadSettings {
         seed: info.seed,
         threads: info.concurrency,
@@ -111,7 +111,7 @@ fn read(folder: &RunFolder) -> Result<(), Box<dyn Error>> {
     };
     let workload = ordalia_workloads::ALL.iter().find(|workload| workload.name == info.workload);
     let checkers = workload.map_or(Vec::new(), |workload| (workload.make)(&settings).checkers());
-    judge_folder(folder, &checkers, &info.budget())?;
+    judge_directory(directory, &checkers, &info.budget())?;
     Ok(())
 }
 
@@ -122,8 +122,8 @@ fn panics(run: impl FnOnce()) -> bool {
 
 #[test]
 fn a_damaged_simulated_test_is_refused_or_ends() {
-    let (_results, folder) = run();
-    let (catalog, file) = (catalog::catalog(), folder.simulation().path().to_owned());
+    let (_results, directory) = run();
+    let (catalog, file) = (catalog::catalog(), directory.simulation().path().to_owned());
     let hostile = [
         json!(null),
         json!(-1),
@@ -154,8 +154,8 @@ fn a_damaged_simulated_test_is_refused_or_ends() {
 
 #[test]
 fn damaged_files_of_a_run_are_errors_or_are_reported() {
-    let (_results, folder) = run();
-    read(&folder).unwrap();
+    let (_results, directory) = run();
+    read(&directory).unwrap();
     let hostile = [json!(null), json!(-1), json!(u64::MAX), json!(""), json!([])];
     let mut panicked = Vec::new();
     for name in [
@@ -169,7 +169,7 @@ fn damaged_files_of_a_run_are_errors_or_are_reported() {
         "trace.jsonl",
         "history.jsonl",
     ] {
-        let path = folder.root().join(name);
+        let path = directory.root().join(name);
         let whole = fs::read_to_string(&path).unwrap();
         let all = match name.ends_with('l') {
             true => damaged_lines(&whole, &hostile),
@@ -180,7 +180,7 @@ fn damaged_files_of_a_run_are_errors_or_are_reported() {
         };
         for (place, text) in all {
             fs::write(&path, text).unwrap();
-            if panics(|| drop(read(&folder))) {
+            if panics(|| drop(read(&directory))) {
                 panicked.push(format!("{name}: {place}"));
             }
         }

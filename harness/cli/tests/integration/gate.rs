@@ -17,9 +17,9 @@ seeds = "0..8"
 "#;
 
 /// Writes the file of a campaign, and returns the path for its baseline.
-fn files(folder: &Path, text: &str) -> PathBuf {
-    fs::write(folder.join("ci.toml"), text).unwrap();
-    folder.join("ci.json")
+fn files(directory: &Path, text: &str) -> PathBuf {
+    fs::write(directory.join("ci.toml"), text).unwrap();
+    directory.join("ci.json")
 }
 
 fn gate(baseline: &Path, more: &[&str]) -> Output {
@@ -34,20 +34,20 @@ fn said(output: &Output) -> String {
 
 #[test]
 fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
-    let folder = results();
-    let baseline = files(folder.path(), MATRIX);
+    let directory = results();
+    let baseline = files(directory.path(), MATRIX);
     let written = gate(&baseline, &["--update"]);
     assert_eq!(status(&written), 0, "{}", stderr_of(&written));
     let unchanged = gate(&baseline, &[]);
     assert_eq!(status(&unchanged), 0, "{}{}", said(&unchanged), stderr_of(&unchanged));
     assert!(said(&unchanged).starts_with("## Ordalia: no regression"), "{}", said(&unchanged));
     assert!(
-        said(&unchanged).contains("8 of 8 runs, of 1 cell; 3 figures within the noise"),
+        said(&unchanged).contains("8 of 8 runs, of 1 cell; 3 metrics within the noise"),
         "{}",
         said(&unchanged)
     );
 
-    let (summary, xml) = (folder.path().join("summary.md"), folder.path().join("gate.xml"));
+    let (summary, xml) = (directory.path().join("summary.md"), directory.path().join("gate.xml"));
     let outputs = ["--markdown", summary.to_str().unwrap(), "--junit", xml.to_str().unwrap(), "--github"];
     let broken = gate(&baseline, &[&["--bug", "ack-before-commit"][..], &outputs].concat());
     assert_eq!(status(&broken), 1, "{}{}", said(&broken), stderr_of(&broken));
@@ -62,9 +62,9 @@ fn the_gate_passes_without_a_change_and_reports_a_planted_bug() {
 
 #[test]
 fn a_known_finding_needs_a_reason_and_must_be_found_again() {
-    let folder = results();
+    let directory = results();
     let broken = MATRIX.replace("\"raft-kv\"", "\"raft-kv --bug ack-before-commit\"").replace("0..8", "0..2");
-    let baseline = files(folder.path(), &broken);
+    let baseline = files(directory.path(), &broken);
     let refused = gate(&baseline, &["--update"]);
     assert_eq!(status(&refused), 1, "{}", stderr_of(&refused));
     assert!(stderr_of(&refused).contains("these findings are new") && !baseline.exists());
@@ -88,8 +88,8 @@ fn a_known_finding_needs_a_reason_and_must_be_found_again() {
 
 #[test]
 fn wrong_baselines_and_flags_are_errors() {
-    let folder = results();
-    let baseline = files(folder.path(), MATRIX);
+    let directory = results();
+    let baseline = files(directory.path(), MATRIX);
     let absent = gate(&baseline, &[]);
     assert_eq!(status(&absent), 254);
     assert!(stderr_of(&absent).contains("ci.json"), "{}", stderr_of(&absent));
@@ -114,8 +114,8 @@ fn wrong_baselines_and_flags_are_errors() {
 
 #[test]
 fn the_error_for_an_unknown_bug_lists_the_known_ones() {
-    let folder = results();
-    let baseline = files(folder.path(), &MATRIX.replace("0..8", "0..1"));
+    let directory = results();
+    let baseline = files(directory.path(), &MATRIX.replace("0..8", "0..1"));
     assert_eq!(status(&gate(&baseline, &["--update"])), 0);
     let output = gate(&baseline, &["--bug", "ack-befor-commit"]);
     assert_eq!(status(&output), 254);

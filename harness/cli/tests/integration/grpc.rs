@@ -18,12 +18,12 @@ fn a_generated_client_is_served_and_bad_input_is_refused() {
     let Some(python) = ["/usr/bin/python3", "python3"].into_iter().find(has_grpc) else {
         return skip("Python's grpcio and grpcio-tools are not installed");
     };
-    let folder = results();
+    let directory = results();
     let args = "run gateway -n 5 --faults none -r 1 -t 10m --plain".split(' ');
     let _cluster =
-        Background(ordalia().args(args).current_dir(&folder).stderr(Stdio::null()).spawn().unwrap());
+        Background(ordalia().args(args).current_dir(&directory).stderr(Stdio::null()).spawn().unwrap());
     let address = eventually("the address of a gateway", || {
-        let run = folder.path().join("results/latest");
+        let run = directory.path().join("results/latest");
         let log = fs::read_to_string(run.join("nodes/n5/log"))
             .ok()
             .filter(|_| run.join("history.jsonl").exists())?;

@@ -37,21 +37,21 @@ fn statuses(args: &[&str]) -> [i32; 2] {
 
 #[test]
 fn a_verdict_keeps_its_status_if_it_cannot_be_printed() {
-    let folder = results();
-    let (root, file) = (folder.path().to_str().unwrap(), folder.path().join("history.jsonl"));
+    let directory = results();
+    let (root, file) = (directory.path().to_str().unwrap(), directory.path().join("history.jsonl"));
     fs::write(&file, STALE).unwrap();
     assert_eq!(statuses(&["check", file.to_str().unwrap()]), [1, 1]);
     assert_eq!(statuses(&[&SIM[..], &["--seeds", "1..2"]].concat()), [0, 0]);
     assert_eq!(statuses(&[&SIM[..], &["--seed", "1", "--results", root]].concat()), [0, 0]);
     let found = statuses(&["run", "-n", "3", "-t", "2s", "--seed", "7", "--results", root]);
-    let judged = status(&ordalia_with(&["report", latest(folder.path()).to_str().unwrap()]));
+    let judged = status(&ordalia_with(&["report", latest(directory.path()).to_str().unwrap()]));
     assert!((0..=2).contains(&found[0]) && found[1] == judged, "{found:?}, {judged}");
 }
 
 #[test]
 fn without_a_verdict_lost_output_is_a_failure_but_a_closed_pipe_is_not() {
-    let folder = results();
-    let file = folder.path().join("history.jsonl");
+    let directory = results();
+    let file = directory.path().join("history.jsonl");
     fs::write(&file, STALE).unwrap();
     for args in [&["list", "models"][..], &["--help"], &["convert", file.to_str().unwrap(), "-"]] {
         assert_eq!(statuses(args), [255, 0], "{args:?}");
@@ -63,8 +63,8 @@ fn without_a_verdict_lost_output_is_a_failure_but_a_closed_pipe_is_not() {
 
 #[test]
 fn control_characters_in_histories_do_not_reach_the_terminal() {
-    let folder = results();
-    let file = folder.path().join("history.jsonl");
+    let directory = results();
+    let file = directory.path().join("history.jsonl");
     fs::write(&file, STALE.replace("read", r"\u001b[2J\u009b2J")).unwrap();
     let file = file.to_str().unwrap();
     for args in [&["check", file][..], &["check", file, "--model", "register"], &["convert", file, "-"]] {
@@ -82,8 +82,8 @@ fn without_threads(args: &[&str]) -> Output {
 
 #[test]
 fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
-    let folder = results();
-    let (root, file) = (folder.path().to_str().unwrap(), folder.path().join("history.jsonl"));
+    let directory = results();
+    let (root, file) = (directory.path().to_str().unwrap(), directory.path().join("history.jsonl"));
     // Long histories are read by several threads.
     let pair = |at: u64| {
         let event = |index: u64, kind: &str| {
@@ -92,7 +92,7 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
         format!("{}\n{}\n", event(2 * at, "invoke"), event(2 * at + 1, "ok"))
     };
     fs::write(&file, (0..20_000).map(pair).collect::<String>()).unwrap();
-    let (file, copy) = (file.to_str().unwrap(), folder.path().join("copy.edn"));
+    let (file, copy) = (file.to_str().unwrap(), directory.path().join("copy.edn"));
     let sim = [&SIM[..], &["--seed", "1", "--results", root]].concat();
     for (args, expected, reason) in [
         (vec!["convert", file, copy.to_str().unwrap()], 0, ""),
@@ -110,8 +110,8 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
 
 #[test]
 fn too_few_files_are_no_wrong_usage() {
-    let folder = results();
-    let root = folder.path().to_str().unwrap();
+    let directory = results();
+    let root = directory.path().to_str().unwrap();
     // Not enough for the controller, and not enough for the ports of nine nodes.
     for limit in [8, 18] {
         let script = format!("ulimit -n {limit}; exec \"$0\" \"$@\"");
@@ -132,8 +132,8 @@ const PANICKING: [&str; 5] = ["print!(", "println!(", "io::stdout()", "thread::s
 fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap();
     let mut files = Vec::new();
-    for folder in ["harness", "harness/cli/src", "targets", "workloads"] {
-        sources(&root.join(folder), &mut files);
+    for directory in ["harness", "harness/cli/src", "targets", "workloads"] {
+        sources(&root.join(directory), &mut files);
     }
     files.retain(|file| {
         file.extension().is_some_and(|end| end == "rs")

@@ -1,4 +1,4 @@
-//! The folder of a run has one writer: while the run is under way, and after its controller was killed.
+//! The directory of a run has one writer: while the run is under way, and after its controller was killed.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,8 +34,8 @@ fn history(run: &Path) -> Vec<Value> {
 fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     let results = results();
     let (mut controller, run) = begin(results.path());
-    let (folder, name) = (results.path().to_str().unwrap(), run.to_str().unwrap());
-    for args in [&["report", name][..], &["results", "--results", folder, "rm", name]] {
+    let (directory, name) = (results.path().to_str().unwrap(), run.to_str().unwrap());
+    for args in [&["report", name][..], &["results", "--results", directory, "rm", name]] {
         let refused = ordalia_with(args);
         assert_eq!(status(&refused), 254, "{args:?}: {}", stderr_of(&refused));
         assert!(stderr_of(&refused).contains("is still under way"), "{args:?}: {}", stderr_of(&refused));
@@ -63,9 +63,9 @@ fn many_reports_of_a_killed_run_agree() {
     }
     let copy = results.path().join("copy");
     assert!(Command::new("cp").arg("-r").arg(&run).arg(&copy).status().unwrap().success());
-    let report = |folder: &Path| {
+    let report = |directory: &Path| {
         let mut command = ordalia();
-        command.args(["report", "--json"]).arg(folder).stdout(Stdio::piped()).stderr(Stdio::null());
+        command.args(["report", "--json"]).arg(directory).stdout(Stdio::piped()).stderr(Stdio::null());
         command.spawn().unwrap()
     };
     let alone = report(&copy).wait_with_output().unwrap();

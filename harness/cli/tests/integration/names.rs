@@ -16,7 +16,7 @@ const SPECIFIC_TERMS: [&str; 9] =
 
 /// Exceptions: a term, the path where it may occur, and the reason.
 const ALLOWED: [(&str, &str, &str); 10] = [
-    ("gateway", "ordalia/src/by_hand/endpoints.rs", "a status of HTTP"),
+    ("gateway", "ordalia/src/interactive/endpoints.rs", "a status of HTTP"),
     ("maelstrom", "", "its protocol is that of all nodes, and its flags are understood"),
     ("chain", "", "iterators and errors have chains"),
     ("ring", "schedule/src/", "a partition can have this shape"),

@@ -26,8 +26,8 @@ fn with_system(args: &[&str]) -> Option<(i32, String)> {
 fn test_kills_and_pauses(system: &str) {
     let results = results();
     let args = ["run", system, "-t", "4s", "-r", "100", "-c", "5", "--faults", "kill,pause", "--seed", "3"];
-    let folder = results.path().to_str().unwrap();
-    let rest = ["--fault-interval", "1s", "--client-timeout", "3s", "--plain", "--results", folder];
+    let directory = results.path().to_str().unwrap();
+    let rest = ["--fault-interval", "1s", "--client-timeout", "3s", "--plain", "--results", directory];
     let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
     // On a slow machine the verdict may be unknown, but never invalid.
     assert!(status == 0 || status == 2, "status {status}: {said}");
@@ -54,9 +54,9 @@ fn etcd_survives_kills_and_pauses() {
 #[test]
 fn sensors_work_with_zookeeper() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let args = ["run", "sensor-barrier", "--ensemble", "zookeeper", "-t", "6s", "--seed", "3", "--plain"];
-    let rest = ["--faults", "kill,pause,partition", "--fault-interval", "2s", "--results", folder];
+    let rest = ["--faults", "kill,pause,partition", "--fault-interval", "2s", "--results", directory];
     let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
     // On a slow machine the verdict may be unknown, but never invalid.
     assert!(status == 0 || status == 2, "status {status}: {said}");

@@ -75,7 +75,11 @@ fn errors_for_unknown_names_list_the_known_ones() {
 fn where_there_is_nothing_the_error_says_so() {
     refused(&["mutants", "echo"], 254, &["echo has no planted bugs"]);
     for command in [&["list"][..], &["gc"], &["rm", "latest"], &["show"]] {
-        refused(&[&["results", "--results", "/no/such/folder"], command].concat(), 254, &["/no/such/folder"]);
+        refused(
+            &[&["results", "--results", "/no/such/directory"], command].concat(),
+            254,
+            &["/no/such/directory"],
+        );
     }
 }
 
@@ -104,8 +108,8 @@ fn errors_for_impossible_numbers_say_what_is_possible() {
 }
 
 /// Writes a schedule file with this text.
-fn schedule(folder: &Path, text: &str) -> String {
-    let path = folder.join("schedule.json");
+fn schedule(directory: &Path, text: &str) -> String {
+    let path = directory.join("schedule.json");
     fs::write(&path, text).unwrap();
     path.to_str().unwrap().to_owned()
 }
@@ -113,9 +117,9 @@ fn schedule(folder: &Path, text: &str) -> String {
 #[test]
 fn an_impossible_schedule_is_reported_before_the_test_starts() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let run = |file: &str, expected, words: &[&str]| {
-        refused(&["run", "-n", "3", "--schedule", file, "--results", folder], expected, words);
+        refused(&["run", "-n", "3", "--schedule", file, "--results", directory], expected, words);
     };
     let head = r#""version":1,"nodes":3"#;
     let unknown_node = r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"kill","targets":{"nodes":["n4"]}}"#;
@@ -133,7 +137,7 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
     run("/no/such/schedule.json", 254, &["/no/such/schedule.json"]);
     let link = r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"loss","links":[["n1","n2"]],"probability":0.5}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{link}]}}"));
-    refused(&["run", "-n", "3", "--direct", "--schedule", &file, "--results", folder], 254, &["proxies"]);
+    refused(&["run", "-n", "3", "--direct", "--schedule", &file, "--results", directory], 254, &["proxies"]);
     let clock = r#"{"id":0,"at_ms":10,"for_ms":10,"kind":"clock","targets":{"nodes":["n1"]},"jump_ms":5}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{clock}]}}"));
     run(&file, 254, &["fault 0 is a clock", "ordalia sim"]);
@@ -167,10 +171,10 @@ fn a_target_without_a_leader_refuses_faults_that_need_one() {
 }
 
 #[test]
-fn a_folder_for_results_needs_a_path_in_utf_8() {
+fn a_directory_for_results_needs_a_path_in_utf_8() {
     let results = results();
-    let folder = results.path().join(OsStr::from_bytes(b"r\xff"));
-    let output = ordalia().args(["run", "-t", "1s", "--results"]).arg(&folder).output().unwrap();
+    let directory = results.path().join(OsStr::from_bytes(b"r\xff"));
+    let output = ordalia().args(["run", "-t", "1s", "--results"]).arg(&directory).output().unwrap();
     assert_eq!((status(&output), stderr_of(&output).contains("UTF-8")), (254, true));
     assert_eq!(fs::read_dir(results.path()).unwrap().count(), 0);
 }
@@ -181,7 +185,7 @@ fn faults_beyond_the_assumptions_of_a_target_need_a_flag() {
     let clock = [&lease[..], &["--faults", "clock"]].concat();
     refused(&clock, 254, &["clock faults violate the assumptions of this target", "--beyond-assumptions"]);
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let file = schedule(
         results.path(),
         r#"{"version":1,"nodes":3,"faults":[{"id":0,"at_ms":10,"for_ms":10,"kind":"clock","targets":{"nodes":["n1"]},"jump_ms":5}]}"#,
@@ -192,7 +196,7 @@ fn faults_beyond_the_assumptions_of_a_target_need_a_flag() {
         &["fault 0 is a clock", "--beyond-assumptions"],
     );
     refused(&["sim", "echo", "--faults", "loss"], 254, &["because its nodes exchange no messages"]);
-    let allowed = [&clock[..], &["--beyond-assumptions", "--results", folder]].concat();
+    let allowed = [&clock[..], &["--beyond-assumptions", "--results", directory]].concat();
     assert_ne!(status(&ordalia_with(&allowed)), 254);
     let info = fs::read_to_string(latest(results.path()).join("run.json")).unwrap();
     assert!(info.contains("\"beyond_assumptions\"") && info.contains("bounded clock drift"), "{info}");
@@ -200,8 +204,8 @@ fn faults_beyond_the_assumptions_of_a_target_need_a_flag() {
 
 #[test]
 fn errors_in_histories_name_the_file_and_the_line() {
-    let folder = results();
-    let path = folder.path().join("history.jsonl");
+    let directory = results();
+    let path = directory.path().join("history.jsonl");
     let file = path.to_str().unwrap();
     let line = r#"{"index":0,"time":1,"process":0,"type":"invoke","f":"read","key":"k","value":null}"#;
     fs::write(&path, format!("{line}\n{{\"index\":1,\n{line}\n")).unwrap();
@@ -210,13 +214,13 @@ fn errors_in_histories_name_the_file_and_the_line() {
     refused(&["check", file], 255, &["history.jsonl:1", "expected an invocation"]);
     refused(&["check", "/no/such/file"], 254, &["/no/such/file"]);
     refused(&["check", file, "--initial", "{"], 254, &["expected JSON"]);
-    refused(&["report", folder.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
+    refused(&["report", directory.path().to_str().unwrap()], 254, &["holds no run", "run.json"]);
 }
 
 #[test]
 fn results_that_cannot_be_written_give_status_255() {
-    let folder = results();
-    let file = folder.path().join("occupied");
+    let directory = results();
+    let file = directory.path().join("occupied");
     fs::write(&file, "").unwrap();
     refused(&["run", "-t", "1s", "--results", file.to_str().unwrap()], 255, &["occupied"]);
 }
@@ -224,10 +228,10 @@ fn results_that_cannot_be_written_give_status_255() {
 #[test]
 fn the_error_for_a_node_that_does_not_start_has_the_end_of_its_log() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     // The node does not accept this time-out. The options of another build cannot be checked before it starts.
     let other = ["run", "--executable", env!("CARGO_BIN_EXE_ordalia"), "--election-timeout-ms", "1"];
-    let args = [&other[..], &["-n", "3", "-t", "1s", "--results", folder]].concat();
+    let args = [&other[..], &["-n", "3", "-t", "1s", "--results", directory]].concat();
     refused(&args, 255, &["node n1 did not come up", "the last lines of its log", "election-timeout-ms"]);
     let info = json(&latest(results.path()).join("run.json"));
     assert!(info["ended_early"].as_str().unwrap().contains("n1"), "{info:#}");
@@ -235,12 +239,12 @@ fn the_error_for_a_node_that_does_not_start_has_the_end_of_its_log() {
 
 #[test]
 fn a_run_in_the_format_of_another_version_is_an_error() {
-    let folder = results();
-    let run = folder.path().to_str().unwrap();
-    fs::write(folder.path().join("history.jsonl"), "").unwrap();
+    let directory = results();
+    let run = directory.path().to_str().unwrap();
+    fs::write(directory.path().join("history.jsonl"), "").unwrap();
     let store = |version: &str| {
         let settings = format!("{{\"version\":\"{version}\",\"settings\":[]}}");
-        fs::write(folder.path().join("run.json"), settings).unwrap();
+        fs::write(directory.path().join("run.json"), settings).unwrap();
     };
     store("99.0.0");
     for command in [&["run", "--repeat", run][..], &["report", run], &["compare", "--runs", run]] {
@@ -253,8 +257,8 @@ fn a_run_in_the_format_of_another_version_is_an_error() {
 
 #[test]
 fn a_simulated_run_of_an_unknown_version_is_an_error() {
-    let folder = results();
-    let file = folder.path().join("sim.json");
+    let directory = results();
+    let file = directory.path().join("sim.json");
     for version in ["0", "99", "\"new\""] {
         fs::write(&file, format!("{{\"version\":{version},\"anything\":1}}")).unwrap();
         refused(

@@ -9,7 +9,7 @@ use crate::support::{json as read, ordalia_with, results, status, stderr_of};
 
 /// Stores a run with sequential operations on one key: `None` writes the next number, and `Some` is a read that
 /// returned this value.
-fn store(folder: &Path, operations: &[Option<u64>]) {
+fn store(directory: &Path, operations: &[Option<u64>]) {
     let (mut lines, mut written) = (String::new(), 0);
     for (at, returned) in operations.iter().enumerate() {
         written += u64::from(returned.is_none());
@@ -27,9 +27,9 @@ fn store(folder: &Path, operations: &[Option<u64>]) {
         "target": {"name": "raft-kv"}, "workload": "register", "seed": 1, "nodes": 3, "concurrency": 1,
         "time_limit_ms": 1, "client_timeout_ms": 1, "faults": [], "fault_interval_ms": 1, "proxied": false,
         "heal": {"took_ms": 0}});
-    fs::write(folder.join("history.jsonl"), lines).unwrap();
-    fs::write(folder.join("run.json"), info.to_string()).unwrap();
-    fs::write(folder.join("schedule.json"), r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
+    fs::write(directory.join("history.jsonl"), lines).unwrap();
+    fs::write(directory.join("run.json"), info.to_string()).unwrap();
+    fs::write(directory.join("schedule.json"), r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
 }
 
 /// Many reads of the newest value, and one stale read.
@@ -42,12 +42,12 @@ fn stale() -> Vec<Option<u64>> {
 
 #[test]
 fn a_minimal_failing_history_is_written() {
-    let folder = results();
-    store(folder.path(), &stale());
-    let output = ordalia_with(&["report", folder.path().to_str().unwrap()]);
+    let directory = results();
+    store(directory.path(), &stale());
+    let output = ordalia_with(&["report", directory.path().to_str().unwrap()]);
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_eq!(status(&output), 1, "{stdout}{}", stderr_of(&output));
-    let minimal = folder.path().join("minimal.jsonl");
+    let minimal = directory.path().join("minimal.jsonl");
     assert!(stdout.contains(&format!("minimal     {}", minimal.display())), "{stdout}");
 
     let events = fs::read_to_string(&minimal).unwrap();
@@ -56,24 +56,24 @@ fn a_minimal_failing_history_is_written() {
     let checked = ordalia_with(&["check", minimal.to_str().unwrap()]);
     assert_eq!(status(&checked), 1, "{}", stderr_of(&checked));
 
-    let page = fs::read_to_string(folder.path().join("report/index.html")).unwrap();
+    let page = fs::read_to_string(directory.path().join("report/index.html")).unwrap();
     assert!(page.contains("href=\"../minimal.jsonl\""));
-    let found = read(&folder.path().join("linearization.json"));
+    let found = read(&directory.path().join("linearization.json"));
     assert_eq!(found["keys"][0]["core"].as_array().unwrap().len(), 3, "{found}");
 }
 
 #[test]
 fn files_of_an_earlier_verdict_are_removed() {
-    let folder = results();
-    store(folder.path(), &stale());
-    let report = || ordalia_with(&["report", folder.path().to_str().unwrap()]);
+    let directory = results();
+    store(directory.path(), &stale());
+    let report = || ordalia_with(&["report", directory.path().to_str().unwrap()]);
     assert_eq!(status(&report()), 1);
-    store(folder.path(), &[None, Some(1)]);
+    store(directory.path(), &[None, Some(1)]);
     let output = report();
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     assert_ne!(status(&output), 1, "{stdout}{}", stderr_of(&output));
     assert!(!stdout.contains("minimal"), "{stdout}");
     for file in ["minimal.jsonl", "linearization.json"] {
-        assert!(!folder.path().join(file).exists(), "{file}");
+        assert!(!directory.path().join(file).exists(), "{file}");
     }
 }

@@ -18,11 +18,11 @@ fn stdout_of(output: &Output) -> String {
 }
 
 /// Stores a run with an empty history.
-fn store(results: &Path, test: &str, folder: &str, verdict: Option<&str>) -> PathBuf {
-    let root = results.join(test).join(folder);
+fn store(results: &Path, test: &str, directory: &str, verdict: Option<&str>) -> PathBuf {
+    let root = results.join(test).join(directory);
     fs::create_dir_all(&root).unwrap();
     let (target, workload) = test.split_once('.').unwrap();
-    let seed = folder.split_once('-').unwrap().1;
+    let seed = directory.split_once('-').unwrap().1;
     let info = format!(
         r#"{{"version":"0.1.0","binary":"x","command":"ordalia run {target} --seed {seed}","started":"2026-01-02T03:04:05Z",
         "target":{{"name":"{target}"}},"workload":"{workload}","seed":{seed},"nodes":3,"concurrency":3,"time_limit_ms":1000,
@@ -38,8 +38,8 @@ fn store(results: &Path, test: &str, folder: &str, verdict: Option<&str>) -> Pat
 
 #[test]
 fn list_filters_runs_and_prints_the_newest_first() {
-    let folder = results();
-    let root = folder.path();
+    let directory = results();
+    let root = directory.path();
     store(root, "a.w", "20260101T000000Z-1", Some("true"));
     store(root, "a.w", "20260103T000000Z-2", Some("false"));
     store(root, "b.w", "20260102T000000Z-3", Some("\"unknown\""));
@@ -61,8 +61,8 @@ fn list_filters_runs_and_prints_the_newest_first() {
 
 #[test]
 fn gc_removes_only_valid_runs_that_nothing_refers_to() {
-    let folder = results();
-    let root = folder.path();
+    let directory = results();
+    let root = directory.path();
     let valid = store(root, "a.w", "20260101T000000Z-1", Some("true"));
     let invalid = store(root, "a.w", "20260101T000000Z-2", Some("false"));
     let unjudged = store(root, "a.w", "20260101T000000Z-3", None);
@@ -70,7 +70,7 @@ fn gc_removes_only_valid_runs_that_nothing_refers_to() {
     let newest = store(root, "a.w", "20260105T000000Z-5", Some("true"));
     let campaign = root.join("campaigns/nightly/20260101T000000Z");
     fs::create_dir_all(&campaign).unwrap();
-    let line = r#"{"line":"recording","cell":"c","seed":4,"folder":"a.w/20260101T000000Z-4"}"#;
+    let line = r#"{"line":"recording","cell":"c","seed":4,"directory":"a.w/20260101T000000Z-4"}"#;
     fs::write(campaign.join("journal.jsonl"), format!("{line}\n")).unwrap();
     fs::write(campaign.join("plan.json"), "{}").unwrap();
     std::os::unix::fs::symlink("a.w/20260101T000000Z-1", root.join("latest")).unwrap();
@@ -100,7 +100,7 @@ fn gc_removes_only_valid_runs_that_nothing_refers_to() {
     assert_eq!(fs::read_to_string(root.join("removed.jsonl")).unwrap().lines().count(), 3);
     let refused = of(root, &["rm", "campaigns/nightly/20260101T000000Z", "a.w/20260105T000000Z-9"]);
     assert_eq!(status(&refused), 254);
-    assert!(campaign.exists(), "one name was wrong, but another folder was removed");
+    assert!(campaign.exists(), "one name was wrong, but another directory was removed");
     for wrong in ["campaigns", "campaigns/nightly", "a.w", "..", "/tmp", "."] {
         assert_eq!(status(&of(root, &["rm", wrong])), 254, "{wrong}");
     }
@@ -111,8 +111,8 @@ fn gc_removes_only_valid_runs_that_nothing_refers_to() {
 
 #[test]
 fn a_run_is_shown_and_two_are_compared() {
-    let folder = results();
-    let root = folder.path();
+    let directory = results();
+    let root = directory.path();
     let sim = |seed: &str, more: &[&str]| {
         let args = ["sim", "raft-kv", "-n", "3", "-t", "3s", "--faults", "none", "--seed", seed];
         let output = ordalia_with(&[&args[..], more, &["--results", root.to_str().unwrap()]].concat());
@@ -125,7 +125,7 @@ fn a_run_is_shown_and_two_are_compared() {
     let shown: serde_json::Value =
         serde_json::from_slice(&of(root, &["show", "--json", first.to_str().unwrap()]).stdout).unwrap();
     assert_eq!(shown["settings"], json(&first.join("run.json")));
-    assert!(shown["figures"]["ok"].as_u64().unwrap() > 0);
+    assert!(shown["metrics"]["ok"].as_u64().unwrap() > 0);
     let names = [&first, &second]
         .map(|run| run.strip_prefix(fs::canonicalize(root).unwrap()).unwrap().to_str().unwrap());
     let differ = stdout_of(&of(root, &["diff", names[0], names[1]]));
@@ -138,15 +138,15 @@ fn a_run_is_shown_and_two_are_compared() {
 
 #[test]
 fn control_characters_in_stored_runs_do_not_reach_the_terminal() {
-    let folder = results();
-    let run = store(folder.path(), "a.w", "20260101T000000Z-1", Some("true"));
+    let directory = results();
+    let run = store(directory.path(), "a.w", "20260101T000000Z-1", Some("true"));
     let info = fs::read_to_string(run.join("run.json")).unwrap();
     let hostile = r#""name":"\u001b[2J\u009b2J\nvalid""#;
     let info = info.replace(r#""name":"a""#, hostile).replace("ordalia run a", r"\u001b[2J");
     fs::write(run.join("run.json"), info).unwrap();
     let run = run.to_str().unwrap();
     for args in [&["list"][..], &["list", "--json"], &["show", run], &["diff", run, run]] {
-        let output = of(folder.path(), args);
+        let output = of(directory.path(), args);
         let printed = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
         assert!(printed.contains("2J") || args[0] == "diff", "{args:?}: {printed}");
         assert!(!printed.contains(|c: char| c.is_control() && c != '\n'), "{args:?}: {printed:?}");
@@ -156,17 +156,17 @@ fn control_characters_in_stored_runs_do_not_reach_the_terminal() {
 
 /// Lists many runs and prints the time. The limit is high, because machines differ.
 #[test]
-#[ignore = "writes 5,000 folders: cargo test -p ordalia-cli --release results -- --ignored --nocapture"]
+#[ignore = "writes 5,000 directories: cargo test -p ordalia-cli --release results -- --ignored --nocapture"]
 fn thousands_of_runs_are_listed_quickly() {
-    let folder = results();
+    let directory = results();
     for number in 0..5_000 {
         let stamp =
             format!("202601{:02}T{:02}{:02}00Z-{number}", 1 + number % 28, number / 60 % 24, number % 60);
-        store(folder.path(), "a.w", &stamp, Some("true"));
+        store(directory.path(), "a.w", &stamp, Some("true"));
     }
     for args in [&["list"][..], &["list", "--limit", "0"], &["gc", "--keep", "100"]] {
         let begun = Instant::now();
-        stdout_of(&of(folder.path(), args));
+        stdout_of(&of(directory.path(), args));
         println!("{args:?}: {:?}", begun.elapsed());
         assert!(begun.elapsed() < Duration::from_secs(20));
     }

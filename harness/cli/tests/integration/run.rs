@@ -24,8 +24,8 @@ fn operations(run: &Path) -> Vec<(Value, Value, Value)> {
 #[test]
 fn a_run_stores_all_its_files_and_its_verdict() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
-    let args = ["run", "-n", "3", "-t", "4s", "-r", "400", "--seed", "7", "--results", folder, "--json"];
+    let directory = results.path().to_str().unwrap();
+    let args = ["run", "-n", "3", "-t", "4s", "-r", "400", "--seed", "7", "--results", directory, "--json"];
     let output = ordalia_with(&args);
     let run = latest(results.path());
     let verdict: Value = serde_json::from_slice(&output.stdout).unwrap();
@@ -60,9 +60,9 @@ fn a_run_stores_all_its_files_and_its_verdict() {
 fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
     let (first, second) = (results(), results());
     let begin = |results: &Path| {
-        let folder = results.to_str().unwrap();
+        let directory = results.to_str().unwrap();
         let args =
-            ["run", "-n", "3", "-t", "3s", "-r", "300", "--seed", "99", "--results", folder, "--plain"];
+            ["run", "-n", "3", "-t", "3s", "-r", "300", "--seed", "99", "--results", directory, "--plain"];
         ordalia().args(args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
     };
     let mut runs = [begin(first.path()), begin(second.path())];
@@ -82,9 +82,9 @@ fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
 #[test]
 fn stale_local_reads_are_found_and_explained() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let reads =
-        ["run", "raft-kv", "--reads", "local", "-n", "3", "-t", "5s", "--seed", "3", "--results", folder];
+        ["run", "raft-kv", "--reads", "local", "-n", "3", "-t", "5s", "--seed", "3", "--results", directory];
     let output = ordalia_with(&reads);
     let text = String::from_utf8_lossy(&output.stdout);
     assert_eq!(status(&output), 1, "{text}");
@@ -104,8 +104,8 @@ fn stale_local_reads_are_found_and_explained() {
 #[test]
 fn nodes_end_with_a_killed_controller_and_its_files_are_kept() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
-    let args = ["run", "-n", "3", "-t", "60s", "--faults", "none", "--results", folder, "--plain"];
+    let directory = results.path().to_str().unwrap();
+    let args = ["run", "-n", "3", "-t", "60s", "--faults", "none", "--results", directory, "--plain"];
     let mut controller = ordalia().args(args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let history = latest(results.path()).join("history.jsonl");
     let recorded = || fs::metadata(&history).map_or(0, |file| file.len());
@@ -131,8 +131,8 @@ fn nodes_end_with_a_killed_controller_and_its_files_are_kept() {
 #[test]
 fn an_interrupted_run_stops_cleanly_and_is_unknown() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
-    let args = ["run", "-n", "3", "-t", "60s", "--faults", "kill", "--results", folder, "--plain"];
+    let directory = results.path().to_str().unwrap();
+    let args = ["run", "-n", "3", "-t", "60s", "--faults", "kill", "--results", directory, "--plain"];
     let mut controller = ordalia().args(args).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let history = latest(results.path()).join("history.jsonl");
     let begun = Instant::now();
@@ -156,7 +156,7 @@ fn a_seed_draws_the_same_settings_as_in_the_simulator_and_again() {
     const SETTINGS: [&str; 8] =
         ["target", "workload", "nodes", "concurrency", "rate", "keys", "value_bytes", "client_timeout_ms"];
     let results = results();
-    let folder = results.path().to_str().unwrap();
+    let directory = results.path().to_str().unwrap();
     let run = |words: &[&str]| {
         let output = ordalia_with(words);
         assert_ne!(status(&output), 254, "{words:?}: {}", stderr_of(&output));
@@ -165,7 +165,7 @@ fn a_seed_draws_the_same_settings_as_in_the_simulator_and_again() {
         let settings = SETTINGS.map(|setting| info[setting].clone());
         (settings, json(&run.join("schedule.json")), info["command"].as_str().unwrap().to_owned())
     };
-    let same = ["raft-kv", "-w", "register", "-n", "3", "-t", "1s", "--seed", "5", "--results", folder];
+    let same = ["raft-kv", "-w", "register", "-n", "3", "-t", "1s", "--seed", "5", "--results", directory];
     let (simulated, ..) = run(&[&["sim"][..], &same].concat());
     let (drawn, faults, command) = run(&[&["run", "--draw"][..], &same].concat());
     assert_eq!(drawn, simulated);
@@ -177,11 +177,11 @@ fn a_seed_draws_the_same_settings_as_in_the_simulator_and_again() {
 #[test]
 fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     let results = results();
-    let folder = results.path().to_str().unwrap();
-    let first = ["run", "--reads", "lease", "-n", "3", "-t", "1s", "--seed", "5", "--results", folder];
+    let directory = results.path().to_str().unwrap();
+    let first = ["run", "--reads", "lease", "-n", "3", "-t", "1s", "--seed", "5", "--results", directory];
     assert_ne!(status(&ordalia_with(&first)), 254);
     let run = fs::canonicalize(latest(results.path())).unwrap();
-    let again = ordalia_with(&["run", "--repeat", run.to_str().unwrap(), "--results", folder]);
+    let again = ordalia_with(&["run", "--repeat", run.to_str().unwrap(), "--results", directory]);
     assert_ne!(status(&again), 254, "{}", stderr_of(&again));
     let repeated = fs::canonicalize(latest(results.path())).unwrap();
     assert_ne!(run, repeated);

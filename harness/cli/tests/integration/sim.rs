@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use crate::support::{assert_same_verdict_again, json, latest, ordalia_with, results, status, stderr_of};
 
-/// Runs `ordalia sim` with these arguments and a folder for results.
+/// Runs `ordalia sim` with these arguments and a directory for results.
 fn sim(results: &Path, args: &[&str]) -> std::process::Output {
-    let folder = ["--results", results.to_str().unwrap()];
-    ordalia_with(&[&["sim", "raft-kv"], args, &folder].concat())
+    let directory = ["--results", results.to_str().unwrap()];
+    ordalia_with(&[&["sim", "raft-kv"], args, &directory].concat())
 }
 
 /// The files of a run that depend only on its settings.
@@ -57,17 +57,17 @@ fn checking_a_stored_run_again_does_not_change_its_verdict() {
         (&["--seed", "3", "-n", "5", "-t", "5s", "--check-memory", "1KB"], 2),
     ];
     for (args, expected) in cases {
-        let folder = results();
-        let output = sim(folder.path(), args);
+        let directory = results();
+        let output = sim(directory.path(), args);
         assert_eq!(status(&output), expected, "{args:?}: {}", String::from_utf8_lossy(&output.stdout));
-        assert_same_verdict_again(&stored(folder.path()));
+        assert_same_verdict_again(&stored(directory.path()));
     }
 }
 
 #[test]
 fn all_commands_report_an_impossible_number_of_nodes() {
-    let folder = results();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let directory = results();
+    let path = |name: &str| directory.path().join(name).to_str().unwrap().to_owned();
     let (schedule, campaign) = (path("schedule.json"), path("campaign.toml"));
     fs::write(&schedule, r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
     fs::write(&campaign, "[matrix]\ntarget = \"sensor-barrier\"\nnodes = 3\nseeds = 1\n").unwrap();
@@ -89,12 +89,12 @@ fn all_commands_report_an_impossible_number_of_nodes() {
 
 #[test]
 fn a_planted_bug_is_found_shrunk_and_repeated() {
-    let folder = results();
+    let directory = results();
     let hunt =
         ["--seeds", "0..40", "--bug", "quorum-of-alive", "-t", "10s", "--shrink-time", "20s", "--fail-fast"];
-    let output = sim(folder.path(), &hunt);
+    let output = sim(directory.path(), &hunt);
     assert_eq!(status(&output), 1, "{}", stderr_of(&output));
-    let run = stored(folder.path());
+    let run = stored(directory.path());
     let faults = json(&run.join("schedule.json"))["faults"].as_array().unwrap().len();
     assert!(faults <= 6, "{}", stderr_of(&output));
     let history = fs::read_to_string(run.join("history.jsonl")).unwrap();
@@ -115,12 +115,12 @@ fn a_planted_bug_is_found_shrunk_and_repeated() {
 
 #[test]
 fn a_search_repeats_and_so_does_each_of_its_variations() {
-    let folder = results();
+    let directory = results();
     // Every test fails, because no reply comes within 1 ms.
     let failing = ["--liveness", "1ms", "-t", "3s", "--shrink-time", "1ms"];
     let search = [&failing[..], &["--search", "--seeds", "0..30", "--jobs", "1", "--json"]].concat();
     let summary =
-        || -> serde_json::Value { serde_json::from_slice(&sim(folder.path(), &search).stdout).unwrap() };
+        || -> serde_json::Value { serde_json::from_slice(&sim(directory.path(), &search).stdout).unwrap() };
     let (first, second) = (summary(), summary());
     assert!(first["states"].as_u64() > Some(100), "{first:#}");
     for same in ["states", "messages", "failures", "variations"] {
@@ -130,12 +130,12 @@ fn a_search_repeats_and_so_does_each_of_its_variations() {
     assert!(!variations.is_empty(), "{first:#}");
     let command = variations.values().next_back().and_then(serde_json::Value::as_str).unwrap();
     let words: Vec<&str> = command.split(' ').skip(1).collect();
-    let output = ordalia_with(&[&words[..], &["--results", folder.path().to_str().unwrap()]].concat());
+    let output = ordalia_with(&[&words[..], &["--results", directory.path().to_str().unwrap()]].concat());
     assert_eq!(status(&output), 1, "{command}: {}", stderr_of(&output));
-    let run = stored(folder.path());
+    let run = stored(directory.path());
     assert!(json(&run.join("sim.json"))["settings"]["branches"][0]["at_us"].is_u64(), "{command}");
-    assert_eq!(status(&sim(folder.path(), &["--repeat", run.to_str().unwrap()])), 1);
-    assert!(deterministic_files(&run) == deterministic_files(&stored(folder.path())), "{command}");
+    assert_eq!(status(&sim(directory.path(), &["--repeat", run.to_str().unwrap()])), 1);
+    assert!(deterministic_files(&run) == deterministic_files(&stored(directory.path())), "{command}");
 }
 
 #[test]
@@ -151,11 +151,11 @@ fn a_sweep_can_end_after_some_time() {
 
 #[test]
 fn a_failing_test_is_repeated_with_real_processes() {
-    let folder = results();
+    let directory = results();
     let local = ["--reads", "local", "--seeds", "0..20", "--fail-fast", "-n", "3", "-t", "2s"];
-    let output = sim(folder.path(), &[&local[..], &["--shrink-time", "2s", "--real", "2"]].concat());
+    let output = sim(directory.path(), &[&local[..], &["--shrink-time", "2s", "--real", "2"]].concat());
     assert_eq!(status(&output), 1, "{}", stderr_of(&output));
-    let runs = fs::read_dir(folder.path().join("raft-kv.register")).unwrap().count();
+    let runs = fs::read_dir(directory.path().join("raft-kv.register")).unwrap().count();
     assert_eq!(runs, 2, "{}", stderr_of(&output));
     // The number of failures depends on the machine, but it is always printed.
     assert!(stderr_of(&output).contains("of 2 runs"), "{}", stderr_of(&output));
@@ -163,19 +163,19 @@ fn a_failing_test_is_repeated_with_real_processes() {
 
 #[test]
 fn a_sweep_without_a_bug_is_valid_and_deterministic() {
-    let folder = results();
-    let output = sim(folder.path(), &["--seeds", "100..130", "-t", "6s", "--json"]);
+    let directory = results();
+    let output = sim(directory.path(), &["--seeds", "100..130", "-t", "6s", "--json"]);
     let summary: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(status(&output), 0, "{summary:#}");
     assert_eq!((&summary["ran"], &summary["valid"]), (&30.into(), &30.into()));
-    let twice = sim(folder.path(), &["--seeds", "0..3", "-t", "3s", "--check-determinism"]);
+    let twice = sim(directory.path(), &["--seeds", "0..3", "-t", "3s", "--check-determinism"]);
     assert_eq!(status(&twice), 0, "{}", stderr_of(&twice));
 }
 
 #[test]
 fn wrong_arguments_are_wrong_usage() {
-    let folder = results();
-    let schedule = folder.path().join("schedule.json");
+    let directory = results();
+    let schedule = directory.path().join("schedule.json");
     fs::write(&schedule, r#"{"version":1,"nodes":3,"faults":[]}"#).unwrap();
     let schedule = schedule.to_str().unwrap();
     for (args, words) in [
@@ -190,7 +190,7 @@ fn wrong_arguments_are_wrong_usage() {
         (&["--seed", "1", "--then", "2s"], "microseconds of the load and a seed"),
         (&["--seed", "1", "-t", "5s", "--then", "5000001:2"], "expected a moment of the load of 5s"),
     ] {
-        let output = sim(folder.path(), args);
+        let output = sim(directory.path(), args);
         assert_eq!(status(&output), 254, "{args:?}: {}", stderr_of(&output));
         assert!(stderr_of(&output).contains(words), "{args:?}: {}", stderr_of(&output));
     }
@@ -202,7 +202,7 @@ fn wrong_arguments_are_wrong_usage() {
             stderr_of(&output)
         );
     }
-    assert_eq!(status(&sim(folder.path(), &["--repeat", "/no/such/run"])), 254);
+    assert_eq!(status(&sim(directory.path(), &["--repeat", "/no/such/run"])), 254);
 }
 
 #[test]
@@ -254,9 +254,9 @@ fn bench_measures_the_simulator_with_the_same_tests_in_each_round() {
     };
     for faults in [false, true] {
         for name in ["runs", "valid", "messages", "operations", "events"] {
-            let figures = of(faults, name);
-            assert!(figures.len() >= 2 && figures[0] > 0, "{name}: {figures:?}");
-            assert!(figures.iter().all(|figure| *figure == figures[0]), "{name}: {figures:?}");
+            let metrics = of(faults, name);
+            assert!(metrics.len() >= 2 && metrics[0] > 0, "{name}: {metrics:?}");
+            assert!(metrics.iter().all(|metric| *metric == metrics[0]), "{name}: {metrics:?}");
         }
     }
     assert_ne!(of(false, "events")[0], of(true, "events")[0]);
@@ -277,7 +277,7 @@ fn bench_compares_a_search_with_fresh_seeds() {
 
 #[test]
 fn impossible_values_are_wrong_usage_and_no_finding() {
-    let folder = results();
+    let directory = results();
     for (words, expected) in [
         ("sim --snapshot-every 0", "option snapshot-every: expected a whole number from 1"),
         ("run --election-timeout-ms 1", "option election-timeout-ms: expected a whole number from 10"),
@@ -286,7 +286,7 @@ fn impossible_values_are_wrong_usage_and_no_finding() {
         ("sim --seeds 0..2 --then 5:1", "cannot be used with"),
     ] {
         let args: Vec<&str> =
-            words.split(' ').chain(["--results", folder.path().to_str().unwrap()]).collect();
+            words.split(' ').chain(["--results", directory.path().to_str().unwrap()]).collect();
         let output = ordalia_with(&args);
         let text = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.code() == Some(254) && text.contains(expected), "{words}: {text}");

@@ -7,14 +7,14 @@ use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, results};
 
-/// A folder with a history in the file `h`.
+/// A directory with a history in the file `h`.
 struct Case(TempDir);
 
 impl Case {
     fn of(text: &str) -> Self {
-        let folder = results();
-        fs::write(folder.path().join("h"), text).unwrap();
-        Self(folder)
+        let directory = results();
+        fs::write(directory.path().join("h"), text).unwrap();
+        Self(directory)
     }
 
     /// Transactions that run one after the other: `PROCESS TYPE STEPS; …`.
@@ -159,11 +159,12 @@ fn wrong_transactions_and_flags_are_explained() {
 
 #[test]
 fn the_example_of_each_form_has_a_read_of_7_that_nobody_wrote() {
-    let folder = Path::new(ROOT).join("harness/history/tests/forms");
+    let directory = Path::new(ROOT).join("harness/history/tests/forms");
     let page = fs::read_to_string(format!("{ROOT}/harness/docs/formats.md")).unwrap();
-    for name in fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap())
+    for name in
+        fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap())
     {
-        let said = expect_in(&folder, &format!("check {name}"), 1, "wrote");
+        let said = expect_in(&directory, &format!("check {name}"), 1, "wrote");
         assert!(said.contains(" 7") && page.contains(&format!("forms/{name})")), "{name}: {said}");
     }
 }

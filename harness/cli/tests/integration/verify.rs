@@ -24,7 +24,7 @@ fn history(words: &str) -> String {
 }
 
 struct Files {
-    _folder: TempDir,
+    _directory: TempDir,
     history: PathBuf,
     certificate: PathBuf,
     minimal: PathBuf,
@@ -36,13 +36,13 @@ fn checked(text: &str) -> (Files, i32, String) {
 }
 
 fn checked_with(text: &str, more: &[&str]) -> (Files, i32, String) {
-    let folder = results();
-    let at = |name: &str| folder.path().join(name);
+    let directory = results();
+    let at = |name: &str| directory.path().join(name);
     let files = Files {
         history: at("history.jsonl"),
         certificate: at("certificate.json"),
         minimal: at("minimal.jsonl"),
-        _folder: folder,
+        _directory: directory,
     };
     fs::write(&files.history, text).unwrap();
     let paths = [&files.history, &files.certificate, &files.minimal].map(|path| path.to_str().unwrap());

@@ -4,10 +4,10 @@ use std::process::{Command, Output};
 
 #[test]
 fn an_external_crate_can_use_all_commands() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let program = env!("CARGO_BIN_EXE_own-node");
     let run = |words: &[&str]| -> Output {
-        let output = Command::new(program).args(words).current_dir(folder.path()).output().unwrap();
+        let output = Command::new(program).args(words).current_dir(directory.path()).output().unwrap();
         eprintln!("{words:?}: {}", String::from_utf8_lossy(&output.stderr));
         output
     };

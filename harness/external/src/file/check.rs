@@ -106,7 +106,7 @@ impl Check<'_> {
         let of_node = || OF_NODE.iter().copied().chain(self.file.lists.keys().map(String::as_str));
         let mut known: Vec<&str> = match entry.keys[..] {
             ["about" | "install" | "options" | "errors", ..] | ["requests", _, "errors", ..] => return Ok(()),
-            ["build"] => vec!["folder"],
+            ["build"] => vec!["directory"],
             ["lists", ..] => [OF_PEER, OF_NODE].concat(),
             ["requests", kind, ..] => RequestSpec::TYPES
                 .iter()
@@ -162,7 +162,7 @@ impl Check<'_> {
                 self.demand(
                     is_name(name),
                     &[table, "files", name],
-                    "expected the name of a file, without a folder",
+                    "expected the name of a file, without a directory",
                 )
             })?;
             self.probe(role.ready.as_ref(), &[table, "ready"])?;

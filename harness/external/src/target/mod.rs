@@ -20,7 +20,7 @@ use ordalia_store::record::{Finding, TargetSettings, Traffic};
 use crate::clients::{CLIENT_LOG, Caller, EqualValues, Spellings, etcd, nats};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Probe, Protocol};
-use crate::process::{in_folder, run};
+use crate::process::{in_directory, run};
 use crate::stdio::{self, Hub};
 use crate::system::{Described, LEVEL, NETWORK};
 use crate::template::Values;
@@ -35,7 +35,7 @@ pub(crate) struct External {
     info: NodeInfo,
     file: Arc<Description>,
     given: Values,
-    /// All options, and `{folder}`.
+    /// All options, and `{directory}`.
     common: Values,
     links: network::Links,
     faults: Vec<FaultKind>,
@@ -59,7 +59,7 @@ impl Drop for Keeper {
 impl External {
     pub fn new(system: &Described, given: &Values) -> Result<Self, String> {
         let file = system.source.read(given)?;
-        let mut common = Values::from([("folder".to_owned(), system.folder.display().to_string())]);
+        let mut common = Values::from([("directory".to_owned(), system.directory.display().to_string())]);
         for (name, option) in &file.options {
             let value = given
                 .get(name)
@@ -193,13 +193,13 @@ impl Target for External {
         self.file.cast(nodes).into_iter().map(|(_, nodes)| nodes).collect()
     }
 
-    fn build<'a>(&'a self, run_folder: &'a Path) -> Async<'a, Result<(), String>> {
+    fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), String>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
-            let spec = in_folder(command.render(&self.common), Path::new(&self.common["folder"]));
+            let spec = in_directory(command.render(&self.common), Path::new(&self.common["directory"]));
             let spec = LaunchSpec {
-                data_folder: run_folder.to_owned(),
-                log_file: run_folder.join("build.log"),
+                data_directory: run_directory.to_owned(),
+                log_file: run_directory.join("build.log"),
                 ..spec
             };
             run(spec, COMMAND_LIMIT).await.map(drop).map_err(|why| format!("build: {why}"))
@@ -233,7 +233,7 @@ impl Target for External {
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
         let member = &self.deployment().members[&place.node];
         LaunchSpec {
-            data_folder: member.path("{data}"),
+            data_directory: member.path("{data}"),
             log_file: member.path("{log}"),
             files: member.render_all(&member.role.files),
             pid_namespace: self.file.pid_namespace.unwrap_or(true),

@@ -76,7 +76,7 @@ pub enum Streamed<'a> {
 }
 
 impl Import {
-    /// Reads a file, or a folder of Cobra or dbcop.
+    /// Reads a file, or a directory of Cobra or dbcop.
     ///
     /// # Errors
     /// It cannot be read, is no history, or is too large. The message names the file, and the line if there is one.

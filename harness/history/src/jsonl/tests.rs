@@ -4,8 +4,8 @@ use serde_json::Value;
 use super::*;
 
 fn reading(text: &str) -> Result<Recorded, ReadError> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     std::fs::write(&path, text).unwrap();
     read(&path)
 }
@@ -62,8 +62,8 @@ fn ambiguous_json_is_an_error() {
     let deep = |depth: usize| LINE.replace("null", &("[".repeat(depth) + &"]".repeat(depth)));
     assert!(reading(&(deep(128) + "\n")).is_ok());
     assert!(reading(&(deep(129) + "\n")).unwrap_err().to_string().contains("nested at most 128 deep"));
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     let mut line = format!("{LINE}\n").into_bytes();
     let at = line.len() - 16;
     line[at] = 0xff;

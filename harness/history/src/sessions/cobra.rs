@@ -1,4 +1,4 @@
-//! The logs of Cobra: a folder with one binary `.log` file for each session.
+//! The logs of Cobra: a directory with one binary `.log` file for each session.
 //!
 //! A record is a letter, and numbers of eight bytes with the highest first: `S` txn, `W` write key value,
 //! `R` writer write key value, `C` txn. The number of a write stands for its value.
@@ -13,13 +13,13 @@ use crate::ParseError;
 /// The writes that stand for an initial value, and for a key that does not exist.
 const INITIAL: [i64; 2] = [0xbebe_ebee, 0xdead_beef];
 
-pub(super) fn read_folder(folder: &Path, txns: Txns<'_>) -> Result<(), ParseError> {
+pub(super) fn read_directory(directory: &Path, txns: Txns<'_>) -> Result<(), ParseError> {
     let mut logs =
-        fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, ParseError>>()?;
+        fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>, ParseError>>()?;
     logs.retain(|path| path.extension().is_some_and(|ending| ending == "log"));
     logs.sort();
     if logs.is_empty() {
-        return Err(ParseError::Foreign("a folder without a history or logs of Cobra".to_owned()));
+        return Err(ParseError::Foreign("a directory without a history or logs of Cobra".to_owned()));
     }
     (0..).zip(logs).try_for_each(|(session, log)| read(BufReader::new(File::open(log)?), session, txns))
 }

@@ -87,7 +87,7 @@ pub(crate) fn read(
 ) -> Result<(), ParseError> {
     match format {
         Format::Dbcop => dbcop::read(input, txns),
-        Format::Cobra if path.is_dir() => cobra::read_folder(path, txns),
+        Format::Cobra if path.is_dir() => cobra::read_directory(path, txns),
         Format::Cobra => cobra::read(input, 0, txns),
         _ => plume::read(input, txns),
     }

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{EvidenceFile, Figure, History, Judgement, Measured, Scope, Verdict, View};
+use crate::verdict::{EvidenceFile, History, Judgement, Measured, Metric, Scope, Verdict, View};
 
 /// The limits of a check. If they are reached, the verdict is unknown, with the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -69,13 +69,13 @@ pub trait Checker: Send + Sync {
         false
     }
 
-    /// The figures that it measures in a run. They do not affect the verdict.
-    fn figures(&self, run: &Measured<'_>) -> Vec<Figure> {
+    /// The metrics that it measures in a run. They do not affect the verdict.
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let _ = run;
         Vec::new()
     }
 
-    /// Judges a history, and hands over the files that show what the judgement rests on. They are kept in the run's folder,
+    /// Judges a history, and hands over the files that show what the judgement rests on. They are kept in the run's directory,
     /// where a section of the report finds them.
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
         (self.check(history, budget), Vec::new())
@@ -103,7 +103,7 @@ pub struct TestVerdict {
     pub checkers: BTreeMap<String, Judgement>,
     /// What the checkers have measured.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub figures: Vec<Figure>,
+    pub metrics: Vec<Metric>,
 }
 
 impl TestVerdict {
@@ -118,7 +118,7 @@ impl TestVerdict {
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
         let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.of_property(&name));
-        Self { valid, checkers: checkers.into_iter().map(named).collect(), figures: Vec::new() }
+        Self { valid, checkers: checkers.into_iter().map(named).collect(), metrics: Vec::new() }
     }
 
     /// Adds a judgement to the others.

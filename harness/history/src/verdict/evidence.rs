@@ -11,7 +11,7 @@ pub const LINEARIZATION: &str = "linearization.json";
 /// The few operations that a failure comes down to, as a history of their own.
 pub const MINIMAL: &str = "minimal.jsonl";
 
-/// A file in the folder of a run, for a person or for a section of the report.
+/// A file in the directory of a run, for a person or for a section of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceFile {
     /// Its name there.

@@ -1,4 +1,4 @@
-//! Figures and texts as a person reads them. All that is printed or drawn writes them by these functions.
+//! Metrics and texts as a person reads them. All that is printed or drawn writes them by these functions.
 
 use std::borrow::Cow;
 
@@ -49,23 +49,23 @@ pub fn duration(ns: u64) -> String {
         let seconds = ns / 1_000_000_000;
         return format!("{} m {:02} s", seconds / 60, seconds % 60);
     }
-    let figure = ns as f64;
+    let value = ns as f64;
     match ns {
         0..1_000 => format!("{ns} ns"),
-        1_000..999_500 => format!("{} µs", three_digits(figure / 1e3)),
-        999_500..999_500_000 => format!("{} ms", three_digits(figure / 1e6)),
-        _ => format!("{} s", three_digits(figure / 1e9)),
+        1_000..999_500 => format!("{} µs", three_digits(value / 1e3)),
+        999_500..999_500_000 => format!("{} ms", three_digits(value / 1e6)),
+        _ => format!("{} s", three_digits(value / 1e9)),
     }
 }
 
 /// A number with three significant digits, without an exponent.
-pub fn three_digits(figure: f64) -> String {
-    let decimals = match figure {
+pub fn three_digits(value: f64) -> String {
+    let decimals = match value {
         f if f < 9.995 => 2,
         f if f < 99.95 => 1,
         _ => 0,
     };
-    format!("{figure:.decimals$}")
+    format!("{value:.decimals$}")
 }
 
 /// A point in time, in seconds since the start of the load: `12.345 s`.
@@ -104,11 +104,11 @@ pub fn bytes(number: u64) -> String {
 
 /// A share of a whole: `97.3 %`. All that is not quite everything stays below `100 %`.
 pub fn percent(fraction: f64) -> String {
-    let figure = fraction * 100.0;
-    if figure >= 100.0 {
+    let value = fraction * 100.0;
+    if value >= 100.0 {
         return "100 %".to_owned();
     }
-    format!("{:.1} %", figure.min(99.9))
+    format!("{:.1} %", value.min(99.9))
 }
 
 /// The text with its control characters escaped as in JSON, except for new lines and tabs. So nothing that a node or a

@@ -1,11 +1,11 @@
-//! The units of figures, and their format.
+//! The units of metrics, and their format.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::text::{count, duration, three_digits};
 
-/// The unit of a figure.
+/// The unit of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Unit {
     /// A number.
@@ -32,34 +32,34 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// Formats a figure with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
-    pub fn text(self, figure: f64) -> String {
-        let sign = if figure < 0.0 { "−" } else { "" };
-        sign.to_owned() + &self.unsigned(figure.abs())
+    /// Formats a metric with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
+    pub fn text(self, value: f64) -> String {
+        let sign = if value < 0.0 { "−" } else { "" };
+        sign.to_owned() + &self.unsigned(value.abs())
     }
 
     /// Formats a difference: the same with its sign.
-    pub fn signed(self, figure: f64) -> String {
-        let sign = if figure > 0.0 { "+" } else { "" };
-        sign.to_owned() + &self.text(figure)
+    pub fn signed(self, value: f64) -> String {
+        let sign = if value > 0.0 { "+" } else { "" };
+        sign.to_owned() + &self.text(value)
     }
 
-    fn unsigned(self, figure: f64) -> String {
+    fn unsigned(self, value: f64) -> String {
         match self {
-            Unit::PerSecond => format!("{}/s", number(figure)),
-            Unit::Microseconds | Unit::Milliseconds if figure == 0.0 => "0 ms".to_owned(),
-            Unit::Microseconds => duration((figure * 1e3) as u64),
-            Unit::Milliseconds => duration((figure * 1e6) as u64),
-            Unit::Fraction => format!("{:.2} %", figure * 100.0),
-            Unit::Count | Unit::PerOperation => number(figure),
-            Unit::BytesPerOperation => format!("{} B", number(figure)),
+            Unit::PerSecond => format!("{}/s", number(value)),
+            Unit::Microseconds | Unit::Milliseconds if value == 0.0 => "0 ms".to_owned(),
+            Unit::Microseconds => duration((value * 1e3) as u64),
+            Unit::Milliseconds => duration((value * 1e6) as u64),
+            Unit::Fraction => format!("{:.2} %", value * 100.0),
+            Unit::Count | Unit::PerOperation => number(value),
+            Unit::BytesPerOperation => format!("{} B", number(value)),
         }
     }
 }
 
 /// A number with three significant digits, or without decimals if it is an integer.
-fn number(figure: f64) -> String {
-    if figure.fract() == 0.0 || figure >= 99.95 { count(figure.round() as u64) } else { three_digits(figure) }
+fn number(value: f64) -> String {
+    if value.fract() == 0.0 || value >= 99.95 { count(value.round() as u64) } else { three_digits(value) }
 }
 
 #[cfg(test)]
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_have_three_digits_and_a_unit_that_fits() {
+    fn metrics_have_three_digits_and_a_unit_that_fits() {
         assert_eq!(Unit::Microseconds.text(812.4), "812 µs");
         assert_eq!(Unit::Microseconds.text(1240.0), "1.24 ms");
         assert_eq!(Unit::Milliseconds.text(0.05), "50.0 µs");

@@ -229,8 +229,8 @@ fn gzip(text: &[u8]) -> Vec<u8> {
 
 /// Reads a file with this content, in the given or the detected format.
 fn file(content: &[u8], format: Option<Format>) -> Result<Recorded, ordalia_history::ReadError> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history");
     fs::write(&path, content).unwrap();
     format.map_or_else(|| read_auto(&path), |format| read(&path, format))
 }

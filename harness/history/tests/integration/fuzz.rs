@@ -154,13 +154,13 @@ fn again(path: &Path, format: Format, events: &[Event]) -> Vec<Event> {
 }
 
 /// Reads a damaged history in every way. Returns whether anything could be read.
-fn trial(rng: &mut Rng, folder: &Path) -> bool {
+fn trial(rng: &mut Rng, directory: &Path) -> bool {
     let samples = [&SAMPLES.map(str::as_bytes)[..], &FORMS].concat();
     let mut text = samples[rng.below(samples.len())].to_vec();
     for _ in 0..=rng.below(4) {
         rng.damage(&mut text);
     }
-    let path = folder.join(["h", "h.gz", "h.zst"][rng.below(8).saturating_sub(5)]);
+    let path = directory.join(["h", "h.gz", "h.zst"][rng.below(8).saturating_sub(5)]);
     let mut sink = Sink::create(&path).unwrap();
     sink.write_all(&text).unwrap();
     sink.finish().unwrap();
@@ -187,9 +187,9 @@ fn trial(rng: &mut Rng, folder: &Path) -> bool {
     if let Err(error) = pair(&events) {
         assert!(recorded.lines.of(error.index()).is_some(), "{error} has no line");
     }
-    assert_eq!(again(&folder.join("again.jsonl"), Format::Jsonl, &events), events);
+    assert_eq!(again(&directory.join("again.jsonl"), Format::Jsonl, &events), events);
     if events.is_sorted_by_key(|event| event.time) {
-        assert_eq!(again(&folder.join("again.edn"), Format::Edn, &events), events);
+        assert_eq!(again(&directory.join("again.edn"), Format::Edn, &events), events);
     }
     !events.is_empty()
 }
@@ -197,11 +197,11 @@ fn trial(rng: &mut Rng, folder: &Path) -> bool {
 /// One trial for each seed from 0, until it is enough. Returns the number of trials, and how many could be
 /// read.
 fn trials(mut enough: impl FnMut(u64) -> bool) -> (u64, u64) {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let (mut done, mut held) = (0, 0);
     while !enough(done) {
         let seed = done;
-        let trial = std::panic::AssertUnwindSafe(|| trial(&mut Rng(seed), folder.path()));
+        let trial = std::panic::AssertUnwindSafe(|| trial(&mut Rng(seed), directory.path()));
         match std::panic::catch_unwind(trial) {
             Ok(read) => held += u64::from(read),
             Err(_) => panic!("the trial of seed {seed} failed"),

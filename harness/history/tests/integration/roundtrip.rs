@@ -86,8 +86,8 @@ fn through(
     keys: Keys,
     write: impl Fn(&mut Sink, &Event) -> std::io::Result<()>,
 ) -> Vec<Event> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join(name);
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join(name);
     let mut sink = Sink::create(&path).unwrap();
     events.iter().for_each(|event| write(&mut sink, event).unwrap());
     sink.finish().unwrap();
@@ -122,8 +122,8 @@ fn edn_has_the_form_that_knossos_and_elle_expect() {
 {"index":1,"time":8,"process":1,"type":"fail","f":"cas","key":"k","value":[1,2],"error":["precondition-failed","was 3"]}
 {"index":2,"time":9,"process":"nemesis","type":"info","f":"kill","value":{"fault":0,"a b":"c\n"},"error":"no node"}
 "#;
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("h");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("h");
     std::fs::write(&path, line).unwrap();
     let mut text = Vec::new();
     for event in read_auto(&path).unwrap().events {
@@ -146,9 +146,9 @@ fn compression_is_detected_from_the_content() {
     };
     // More than one zstd frame.
     let text: String = (0..80_000).map(line).collect();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     for (name, magic) in [("a.gz", &[0x1f, 0x8b][..]), ("a.zst", &[0x28, 0xb5, 0x2f, 0xfd]), ("a", b"{\"")] {
-        let path = folder.path().join(name);
+        let path = directory.path().join(name);
         let mut sink = Sink::create(&path).unwrap();
         sink.write_all(text.as_bytes()).unwrap();
         sink.finish().unwrap();

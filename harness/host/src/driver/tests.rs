@@ -10,7 +10,7 @@ use std::time::Duration;
 use ordalia_node::Key;
 
 use super::*;
-use crate::storage::Folder;
+use crate::storage::Directory;
 
 #[path = "../../tests/integration/ledger/mod.rs"]
 mod ledger;
@@ -18,46 +18,46 @@ use ledger::{Ledger, Request, Update};
 
 type Journal = Arc<Mutex<Vec<String>>>;
 
-/// A folder that records its writes and syncs in a journal.
+/// A directory that records its writes and syncs in a journal.
 struct Recorded {
-    folder: Folder,
+    directory: Directory,
     journal: Journal,
     fails: bool,
 }
 
 impl Disk for Recorded {
     fn list(&mut self) -> io::Result<Vec<String>> {
-        self.folder.list()
+        self.directory.list()
     }
     fn read(&mut self, file: &str) -> io::Result<Vec<u8>> {
-        self.folder.read(file)
+        self.directory.read(file)
     }
     fn create(&mut self, file: &str) -> io::Result<()> {
-        self.folder.create(file)
+        self.directory.create(file)
     }
     fn append(&mut self, file: &str, bytes: &[u8]) -> io::Result<()> {
         self.journal.lock().unwrap().push(format!("append {file}"));
-        self.folder.append(file, bytes)
+        self.directory.append(file, bytes)
     }
     fn sync(&mut self, file: &str) -> io::Result<()> {
         if self.fails {
             return Err(io::ErrorKind::StorageFull.into());
         }
         self.journal.lock().unwrap().push(format!("sync {file}"));
-        self.folder.sync(file)
+        self.directory.sync(file)
     }
     fn truncate(&mut self, file: &str, length: u64) -> io::Result<()> {
-        self.folder.truncate(file, length)
+        self.directory.truncate(file, length)
     }
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
         self.journal.lock().unwrap().push(format!("rename {to}"));
-        self.folder.rename(from, to)
+        self.directory.rename(from, to)
     }
     fn remove(&mut self, file: &str) -> io::Result<()> {
-        self.folder.remove(file)
+        self.directory.remove(file)
     }
     fn sync_directory(&mut self) -> io::Result<()> {
-        self.folder.sync_directory()
+        self.directory.sync_directory()
     }
 }
 
@@ -97,8 +97,8 @@ impl Fixture {
         let nodes = NodeId::all(2);
         let config =
             NodeConfig { id: nodes[0], nodes, options: Default::default(), bugs: Default::default() };
-        let folder = Folder::open(path).unwrap();
-        let disk = Recorded { folder, journal: Arc::clone(&journal), fails: false };
+        let directory = Directory::open(path).unwrap();
+        let disk = Recorded { directory, journal: Arc::clone(&journal), fails: false };
         let driver = Driver::start(&config, 1, disk, Clock::start(), outlet).unwrap();
         Fixture { driver, inbox: Inbox::new(100), journal, status }
     }
@@ -137,8 +137,8 @@ fn delete(key: &str) -> Body {
 
 #[test]
 fn one_sync_commits_a_batch_and_the_effects_after_it_wait() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.request([read("x"), write("x", 1), read("x"), write("y", 2)]);
     assert!(fixture.inbox.push(Inbound::Status { ticket: Ticket(9) }));
     assert_eq!(
@@ -161,8 +161,8 @@ fn one_sync_commits_a_batch_and_the_effects_after_it_wait() {
 
 #[test]
 fn no_effect_is_carried_out_after_a_failed_sync() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.driver.storage.disk_mut().fails = true;
     fixture.request([read("x"), write("x", 1), read("x")]);
     let error = fixture.driver.batch(&fixture.inbox).unwrap_err();
@@ -172,26 +172,26 @@ fn no_effect_is_carried_out_after_a_failed_sync() {
 
 #[test]
 fn records_written_behind_become_durable_with_the_next_persist() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.request([write("x", 1), write("y", 2), delete("x")]);
     fixture.batch();
-    // Another driver on the same folder sees the same state as a restart after a crash.
-    let mut crashed = Fixture::over(folder.path());
+    // Another driver on the same directory sees the same state as a restart after a crash.
+    let mut crashed = Fixture::over(directory.path());
     crashed.request([read("x"), read("y")]);
     assert_eq!(crashed.batch(), ["reply 0 true", "reply 1 true"]);
     drop(crashed);
     fixture.request([write("z", 3)]);
     fixture.batch();
-    let mut crashed = Fixture::over(folder.path());
+    let mut crashed = Fixture::over(directory.path());
     crashed.request([read("x"), read("z")]);
     assert_eq!(crashed.batch(), ["reply 0 false", "reply 1 true"]);
 }
 
 #[test]
 fn effects_after_a_snapshot_wait_until_it_is_durable() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.request([write("x", 1), Body::of(&Request::Compact), write("y", 2)]);
     let happened = fixture.batch();
     assert_eq!(
@@ -199,7 +199,7 @@ fn effects_after_a_snapshot_wait_until_it_is_durable() {
         ["append log-1", "sync log-1", "append snapshot-1.tmp", "sync snapshot-1.tmp", "rename snapshot-1"]
     );
     assert_eq!(happened[5..], ["reply 0 true", "send n2", "reply 1 true", "reply 2 true", "send n2"]);
-    let mut again = Fixture::over(folder.path());
+    let mut again = Fixture::over(directory.path());
     again.request([read("x"), read("y")]);
     assert_eq!(again.batch(), ["reply 0 true", "reply 1 true"]);
 }
@@ -208,8 +208,8 @@ const HOUR_MS: u64 = 3_600_000;
 
 #[test]
 fn a_timer_fires_once_at_its_deadline() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.request([write("tick", HOUR_MS)]);
     assert_eq!(fixture.ticks(), 0);
     fixture.driver.clock.advance(Duration::from_millis(HOUR_MS));
@@ -223,8 +223,8 @@ fn a_timer_fires_once_at_its_deadline() {
 #[test]
 fn an_input_can_cancel_or_reset_a_timer_that_is_due_in_the_same_batch() {
     for (stopping, again) in [(delete("tick"), 0), (write("tick", HOUR_MS), 1)] {
-        let folder = tempfile::tempdir().unwrap();
-        let mut fixture = Fixture::over(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let mut fixture = Fixture::over(directory.path());
         fixture.request([write("tick", HOUR_MS)]);
         fixture.batch();
         fixture.driver.clock.advance(Duration::from_millis(HOUR_MS));
@@ -239,8 +239,8 @@ fn an_input_can_cancel_or_reset_a_timer_that_is_due_in_the_same_batch() {
 
 #[tokio::test]
 async fn the_driver_wakes_up_for_a_timer() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.request([write("tick", 1)]);
     fixture.batch();
     while fixture.driver.timers.len() > 0 {
@@ -253,8 +253,8 @@ async fn the_driver_wakes_up_for_a_timer() {
 
 #[tokio::test]
 async fn inputs_that_did_not_fit_into_a_batch_are_handled_in_the_next_one() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut fixture = Fixture::over(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let mut fixture = Fixture::over(directory.path());
     fixture.inbox = Inbox::new(2 * BATCH);
     fixture.request((0..BATCH + 1).map(|_| read("x")));
     fixture.driver.wait(&fixture.inbox).await;

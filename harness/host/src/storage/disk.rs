@@ -4,7 +4,7 @@ use std::fs::{File, OpenOptions};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-/// A folder of files, as [`Storage`](super::Storage) uses it.
+/// A directory of files, as [`Storage`](super::Storage) uses it.
 ///
 /// The storage accesses files only through these operations. So a disk fault (full, slow, or losing data that was not
 /// synced) can be a wrapper around another disk.
@@ -61,16 +61,16 @@ pub trait Disk: Send {
     }
 }
 
-/// A folder of the real file system.
+/// A directory of the real file system.
 #[derive(Debug)]
-pub struct Folder {
+pub struct Directory {
     path: PathBuf,
     /// The last file that was appended to stays open, because it is nearly always the log.
     open: Option<(String, File)>,
 }
 
-impl Folder {
-    /// The folder at this path, which is created if needed.
+impl Directory {
+    /// The directory at this path, which is created if needed.
     ///
     /// # Errors
     /// It cannot be created.
@@ -90,7 +90,7 @@ impl Folder {
     }
 }
 
-impl Disk for Folder {
+impl Disk for Directory {
     fn list(&mut self) -> io::Result<Vec<String>> {
         let names = std::fs::read_dir(&self.path)?.map(|entry| Ok(entry?.file_name()));
         // All files of the storage have names in UTF-8.

@@ -25,7 +25,7 @@ pub(super) struct Generations {
 }
 
 impl Generations {
-    /// Parses the names of the files in a folder. Other names are ignored.
+    /// Parses the names of the files in a directory. Other names are ignored.
     pub(super) fn of(names: &[String]) -> Self {
         let numbers = |prefix: &str, form: fn(u64) -> String| {
             let number =

@@ -1,6 +1,6 @@
 //! Durable storage: an append-only log of records, and snapshots that replace it.
 //!
-//! The folder has one *generation* of files: `log-G`, a sequence of [frames](frame) with one JSON record each, and
+//! The directory has one *generation* of files: `log-G`, a sequence of [frames](frame) with one JSON record each, and
 //! `snapshot-G`, one frame with the state of the node. Generation 0 has no snapshot.
 //!
 //! A snapshot begins the next generation: first `log-G` with the remaining records is written and synced, then
@@ -24,7 +24,7 @@ mod tests;
 
 use std::io;
 
-pub use disk::{Disk, Folder};
+pub use disk::{Directory, Disk};
 pub use error::StorageError;
 use frame::Found;
 use generation::{Generations, log_name, snapshot_name, temporary_name};
@@ -44,7 +44,7 @@ pub struct Storage<D> {
     required: usize,
     /// The frame of a snapshot, which replaces everything before `staged`.
     snapshot: Option<Vec<u8>>,
-    /// The number of fsync calls for files and the folder.
+    /// The number of fsync calls for files and the directory.
     fsyncs: u64,
 }
 
@@ -55,7 +55,7 @@ impl<D: Disk> Storage<D> {
     /// The state is damaged, or the file system returned an error.
     pub fn open<R: DeserializeOwned>(disk: D) -> Result<(Self, Recovered<R>), StorageError> {
         let mut disk = disk;
-        let names = disk.list().map_err(|source| failed(&disk, "list the folder of", "log-0", source))?;
+        let names = disk.list().map_err(|source| failed(&disk, "list the directory of", "log-0", source))?;
         let found = Generations::of(&names);
         let generation = found.committed();
         let log = log_name(generation);

@@ -8,8 +8,8 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn open(path: &Path) -> Result<(Storage<Folder>, Recovered<u32>), StorageError> {
-    Storage::open(Folder::open(path).unwrap())
+fn open(path: &Path) -> Result<(Storage<Directory>, Recovered<u32>), StorageError> {
+    Storage::open(Directory::open(path).unwrap())
 }
 
 fn persist<D: Disk>(storage: &mut Storage<D>, records: &[u32]) -> Result<(), StorageError> {
@@ -33,52 +33,52 @@ fn log_of(path: &Path, count: u32) -> (Vec<u8>, Vec<usize>) {
 
 #[test]
 fn each_commit_is_one_fsync_and_a_snapshot_four() {
-    let folder = tempfile::tempdir().unwrap();
-    let (mut storage, _) = open(folder.path()).unwrap();
-    assert_eq!(storage.fsyncs(), 1, "the folder, for the name of the first log");
+    let directory = tempfile::tempdir().unwrap();
+    let (mut storage, _) = open(directory.path()).unwrap();
+    assert_eq!(storage.fsyncs(), 1, "the directory, for the name of the first log");
     persist(&mut storage, &[1, 2, 3]).unwrap();
     storage.commit().unwrap();
     assert_eq!(storage.fsyncs(), 2, "an empty commit does not sync");
     storage.stage_snapshot(b"state", &[4]).unwrap();
     storage.commit().unwrap();
-    assert_eq!(storage.fsyncs(), 6, "log, snapshot, and the folder before and after the rename");
+    assert_eq!(storage.fsyncs(), 6, "log, snapshot, and the directory before and after the rename");
 }
 
 #[test]
 fn a_truncated_log_gives_the_complete_records() {
-    let folder = tempfile::tempdir().unwrap();
-    let (bytes, starts) = log_of(folder.path(), 5);
+    let directory = tempfile::tempdir().unwrap();
+    let (bytes, starts) = log_of(directory.path(), 5);
     for length in 0..=bytes.len() {
-        fs::write(folder.path().join("log-0"), &bytes[..length]).unwrap();
-        let (mut storage, recovered) = open(folder.path()).unwrap();
+        fs::write(directory.path().join("log-0"), &bytes[..length]).unwrap();
+        let (mut storage, recovered) = open(directory.path()).unwrap();
         let ends = starts[1..].iter().copied().chain([bytes.len()]);
         let whole = ends.filter(|end| *end <= length).count();
         let expected: Vec<u32> = (0..).map(|record| record * 1000).take(whole).collect();
         assert_eq!(recovered.records, expected, "cut to {length}");
         // New records must follow the last complete one.
         persist(&mut storage, &[7]).unwrap();
-        let again = open(folder.path()).unwrap().1.records;
+        let again = open(directory.path()).unwrap().1.records;
         assert_eq!(again, [&expected[..], &[7]].concat(), "cut to {length}");
     }
 }
 
 #[test]
 fn a_flipped_bit_before_the_last_record_is_an_error_with_file_and_offset() {
-    let folder = tempfile::tempdir().unwrap();
-    let (bytes, starts) = log_of(folder.path(), 5);
+    let directory = tempfile::tempdir().unwrap();
+    let (bytes, starts) = log_of(directory.path(), 5);
     for at in 0..starts[4] {
         for bit in 0..8 {
             let mut damaged = bytes.clone();
             damaged[at] ^= 1 << bit;
-            fs::write(folder.path().join("log-0"), &damaged).unwrap();
-            let Err(StorageError::Damaged { file, offset, .. }) = open(folder.path()) else {
+            fs::write(directory.path().join("log-0"), &damaged).unwrap();
+            let Err(StorageError::Damaged { file, offset, .. }) = open(directory.path()) else {
                 panic!("bit {bit} of byte {at} was not detected");
             };
             let start = starts.iter().rfind(|start| **start <= at).unwrap();
             assert_eq!(offset, *start as u64, "bit {bit} of byte {at}");
             assert!(file.ends_with("log-0"), "{file}");
             assert_eq!(
-                fs::read(folder.path().join("log-0")).unwrap(),
+                fs::read(directory.path().join("log-0")).unwrap(),
                 damaged,
                 "the damaged file is not changed"
             );
@@ -88,24 +88,24 @@ fn a_flipped_bit_before_the_last_record_is_an_error_with_file_and_offset() {
 
 #[test]
 fn a_last_record_with_a_wrong_checksum_is_removed() {
-    let folder = tempfile::tempdir().unwrap();
-    let (bytes, starts) = log_of(folder.path(), 3);
+    let directory = tempfile::tempdir().unwrap();
+    let (bytes, starts) = log_of(directory.path(), 3);
     for at in starts[2]..bytes.len() {
         let mut torn = bytes.clone();
         torn[at] ^= 0x10;
-        fs::write(folder.path().join("log-0"), &torn).unwrap();
-        assert_eq!(open(folder.path()).unwrap().1.records, [0, 1000], "byte {at}");
+        fs::write(directory.path().join("log-0"), &torn).unwrap();
+        assert_eq!(open(directory.path()).unwrap().1.records, [0, 1000], "byte {at}");
     }
 }
 
 #[test]
 fn a_frame_that_is_not_a_record_of_this_node_is_an_error() {
-    let folder = tempfile::tempdir().unwrap();
-    let mut storage = open(folder.path()).unwrap().0;
+    let directory = tempfile::tempdir().unwrap();
+    let mut storage = open(directory.path()).unwrap().0;
     storage.stage(&"text").unwrap();
     storage.require_commit();
     storage.commit().unwrap();
-    let error = open(folder.path()).unwrap_err().to_string();
+    let error = open(directory.path()).unwrap_err().to_string();
     assert!(error.contains("log-0 is damaged at offset 0: expected a record of this node"), "{error}");
 }
 
@@ -120,42 +120,42 @@ fn with_snapshot(path: &Path) -> Vec<u8> {
 }
 
 fn names(path: &Path) -> Vec<String> {
-    let mut names = Folder::open(path).unwrap().list().unwrap();
+    let mut names = Directory::open(path).unwrap().list().unwrap();
     names.sort();
     names
 }
 
 #[test]
 fn a_snapshot_replaces_earlier_records() {
-    let folder = tempfile::tempdir().unwrap();
-    with_snapshot(folder.path());
-    assert_eq!(names(folder.path()), ["log-1", "snapshot-1"]);
-    let recovered = open(folder.path()).unwrap().1;
+    let directory = tempfile::tempdir().unwrap();
+    with_snapshot(directory.path());
+    assert_eq!(names(directory.path()), ["log-1", "snapshot-1"]);
+    let recovered = open(directory.path()).unwrap().1;
     assert_eq!(recovered, Recovered { snapshot: Some(b"state".to_vec()), records: vec![4, 5] });
 }
 
 #[test]
 fn a_snapshot_replaces_earlier_records_of_the_same_commit_but_not_later_ones() {
-    let folder = tempfile::tempdir().unwrap();
-    let (mut storage, _) = open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    let (mut storage, _) = open(directory.path()).unwrap();
     storage.stage(&1_u32).unwrap();
     storage.stage_snapshot(b"", &[2_u32]).unwrap();
     storage.stage(&3_u32).unwrap();
     storage.require_commit();
     storage.stage(&4_u32).unwrap();
     storage.commit().unwrap();
-    let recovered = open(folder.path()).unwrap().1;
+    let recovered = open(directory.path()).unwrap().1;
     assert_eq!(recovered, Recovered { snapshot: Some(Vec::new()), records: vec![2, 3] });
     storage.require_commit();
     storage.commit().unwrap();
-    assert_eq!(open(folder.path()).unwrap().1.records, [2, 3, 4]);
+    assert_eq!(open(directory.path()).unwrap().1.records, [2, 3, 4]);
 }
 
 #[test]
 fn a_damaged_or_truncated_snapshot_is_an_error() {
-    let folder = tempfile::tempdir().unwrap();
-    let whole = with_snapshot(folder.path());
-    let path = folder.path().join("snapshot-1");
+    let directory = tempfile::tempdir().unwrap();
+    let whole = with_snapshot(directory.path());
+    let path = directory.path().join("snapshot-1");
     let flipped = (0..whole.len()).map(|at| {
         let mut bytes = whole.clone();
         bytes[at] ^= 1;
@@ -165,7 +165,7 @@ fn a_damaged_or_truncated_snapshot_is_an_error() {
     let longer = [[&whole[..], b"x"].concat()];
     for bytes in flipped.chain(cut).chain(longer) {
         fs::write(&path, &bytes).unwrap();
-        let error = open(folder.path()).unwrap_err();
+        let error = open(directory.path()).unwrap_err();
         assert!(matches!(error, StorageError::Damaged { offset: 0, .. }), "{bytes:?}: {error}");
     }
 }
@@ -173,10 +173,10 @@ fn a_damaged_or_truncated_snapshot_is_an_error() {
 #[test]
 fn a_missing_file_is_an_error() {
     for lost in ["log-1", "snapshot-1"] {
-        let folder = tempfile::tempdir().unwrap();
-        with_snapshot(folder.path());
-        fs::remove_file(folder.path().join(lost)).unwrap();
-        let error = open(folder.path()).unwrap_err();
+        let directory = tempfile::tempdir().unwrap();
+        with_snapshot(directory.path());
+        fs::remove_file(directory.path().join(lost)).unwrap();
+        let error = open(directory.path()).unwrap_err();
         assert!(matches!(error, StorageError::Missing { .. }), "without {lost}: {error}");
     }
 }

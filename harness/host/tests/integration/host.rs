@@ -10,7 +10,7 @@ use std::sync::mpsc::{self, Receiver};
 use std::time::{Duration, Instant};
 
 use ordalia_host::client::{ClientError, WireClient, status};
-use ordalia_host::storage::{Disk, Folder};
+use ordalia_host::storage::{Directory, Disk};
 use ordalia_host::{Host, HostError, HostSettings};
 use ordalia_node::wire::peer_head;
 use ordalia_node::{Body, ErrorCode, Key, NodeConfig, NodeId, Refusal, Value};
@@ -85,8 +85,8 @@ impl Raw {
 
 #[tokio::test]
 async fn requests_are_answered_and_refused() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut client = client(host.address()).await;
     let refused = client.call(&read("x"), TIMEOUT).await.unwrap_err();
     assert!(refused.is_definite());
@@ -98,8 +98,8 @@ async fn requests_are_answered_and_refused() {
 
 #[tokio::test]
 async fn the_status_contains_node_and_process() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let body = status(host.address(), TIMEOUT).await.unwrap();
     assert_eq!((body.node, body.pid), (NodeId::new(1), std::process::id()));
     assert_eq!(body.status.role, "ledger");
@@ -108,9 +108,9 @@ async fn the_status_contains_node_and_process() {
 
 #[tokio::test]
 async fn a_restart_keeps_what_was_persisted_and_loses_what_was_written_behind() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     for round in 0..3 {
-        let host = single(folder.path());
+        let host = single(directory.path());
         let mut client = client(host.address()).await;
         if round > 0 {
             let kept = client.call(&read("x"), TIMEOUT).await.unwrap();
@@ -127,8 +127,8 @@ async fn a_restart_keeps_what_was_persisted_and_loses_what_was_written_behind() 
 
 #[tokio::test]
 async fn a_client_is_unusable_after_a_timeout() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut client = client(host.address()).await;
     let ignored = Body::of(&Request::Ignore);
     let error = client.call(&ignored, Duration::from_millis(1)).await.unwrap_err();
@@ -140,10 +140,10 @@ async fn a_client_is_unusable_after_a_timeout() {
 
 #[tokio::test]
 async fn a_closed_connection_is_indefinite_and_a_refused_one_definite() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     // The port is reserved, so that no other process listens on it after the node has stopped.
     let (_reserved, address) = reserve();
-    let mut settings = settings(folder.path(), 1, 1);
+    let mut settings = settings(directory.path(), 1, 1);
     (settings.listen, settings.reuse_port) = (address, true);
     let host = Host::spawn::<Ledger>(settings).unwrap();
     let mut client = client(address).await;
@@ -157,8 +157,8 @@ async fn a_closed_connection_is_indefinite_and_a_refused_one_definite() {
 
 #[tokio::test]
 async fn fifty_clients_are_served_at_once() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let address = host.address();
     let clients = (0..50_u64).map(|number| {
         tokio::spawn(async move {
@@ -179,8 +179,8 @@ async fn fifty_clients_are_served_at_once() {
 
 #[test]
 fn malformed_input_is_refused_or_ignored() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut raw = Raw::connect(host.address());
     let cases = [
         (r#"{"src":"c1","dest":"n1","body":{"type":"read","msg_id":1}}"#, 12),
@@ -206,9 +206,10 @@ fn malformed_input_is_refused_or_ignored() {
 
 #[tokio::test]
 async fn only_who_has_the_token_of_the_run_is_heard_as_a_peer() {
-    let folder = tempdir().unwrap();
-    let host = Host::spawn::<Ledger>(HostSettings { token: "right".into(), ..settings(folder.path(), 1, 2) })
-        .unwrap();
+    let directory = tempdir().unwrap();
+    let host =
+        Host::spawn::<Ledger>(HostSettings { token: "right".into(), ..settings(directory.path(), 1, 2) })
+            .unwrap();
     let body = r#"{"type":"wrote","key":"x","value":1}}"#;
     for line in
         [r#"{"src":"n2","dest":"n1","body":"#.to_owned(), peer_head(NodeId::new(2), NodeId::new(1), "wrong")]
@@ -229,8 +230,8 @@ async fn only_who_has_the_token_of_the_run_is_heard_as_a_peer() {
 
 #[test]
 fn a_line_that_is_too_long_closes_only_its_connection() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut endless = Raw::connect(host.address());
     let block = vec![b'x'; 1024 * 1024];
     // The node closes the connection with unread bytes, so a later write fails.
@@ -244,8 +245,8 @@ fn a_line_that_is_too_long_closes_only_its_connection() {
 
 #[test]
 fn a_client_that_does_not_read_is_disconnected_and_blocks_no_other() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut deaf = Raw::connect(host.address());
     deaf.0.get_mut().set_write_timeout(Some(TIMEOUT)).unwrap();
     let ask = "{\"body\":{\"type\":\"ping\",\"msg_id\":1}}\n".repeat(10_000);
@@ -263,8 +264,8 @@ fn a_client_that_does_not_read_is_disconnected_and_blocks_no_other() {
 
 #[test]
 fn replies_are_sent_after_a_client_has_closed_its_sending_direction() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut raw = Raw::connect(host.address());
     raw.send(b"{\"body\":{\"type\":\"write\",\"key\":\"x\",\"value\":1,\"msg_id\":1}}\n");
     raw.0.get_mut().shutdown(Shutdown::Write).unwrap();
@@ -284,11 +285,11 @@ fn reserve() -> (Socket, SocketAddr) {
 
 #[tokio::test]
 async fn peers_reconnect_after_a_restart() {
-    let (reserved, folders) = ([reserve(), reserve()], [tempdir().unwrap(), tempdir().unwrap()]);
+    let (reserved, directories) = ([reserve(), reserve()], [tempdir().unwrap(), tempdir().unwrap()]);
     let peers: BTreeMap<_, _> = NodeId::all(2).into_iter().zip(reserved.iter().map(|(_, at)| *at)).collect();
     let start = |node: usize| {
         let number = u16::try_from(node + 1).unwrap();
-        let mut settings = settings(folders[node].path(), number, 2);
+        let mut settings = settings(directories[node].path(), number, 2);
         (settings.listen, settings.peers, settings.reuse_port) = (reserved[node].1, peers.clone(), true);
         Host::spawn::<Ledger>(settings).unwrap()
     };
@@ -315,74 +316,74 @@ async fn peers_reconnect_after_a_restart() {
 
 #[tokio::test]
 async fn damaged_storage_ends_the_node_with_an_error_that_names_file_and_offset() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut client = client(host.address()).await;
     for value in 0..3 {
         client.call(&write("x", value), TIMEOUT).await.unwrap();
     }
     host.stop().unwrap();
-    let log = folder.path().join("log-0");
+    let log = directory.path().join("log-0");
     let mut bytes = std::fs::read(&log).unwrap();
     bytes[10] ^= 1;
     std::fs::write(&log, bytes).unwrap();
-    let error = single(folder.path()).wait().unwrap_err().to_string();
+    let error = single(directory.path()).wait().unwrap_err().to_string();
     assert!(error.contains("log-0 is damaged at offset 0"), "{error}");
 }
 
 #[tokio::test]
 async fn a_panic_of_the_node_ends_it_with_an_error() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
     let mut client = client(host.address()).await;
     let error = client.call(&write("panic", 1), TIMEOUT).await.unwrap_err();
     assert_eq!((error.kind(), error.is_definite()), ("connection-closed", false));
     assert!(matches!(host.wait(), Err(HostError::Panicked { .. })));
 }
 
-/// A folder whose syncs wait for a signal.
+/// A directory whose syncs wait for a signal.
 struct Gated {
-    folder: Folder,
+    directory: Directory,
     gate: Receiver<()>,
 }
 
 impl Disk for Gated {
     fn list(&mut self) -> io::Result<Vec<String>> {
-        self.folder.list()
+        self.directory.list()
     }
     fn read(&mut self, file: &str) -> io::Result<Vec<u8>> {
-        self.folder.read(file)
+        self.directory.read(file)
     }
     fn create(&mut self, file: &str) -> io::Result<()> {
-        self.folder.create(file)
+        self.directory.create(file)
     }
     fn append(&mut self, file: &str, bytes: &[u8]) -> io::Result<()> {
-        self.folder.append(file, bytes)
+        self.directory.append(file, bytes)
     }
     fn sync(&mut self, file: &str) -> io::Result<()> {
         self.gate.recv_timeout(TIMEOUT).map_err(io::Error::other)?;
-        self.folder.sync(file)
+        self.directory.sync(file)
     }
     fn truncate(&mut self, file: &str, length: u64) -> io::Result<()> {
-        self.folder.truncate(file, length)
+        self.directory.truncate(file, length)
     }
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()> {
-        self.folder.rename(from, to)
+        self.directory.rename(from, to)
     }
     fn remove(&mut self, file: &str) -> io::Result<()> {
-        self.folder.remove(file)
+        self.directory.remove(file)
     }
     fn sync_directory(&mut self) -> io::Result<()> {
-        self.folder.sync_directory()
+        self.directory.sync_directory()
     }
 }
 
 #[test]
 fn effects_before_the_first_persist_do_not_wait_for_the_disk() {
-    let folder = tempdir().unwrap();
+    let directory = tempdir().unwrap();
     let (open, gate) = mpsc::channel();
-    let disk = Gated { folder: Folder::open(folder.path()).unwrap(), gate };
-    let host = Host::spawn_on::<Ledger, _>(settings(folder.path(), 1, 1), disk).unwrap();
+    let disk = Gated { directory: Directory::open(directory.path()).unwrap(), gate };
+    let host = Host::spawn_on::<Ledger, _>(settings(directory.path(), 1, 1), disk).unwrap();
     let mut raw = Raw::connect(host.address());
     // One segment, so that both are in one batch. Only the reply to the write has to wait for the disk.
     raw.send(
@@ -397,9 +398,9 @@ fn effects_before_the_first_persist_do_not_wait_for_the_disk() {
 
 #[test]
 fn an_address_in_use_is_an_error() {
-    let folder = tempdir().unwrap();
-    let host = single(folder.path());
-    let mut taken = settings(folder.path(), 1, 1);
+    let directory = tempdir().unwrap();
+    let host = single(directory.path());
+    let mut taken = settings(directory.path(), 1, 1);
     taken.listen = host.address();
     let error = Host::spawn::<Ledger>(taken).unwrap_err().to_string();
     assert!(error.starts_with(&format!("cannot listen on {}", host.address())), "{error}");

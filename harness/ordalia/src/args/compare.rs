@@ -31,8 +31,8 @@ pub struct CompareArgs {
     /// Draw curves: repeat the comparison for each value of nodes, or of an option of the targets
     #[arg(long, value_name = "NAME=A,B,…", conflicts_with_all = ["runs", "warm_up"], help_heading = "Comparison")]
     pub by: Option<By>,
-    /// With --by, also draw one figure against another
-    #[arg(long, value_name = "FIGURE,FIGURE", requires = "by", value_parser = two_names, help_heading = "Comparison")]
+    /// With --by, also draw one metric against another
+    #[arg(long, value_name = "METRIC,METRIC", requires = "by", value_parser = two_names, help_heading = "Comparison")]
     pub trade_off: Option<[String; 2]>,
     /// Run in the simulator, not with real processes
     #[arg(long, help_heading = "Comparison")]
@@ -54,7 +54,7 @@ pub struct CompareArgs {
 
 fn two_names(text: &str) -> Result<[String; 2], String> {
     let names: Vec<String> = text.split(',').map(str::to_owned).collect();
-    names.try_into().map_err(|_| "expected the names of two figures, such as p50_us,ok_per_s".to_owned())
+    names.try_into().map_err(|_| "expected the names of two metrics, such as p50_us,ok_per_s".to_owned())
 }
 
 impl CompareArgs {

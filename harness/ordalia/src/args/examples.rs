@@ -34,7 +34,7 @@ const SIM: &[Example] = &[
 ];
 
 const COMPARE: &[Example] = &[
-    ("Draw each figure over the size of the cluster", "compare TARGET --sim --by nodes=3,5,7,9"),
+    ("Draw each metric over the size of the cluster", "compare TARGET --sim --by nodes=3,5,7,9"),
     ("Compare two builds under the same faults", "compare TARGET 'TARGET --executable ./old-build'"),
     (
         "Compare with a planted bug, in the simulator",
@@ -68,7 +68,7 @@ const GATE: &[Example] = &[
 
 const RESULTS: &[Example] = &[
     ("List the runs that failed in the last week", "results list --verdict invalid --since 7d"),
-    ("Show the verdict and figures of the newest run", "results show"),
+    ("Show the verdict and metrics of the newest run", "results show"),
 ];
 
 const OTHERS: &[Example] = &[
@@ -90,7 +90,7 @@ const OTHERS: &[Example] = &[
     ("Stop the cluster", "ctl down"),
     ("Show the newest report", "open"),
     ("Show the newest comparison", "open comparisons/latest"),
-    ("Browse the results of this folder", "serve"),
+    ("Browse the results of this directory", "serve"),
     ("Let others browse them, with a token", "serve --host 0.0.0.0 --port 9000"),
     ("Write my-kv.toml", "new target my-kv"),
     ("Try each request and each fault once", "target check my-kv.toml"),

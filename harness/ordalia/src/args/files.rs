@@ -55,7 +55,7 @@ pub enum Written {
 /// The arguments of `report`.
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Folder of the run
+    /// Directory of the run
     #[arg(default_value = "results/latest")]
     pub run: PathBuf,
     #[command(flatten)]

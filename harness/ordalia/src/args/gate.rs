@@ -20,7 +20,7 @@ pub struct GateArgs {
     /// Start no more runs after this time [default: no limit]
     #[arg(long, value_name = "TIME", value_parser = span::parse)]
     pub budget: Option<Duration>,
-    /// Compare the figures of real runs even if the baseline is from another machine
+    /// Compare the metrics of real runs even if the baseline is from another machine
     #[arg(long)]
     pub any_machine: bool,
     /// Plant this bug, to test that the gate fails; can be repeated
@@ -57,10 +57,10 @@ pub struct GateArgs {
     /// Print GitHub annotations and add the summary to the job summary
     #[arg(long, help_heading = "Output")]
     pub github: bool,
-    /// Folder for stored runs
+    /// Directory for stored runs
     #[arg(long, value_name = "DIR", default_value = "results", help_heading = "Output")]
     pub results: PathBuf,
-    /// Address at which that folder is published, for the links to reports [default: its path]
+    /// Address at which that directory is published, for the links to reports [default: its path]
     #[arg(long, value_name = "URL", help_heading = "Output")]
     pub results_url: Option<String>,
     /// Print plain lines, no live progress

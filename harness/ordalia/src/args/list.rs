@@ -36,13 +36,13 @@ pub struct ClaimsArgs {
     /// Print a Markdown document, with a command for each failure
     #[arg(long)]
     pub markdown: bool,
-    /// Folder of the stored results, claims.json [default: results]
+    /// Directory of the stored results, claims.json [default: results]
     #[arg(long, value_name = "DIR")]
     results: Option<PathBuf>,
 }
 
 impl ClaimsArgs {
-    /// The folder of the stored results.
+    /// The directory of the stored results.
     pub fn results(&self) -> &Path {
         self.results.as_deref().unwrap_or(Path::new("results"))
     }

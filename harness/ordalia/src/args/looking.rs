@@ -8,7 +8,7 @@ use clap::Args;
 /// The arguments of `serve`.
 #[derive(Debug, Args)]
 pub struct ServeArgs {
-    /// Folder of stored runs
+    /// Directory of stored runs
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
     /// Address to listen at; beyond loopback, requests need the token that is printed
@@ -25,7 +25,7 @@ pub struct OpenArgs {
     /// A run, a campaign or a comparison
     #[arg(default_value = "latest")]
     pub run: PathBuf,
-    /// Folder of stored runs
+    /// Directory of stored runs
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
 }

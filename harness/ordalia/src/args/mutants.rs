@@ -36,7 +36,7 @@ pub struct MutantsArgs {
     /// Shrink the first failing test of each bug for at most this time, and print its faults
     #[arg(long, value_name = "TIME", value_parser = span::parse, help_heading = "Search")]
     pub shrink: Option<Duration>,
-    /// Store the shrunk tests in this folder, one file per bug
+    /// Store the shrunk tests in this directory, one file per bug
     #[arg(long, value_name = "DIR", requires = "shrink", help_heading = "Search")]
     pub keep: Option<PathBuf>,
     #[command(flatten)]

@@ -25,7 +25,7 @@ pub struct NodeArgs {
     /// Number of nodes in the cluster, if not all of them are peers
     #[arg(long)]
     pub cluster: Option<u16>,
-    /// Data folder [default with --stdio: $ORDALIA_DATA, or a temporary one]
+    /// Data directory [default with --stdio: $ORDALIA_DATA, or a temporary one]
     #[arg(long, required_unless_present = "stdio")]
     pub data: Option<PathBuf>,
     /// Be a program for Maelstrom: all messages pass through standard input and output

@@ -9,7 +9,7 @@ use ordalia_store::plan::span;
 /// The arguments of `results`.
 #[derive(Debug, Args)]
 pub struct ResultsArgs {
-    /// Folder for stored runs
+    /// Directory for stored runs
     #[arg(long, value_name = "DIR", default_value = "results", global = true)]
     pub results: PathBuf,
     #[command(subcommand)]
@@ -21,9 +21,9 @@ pub struct ResultsArgs {
 pub enum ResultsCommand {
     /// List stored runs, newest first
     List(ListResultsArgs),
-    /// Show one run: verdict, figures, and the command that repeats it
+    /// Show one run: verdict, metrics, and the command that repeats it
     Show(ShowArgs),
-    /// Show how two runs differ: settings, verdicts, figures
+    /// Show how two runs differ: settings, verdicts, metrics
     Diff(DiffArgs),
     /// Remove runs, campaigns or comparisons
     Rm(RmArgs),
@@ -64,10 +64,10 @@ pub enum VerdictFilter {
 /// The arguments of `results show`.
 #[derive(Debug, Args)]
 pub struct ShowArgs {
-    /// Folder of the run; the path may start at the results folder
+    /// Directory of the run; the path may start at the results directory
     #[arg(default_value = "latest")]
     pub run: PathBuf,
-    /// Print settings, verdict and figures as JSON
+    /// Print settings, verdict and metrics as JSON
     #[arg(long)]
     pub json: bool,
 }
@@ -75,7 +75,7 @@ pub struct ShowArgs {
 /// The arguments of `results rm`.
 #[derive(Debug, Args)]
 pub struct RmArgs {
-    /// Folders of runs, campaigns or comparisons; paths may start at the results folder
+    /// Directories of runs, campaigns or comparisons; paths may start at the results directory
     #[arg(required = true)]
     pub runs: Vec<PathBuf>,
 }
@@ -100,9 +100,9 @@ pub struct GcArgs {
 /// The arguments of `results diff`.
 #[derive(Debug, Args)]
 pub struct DiffArgs {
-    /// Folder of the first run
+    /// Directory of the first run
     pub first: PathBuf,
-    /// Folder of the second run
+    /// Directory of the second run
     pub second: PathBuf,
     /// Print the differences as JSON
     #[arg(long)]

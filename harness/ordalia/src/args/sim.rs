@@ -46,7 +46,7 @@ pub struct SimArgs {
         help_heading = "Seeds"
     )]
     pub time: Option<Duration>,
-    /// Repeat a stored simulated run exactly; give its folder or its sim.json
+    /// Repeat a stored simulated run exactly; give its directory or its sim.json
     #[arg(long, value_name = "RUN", help_heading = "Seeds")]
     pub repeat: Option<PathBuf>,
     /// Count the sweep as unknown if its runs did not reach every place that the nodes say must be reached

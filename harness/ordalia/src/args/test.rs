@@ -164,7 +164,7 @@ impl InvariantArgs {
 #[derive(Clone, Debug, Args)]
 #[command(next_help_heading = "Output")]
 pub struct OutputArgs {
-    /// Folder for stored runs
+    /// Directory for stored runs
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
     #[command(flatten)]

@@ -9,9 +9,11 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 use ordalia_runner::{Observer, Progress};
 use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, complaints, storable};
-use ordalia_store::metrics::{Figures, figures_of};
+use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
-use ordalia_store::record::{ConfinedPath, FolderLock, RunFolder, RunInfo, inside, read_json, write_json};
+use ordalia_store::record::{
+    ConfinedPath, DirectoryLock, RunDirectory, RunInfo, inside, read_json, write_json,
+};
 use tokio::sync::watch;
 
 use super::Campaign;
@@ -29,17 +31,17 @@ pub(super) struct LocalExecutor<'a> {
     kept: Mutex<BTreeMap<String, u32>>,
 }
 
-/// Called with the folder of a run as soon as it exists.
-type OnFolder<'a> = &'a (dyn Fn(&Path) + Sync);
+/// Called with the directory of a run as soon as it exists.
+type OnDirectory<'a> = &'a (dyn Fn(&Path) + Sync);
 
-/// An observer that only reports the folder of a run.
-struct FolderObserver<'a> {
-    on_folder: OnFolder<'a>,
+/// An observer that only reports the directory of a run.
+struct DirectoryObserver<'a> {
+    on_directory: OnDirectory<'a>,
 }
 
-impl Observer for FolderObserver<'_> {
-    fn folder(&self, root: &Path) {
-        (self.on_folder)(root);
+impl Observer for DirectoryObserver<'_> {
+    fn directory(&self, root: &Path) {
+        (self.on_directory)(root);
     }
     fn phase(&self, _: &str) {}
     fn progress(&self, _: &Progress) {}
@@ -49,9 +51,9 @@ impl Observer for FolderObserver<'_> {
 /// The result of a test.
 struct TestResult {
     verdict: TestVerdict,
-    figures: Option<Figures>,
+    metrics: Option<Metrics>,
     assertions: Assertions,
-    folder: Option<String>,
+    directory: Option<String>,
     repeat: String,
 }
 
@@ -61,7 +63,7 @@ impl<'a> LocalExecutor<'a> {
         Self { campaign, interrupted, kept: Mutex::default() }
     }
 
-    /// The folder of a run, relative to the results folder.
+    /// The directory of a run, relative to the results directory.
     fn relative(&self, root: &Path) -> String {
         root.strip_prefix(&self.campaign.results).unwrap_or(root).display().to_string()
     }
@@ -75,15 +77,25 @@ impl<'a> LocalExecutor<'a> {
     }
 
     /// Runs a test in the simulator. If it is not valid, it is run again with a complete record, and stored.
-    fn run_simulated(&self, cell: &Cell, seed: u64, on_folder: OnFolder<'_>) -> Result<TestResult, Failure> {
+    fn run_simulated(
+        &self,
+        cell: &Cell,
+        seed: u64,
+        on_directory: OnDirectory<'_>,
+    ) -> Result<TestResult, Failure> {
         let plan = self.plan(cell, seed);
         let (test, budget) = (SimTests::new(self.campaign.catalog, &plan)?.test(seed), plan.budget());
-        let (verdict, figures, info) = test.measured(&budget)?;
+        let (verdict, metrics, info) = test.measured(&budget)?;
         let repeat = test.command.clone().unwrap_or_default();
-        let mut result =
-            TestResult { verdict, figures: Some(figures), assertions: info.assertions, folder: None, repeat };
+        let mut result = TestResult {
+            verdict,
+            metrics: Some(metrics),
+            assertions: info.assertions,
+            directory: None,
+            repeat,
+        };
         if result.verdict.valid != Verdict::Valid && self.may_keep(cell) {
-            result.folder = Some(self.keep(test, &result.verdict, &budget, on_folder)?);
+            result.directory = Some(self.keep(test, &result.verdict, &budget, on_directory)?);
         }
         Ok(result)
     }
@@ -101,16 +113,16 @@ impl<'a> LocalExecutor<'a> {
         mut test: SimTest,
         verdict: &TestVerdict,
         budget: &Budget,
-        on_folder: OnFolder<'_>,
+        on_directory: OnDirectory<'_>,
     ) -> Result<String, Failure> {
         let worst = complaints(verdict).into_iter().find(|complaint| complaint.verdict == Verdict::Invalid);
         if let (Some(time), Some(worst)) = (self.campaign.shrink, worst) {
             test = test.with(&shrink(&test, &[&worst.checker], budget, time)?.settings);
         }
-        let kept = keep(self.campaign.catalog, &test, &self.campaign.results, budget, on_folder)?;
-        self.campaign.catalog.draw(&kept.folder)?;
-        kept.folder.compress()?;
-        Ok(self.relative(kept.folder.root()))
+        let kept = keep(self.campaign.catalog, &test, &self.campaign.results, budget, on_directory)?;
+        self.campaign.catalog.draw(&kept.directory)?;
+        kept.directory.compress()?;
+        Ok(self.relative(kept.directory.root()))
     }
 
     fn real_test(&self, plan: &TestPlan) -> Result<RealTest, Failure> {
@@ -122,21 +134,21 @@ impl<'a> LocalExecutor<'a> {
         &self,
         cell: &Cell,
         seed: u64,
-        on_folder: OnFolder<'_>,
+        on_directory: OnDirectory<'_>,
     ) -> Result<Option<TestResult>, Failure> {
         let test = self.real_test(&self.plan(cell, seed))?;
         let repeat = test.settings().command.clone();
-        let ran = test.run(&FolderObserver { on_folder }, self.interrupted.clone());
+        let ran = test.run(&DirectoryObserver { on_directory }, self.interrupted.clone());
         if *self.interrupted.borrow() {
             return Ok(None);
         }
-        let (folder, verdict) = ran?;
-        let figures = figures_of(&folder)?;
-        let RunInfo { assertions, .. } = read_json(&folder.run_json(), "the settings of a run")?;
-        self.campaign.catalog.draw(&folder)?;
-        folder.compress()?;
-        let folder = Some(self.relative(folder.root()));
-        Ok(Some(TestResult { verdict, figures: Some(figures), assertions, folder, repeat }))
+        let (directory, verdict) = ran?;
+        let metrics = metrics_of(&directory)?;
+        let RunInfo { assertions, .. } = read_json(&directory.run_json(), "the settings of a run")?;
+        self.campaign.catalog.draw(&directory)?;
+        directory.compress()?;
+        let directory = Some(self.relative(directory.root()));
+        Ok(Some(TestResult { verdict, metrics: Some(metrics), assertions, directory, repeat }))
     }
 }
 
@@ -144,14 +156,14 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome {
         let started = Instant::now();
         let seen = Mutex::new(None);
-        let on_folder = |root: &Path| {
-            let folder = self.relative(root);
-            recording(&folder);
-            *seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(folder);
+        let on_directory = |root: &Path| {
+            let directory = self.relative(root);
+            recording(&directory);
+            *seen.lock().unwrap_or_else(PoisonError::into_inner) = Some(directory);
         };
         let result = match cell.plan.mode {
-            Mode::Sim => self.run_simulated(cell, job.seed, &on_folder).map(Some),
-            Mode::Real => self.run_real(cell, job.seed, &on_folder),
+            Mode::Sim => self.run_simulated(cell, job.seed, &on_directory).map(Some),
+            Mode::Real => self.run_real(cell, job.seed, &on_directory),
         };
         let wall_ms = span::in_ms(started.elapsed());
         let seen = || seen.lock().unwrap_or_else(PoisonError::into_inner).clone();
@@ -160,10 +172,10 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
             Ok(Some(result)) => JobResult {
                 verdict: result.verdict.valid,
                 complaints: complaints(&result.verdict),
-                folder: result.folder,
+                directory: result.directory,
                 repeat: result.repeat,
                 wall_ms,
-                figures: result.figures.and_then(storable),
+                metrics: result.metrics.and_then(storable),
                 not_reached: self
                     .campaign
                     .plan
@@ -185,14 +197,14 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
         command.ok().flatten().unwrap_or_default()
     }
 
-    fn abandon(&self, folder: &str) -> Result<(), String> {
-        let run = inside(&self.campaign.results, folder).map_err(|error| error.to_string())?;
+    fn abandon(&self, directory: &str) -> Result<(), String> {
+        let run = inside(&self.campaign.results, directory).map_err(|error| error.to_string())?;
         let run_json = ConfinedPath::new(&run).join("run.json");
         // If the run was killed before its settings were written, there is nothing to mark.
         if !run_json.exists() {
             return Ok(());
         }
-        let _lock = FolderLock::new(&run).map_err(|error| error.to_string())?;
+        let _lock = DirectoryLock::new(&run).map_err(|error| error.to_string())?;
         let info = read_json::<RunInfo>(&run_json, "the settings of a run");
         let mut info = info.map_err(|error| error.to_string())?;
         // A complete run keeps its verdict; only the campaign has no record of it.
@@ -201,7 +213,7 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
         }
         info.ended_early.get_or_insert_with(|| "its campaign was killed".to_owned());
         // A stranger's run must not get a seal.
-        let written = match RunFolder::open(&run).ok().filter(RunFolder::was_made_here) {
+        let written = match RunDirectory::open(&run).ok().filter(RunDirectory::was_made_here) {
             Some(own) => own.write_info(&info),
             None => write_json(&run_json, &info),
         };

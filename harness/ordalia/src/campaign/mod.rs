@@ -9,10 +9,10 @@ use std::time::Duration;
 use executor::LocalExecutor;
 use ordalia_history::verdict::text::many;
 use ordalia_store::campaign::{
-    CampaignError, CampaignFolder, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
+    CampaignDirectory, CampaignError, FileError, Job, Journal, Limits, Plan, PlanRecord, Stored, Summary,
     Watcher, Work, read_plan,
 };
-use ordalia_store::record::FolderLock;
+use ordalia_store::record::DirectoryLock;
 use tokio::sync::watch;
 
 use crate::Catalog;
@@ -41,7 +41,7 @@ pub struct Campaign<'a> {
     pub order: Vec<Job>,
     /// How many jobs run in parallel, and when the campaign stops.
     pub limits: Limits,
-    /// The folder for campaigns and runs.
+    /// The directory for campaigns and runs.
     pub results: PathBuf,
     /// The time limit of the checkers for one run; overrides the plan.
     pub check_time: Option<Duration>,
@@ -63,10 +63,10 @@ impl Campaign<'_> {
         &self,
         watcher: &dyn Watcher,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(CampaignFolder, Summary), Failure> {
-        let (folder, record) = self.folder(watcher)?;
-        let (journal, past) = Journal::open(&folder.journal()).map_err(as_usage)?;
-        let _lock = FolderLock::new(folder.root())?;
+    ) -> Result<(CampaignDirectory, Summary), Failure> {
+        let (directory, record) = self.directory(watcher)?;
+        let (journal, past) = Journal::open(&directory.journal()).map_err(as_usage)?;
+        let _lock = DirectoryLock::new(directory.root())?;
         if !past.done.is_empty() || !past.begun.is_empty() {
             let (done, begun) = (many(past.done.len(), "run"), past.begun.len());
             watcher.note(&format!("already done: {done}; interrupted and run again: {begun}"));
@@ -76,13 +76,13 @@ impl Campaign<'_> {
         let work = Work { plan: self.plan, executor: &executor, watcher, stop: &stop };
         let worked = work.run(&self.order, journal, &past, self.limits)?;
         let summary = Summary::of(self.plan, &record, &worked);
-        folder.write_summary(&summary)?;
-        ordalia_report::draw_campaign(&summary, &folder.page())?;
-        Ok((folder, summary))
+        directory.write_summary(&summary)?;
+        ordalia_report::draw_campaign(&summary, &directory.page())?;
+        Ok((directory, summary))
     }
 
-    /// The folder of the campaign to resume, or a new folder.
-    fn folder(&self, watcher: &dyn Watcher) -> Result<(CampaignFolder, PlanRecord), Failure> {
+    /// The directory of the campaign to resume, or a new directory.
+    fn directory(&self, watcher: &dyn Watcher) -> Result<(CampaignDirectory, PlanRecord), Failure> {
         let record = PlanRecord {
             name: self.plan.name.clone(),
             checksum: self.plan.checksum(),
@@ -91,26 +91,27 @@ impl Campaign<'_> {
             started: ordalia_runner::time_text(),
             cells: self.plan.cells.clone(),
         };
-        let stored = if self.fresh { Stored::Nothing } else { CampaignFolder::find(&self.results, &record)? };
+        let stored =
+            if self.fresh { Stored::Nothing } else { CampaignDirectory::find(&self.results, &record)? };
         match stored {
-            Stored::Unfinished(folder) => {
-                watcher.note(&format!("resuming {}", folder.root().display()));
-                let record = folder.record()?;
-                return Ok((folder, record));
+            Stored::Unfinished(directory) => {
+                watcher.note(&format!("resuming {}", directory.root().display()));
+                let record = directory.record()?;
+                return Ok((directory, record));
             }
-            Stored::OtherBuild(folder, binary) => watcher.note(&format!(
+            Stored::OtherBuild(directory, binary) => watcher.note(&format!(
                 "starting a new campaign: {} is unfinished, but from another build ({binary}; this is {})",
-                folder.root().display(),
+                directory.root().display(),
                 record.binary
             )),
             Stored::Nothing => {}
         }
         let stamp = ordalia_runner::time_stamp();
-        let folder = CampaignFolder::create(&self.results, &stamp, &record, self.text)?;
+        let directory = CampaignDirectory::create(&self.results, &stamp, &record, self.text)?;
         let runs: u64 = self.plan.cells.iter().map(|cell| cell.plan.seeds.len()).sum();
         let (runs, cells) = (many(runs, "run"), many(self.plan.cells.len(), "cell"));
-        watcher.note(&format!("{runs} in {cells}; recording to {}", folder.root().display()));
-        Ok((folder, record))
+        watcher.note(&format!("{runs} in {cells}; recording to {}", directory.root().display()));
+        Ok((directory, record))
     }
 }
 

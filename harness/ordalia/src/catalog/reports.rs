@@ -4,18 +4,18 @@ use std::path::PathBuf;
 
 use ordalia_report::{ReportError, Reporter};
 use ordalia_store::plan::{Command, Mode, TestPlan};
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 
 use super::Catalog;
 use crate::test::{info_of, repeat_command, repeated};
 
 impl Catalog {
     /// Writes the report of a run, and returns the path of its page.
-    pub(crate) fn draw(&self, run: &RunFolder) -> Result<PathBuf, ReportError> {
+    pub(crate) fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         self.reporter(run).draw(run)
     }
 
-    pub(crate) fn reporter(&self, run: &RunFolder) -> Reporter<'_> {
+    pub(crate) fn reporter(&self, run: &RunDirectory) -> Reporter<'_> {
         let info = info_of(run).ok();
         let own = info
             .as_ref()
@@ -30,13 +30,14 @@ impl Catalog {
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();
-        let by_hand = info.as_ref().is_some_and(|info| info.workload == crate::by_hand::ByHand::NAME);
+        let interactive =
+            info.as_ref().is_some_and(|info| info.workload == crate::interactive::Interactive::NAME);
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);
         } else if let Ok(plan) = repeated(run.root()) {
             let path = run.root().display().to_string();
-            let verb = if by_hand { "repeat the faults under a load" } else { "repeat" };
+            let verb = if interactive { "repeat the faults under a load" } else { "repeat" };
             commands.push((verb, Command::new([self.program(), "run", "--repeat", &path]).to_string()));
             commands.extend(own.and_then(|_| self.in_simulator(plan)).map(|command| ("shrink", command)));
         }

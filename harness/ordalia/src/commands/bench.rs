@@ -20,7 +20,7 @@ use ordalia_runner::target::Target;
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_store::metrics::{quantiles, statistics};
 use ordalia_store::plan::{Concurrency, Rate, TestPlan};
-use ordalia_store::record::{RunFolder, RunInfo, read_history, read_json};
+use ordalia_store::record::{RunDirectory, RunInfo, read_history, read_json};
 use serde::Serialize;
 use tokio::sync::watch;
 
@@ -39,7 +39,7 @@ const TIME_LIMIT: Duration = Duration::from_secs(5);
 
 /// One measurement.
 #[derive(Clone, Copy, Debug, Serialize)]
-struct Figures {
+struct Metrics {
     clients: usize,
     /// Whether links could have faults: there are proxies, or namespaces.
     proxied: bool,
@@ -51,7 +51,7 @@ struct Figures {
     messages_per_op: Option<f64>,
 }
 
-impl Figures {
+impl Metrics {
     fn network(&self) -> &'static str {
         match (self.namespaces, self.proxied) {
             (true, _) => "userns",
@@ -87,9 +87,9 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     for round in 1..=args.rounds {
         for &clients in &args.clients {
             for &proxied in modes {
-                let figures = measure(catalog, args, &entry, clients, proxied)?;
-                note!("round {round}: {}", row(&figures));
-                all.push(figures);
+                let metrics = measure(catalog, args, &entry, clients, proxied)?;
+                note!("round {round}: {}", row(&metrics));
+                all.push(metrics);
             }
         }
     }
@@ -110,7 +110,7 @@ fn measure(
     entry: &Startable,
     clients: usize,
     proxied: bool,
-) -> Result<Figures, Failure> {
+) -> Result<Metrics, Failure> {
     let info = catalog.find_workload(entry.workload())?;
     let settings =
         WorkloadSettings { seed: 1, threads: clients, nodes: args.nodes, ..WorkloadSettings::default() };
@@ -127,7 +127,7 @@ fn measure_target(
     clients: usize,
     proxied: bool,
     warm_up: f64,
-) -> anyhow::Result<Figures> {
+) -> anyhow::Result<Metrics> {
     let kept = std::env::temp_dir().join(format!("ordalia-bench-{}", std::process::id()));
     let plan = TestPlan {
         concurrency: Some(Concurrency::Total(clients)),
@@ -138,23 +138,23 @@ fn measure_target(
         seeds: 1.into(),
         ..args.plan()
     };
-    // Nobody repeats it: its folder is removed at the end.
+    // Nobody repeats it: its directory is removed at the end.
     let (schedule, results, command) = (Schedule::empty(args.nodes), kept.clone(), String::new());
     let settings = TestSettings { plan, schedule, results, command };
     let (_interrupted, interrupt) = watch::channel(false);
     let test = async || run_test(target, workload, &settings, &Silent, interrupt).await;
-    let folder = block_on(target, test)??;
-    let figures = figures(&folder, clients, proxied, warm_up)?;
+    let directory = block_on(target, test)??;
+    let metrics = metrics(&directory, clients, proxied, warm_up)?;
     std::fs::remove_dir_all(&kept).with_context(|| format!("{}", kept.display()))?;
-    Ok(figures)
+    Ok(metrics)
 }
 
-/// The figures of the load of a run, without the warm-up.
-fn figures(folder: &RunFolder, clients: usize, proxied: bool, warm_up: f64) -> anyhow::Result<Figures> {
-    let info: RunInfo = read_json(&folder.run_json(), "the settings of a run")?;
+/// The metrics of the load of a run, without the warm-up.
+fn metrics(directory: &RunDirectory, clients: usize, proxied: bool, warm_up: f64) -> anyhow::Result<Metrics> {
+    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
     let load = info.phases.iter().find(|phase| phase.name == "load").context("the run has no load")?;
     let begin = load.start_ns + ((load.end_ns - load.start_ns) as f64 * warm_up) as u64;
-    let operations = pair(&read_history(&folder.history())?.events)?;
+    let operations = pair(&read_history(&directory.history())?.events)?;
     let measured = operations.iter().filter(|operation| {
         // A refusal because there is no leader is fast, but does no work.
         operation.is_answered()
@@ -162,10 +162,10 @@ fn figures(folder: &RunFolder, clients: usize, proxied: bool, warm_up: f64) -> a
             && operation.completed_ns.is_some_and(|end| end <= load.end_ns)
     });
     let latencies: Vec<u64> = measured.filter_map(|operation| operation.latency_ns()).collect();
-    let links: Vec<ordalia_store::record::LinkTotals> = read_json(&folder.links(), "the totals of links")?;
+    let links: Vec<ordalia_store::record::LinkTotals> = read_json(&directory.links(), "the totals of links")?;
     let messages: u64 = links.iter().map(|link| link.messages).sum();
     let found = quantiles(latencies.clone()).unwrap_or_default();
-    Ok(Figures {
+    Ok(Metrics {
         clients,
         proxied,
         namespaces: info.namespaces,
@@ -177,15 +177,15 @@ fn figures(folder: &RunFolder, clients: usize, proxied: bool, warm_up: f64) -> a
 }
 
 /// The medians over the rounds, and the median of the ratios of proxied to direct throughput.
-fn table(args: &BenchArgs, all: &[Figures]) -> String {
+fn table(args: &BenchArgs, all: &[Metrics]) -> String {
     let mut text = format!("{}, {}\n", args.target.target, conditions(args));
     for &clients in &args.clients {
-        let of = |proxied: bool| -> Vec<Figures> {
+        let of = |proxied: bool| -> Vec<Metrics> {
             all.iter().filter(|f| f.clients == clients && f.proxied == proxied).copied().collect()
         };
         let (direct, proxied) = (of(false), of(true));
-        for figures in [&direct, &proxied].into_iter().filter(|figures| !figures.is_empty()) {
-            text += &format!("{}\n", row(&typical(figures)));
+        for metrics in [&direct, &proxied].into_iter().filter(|metrics| !metrics.is_empty()) {
+            text += &format!("{}\n", row(&typical(metrics)));
         }
         let ratios = proxied.iter().zip(&direct).map(|(p, d)| p.ops_per_s / d.ops_per_s);
         if let Some(ratio) = statistics::median(&ratios.collect::<Vec<_>>()) {
@@ -203,14 +203,14 @@ fn conditions(args: &BenchArgs) -> String {
     format!("{}, medians of {}", many(args.nodes, "node"), many(args.rounds, "round"))
 }
 
-/// The median of each figure.
-fn typical(figures: &[Figures]) -> Figures {
-    let of = |figure: fn(&Figures) -> f64| median(figures.iter().map(figure));
-    Figures {
+/// The median of each metric.
+fn typical(metrics: &[Metrics]) -> Metrics {
+    let of = |metric: fn(&Metrics) -> f64| median(metrics.iter().map(metric));
+    Metrics {
         ops_per_s: of(|f| f.ops_per_s),
         p50_us: of(|f| f.p50_us as f64) as u64,
         p99_us: of(|f| f.p99_us as f64) as u64,
-        ..figures[0]
+        ..metrics[0]
     }
 }
 
@@ -219,13 +219,13 @@ fn median(values: impl Iterator<Item = f64>) -> f64 {
     statistics::median(&values.collect::<Vec<_>>()).unwrap_or_default()
 }
 
-fn row(figures: &Figures) -> String {
+fn row(metrics: &Metrics) -> String {
     format!(
         "{:>4} clients {:8} {:>8.0} ops/s   p50 {:>7.2} ms   p99 {:>7.2} ms",
-        figures.clients,
-        figures.network(),
-        figures.ops_per_s,
-        figures.p50_us as f64 / 1000.0,
-        figures.p99_us as f64 / 1000.0,
+        metrics.clients,
+        metrics.network(),
+        metrics.ops_per_s,
+        metrics.p50_us as f64 / 1000.0,
+        metrics.p99_us as f64 / 1000.0,
     )
 }

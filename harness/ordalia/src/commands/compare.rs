@@ -12,7 +12,7 @@ use crate::Catalog;
 use crate::args::CompareArgs;
 use crate::commands::interrupt;
 use crate::commands::table::table;
-use crate::comparison::{Folder, Sides, stored};
+use crate::comparison::{Directory, Sides, stored};
 use crate::exit::Outcome;
 use crate::streams::stdout;
 use crate::view::View;
@@ -20,47 +20,52 @@ use crate::view::View;
 /// Runs and compares the sides, or compares stored runs, and prints the result.
 pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     let (results, display) = (&args.output.results, args.output.display);
-    let (comparison, folder) = if args.runs.is_empty() {
+    let (comparison, directory) = if args.runs.is_empty() {
         let (plan, warm_up) = (args.plan(catalog), args.warm_up);
         let sides = Sides { catalog, sides: &args.sides, plan, warm_up, results };
         // Before any thread: a side may need a user namespace, which only a single thread can enter.
         sides.prepare();
         let interrupted = interrupt::flag("comparing the runs so far")?;
         if let Some(by) = &args.by {
-            let (curves, folder) = sides.curves(
+            let (curves, directory) = sides.curves(
                 by,
                 args.trade_off.clone(),
                 &View::new("compare", display.plain),
                 &interrupted,
             )?;
-            print(&curves, &curves_text(&curves), &folder, display.json)?;
+            print(&curves, &curves_text(&curves), &directory, display.json)?;
             return Ok(Some(curves.verdict));
         }
         sides.compare(&View::new("compare", display.plain), &interrupted)?
     } else {
         stored(catalog, &args.runs, results)?
     };
-    print(&comparison, &text(&comparison), &folder, display.json)?;
+    print(&comparison, &text(&comparison), &directory, display.json)?;
     Ok(Some(comparison.verdict))
 }
 
 /// Prints the content of `compare.json`, or a table.
-fn print(comparison: &impl serde::Serialize, text: &str, folder: &Folder, json: bool) -> anyhow::Result<()> {
+fn print(
+    comparison: &impl serde::Serialize,
+    text: &str,
+    directory: &Directory,
+    json: bool,
+) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
         serde_json::to_writer_pretty(&mut out, comparison)?;
         return Ok(writeln!(out)?);
     }
     write!(out, "{text}")?;
-    writeln!(out, "json        {}", folder.json().display())?;
-    Ok(writeln!(out, "report      {}", folder.page().display())?)
+    writeln!(out, "json        {}", directory.json().display())?;
+    Ok(writeln!(out, "report      {}", directory.page().display())?)
 }
 
-/// The verdict, the stored runs that are not valid, and a table for each figure.
+/// The verdict, the stored runs that are not valid, and a table for each metric.
 fn curves_text(all: &Curves) -> String {
     let valid = all.runs.iter().filter(|run| run.verdict == Verdict::Valid).count();
     let mut text = format!("verdict     {}: {valid} of {} valid\n", all.verdict, many(all.runs.len(), "run"));
-    for run in all.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.folder.is_empty()) {
+    for run in all.runs.iter().filter(|run| run.verdict != Verdict::Valid && !run.directory.is_empty()) {
         let (side, why) = (&all.sides[run.side], one_line(&run.why));
         text += &format!(
             "  {side}, {} {}, seed {} is {}: {why}\n",
@@ -70,12 +75,12 @@ fn curves_text(all: &Curves) -> String {
     text.extend(all.notes.iter().map(|note| format!("note        {}\n", one_line(note))));
     let numbers: Vec<usize> = (1..=all.values.len()).collect();
     for curve in &all.curves {
-        text += &format!("\n{} ({})\n{}", curve.title, curve.figure, table(all.table(curve), &numbers));
+        text += &format!("\n{} ({})\n{}", curve.title, curve.metric, table(all.table(curve), &numbers));
     }
     text + "\n"
 }
 
-/// The verdict, the sides, and a table of the figures.
+/// The verdict, the sides, and a table of the metrics.
 fn text(comparison: &Comparison) -> String {
     let mut lines = vec![verdict(comparison)];
     for (at, side) in comparison.sides.iter().enumerate() {

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 use std::path::Path;
 
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::{RunFolder, read_text};
+use ordalia_store::record::{RunDirectory, read_text};
 
 use crate::Catalog;
 use crate::exit::Failure;
@@ -20,7 +20,7 @@ pub fn ask_unless_made_here(
     plan: &TestPlan,
     yes: bool,
 ) -> Result<(), Failure> {
-    if RunFolder::open(run)?.was_made_here() {
+    if RunDirectory::open(run)?.was_made_here() {
         return Ok(());
     }
     note!("{} was not made by you in this directory, or has changed since. It runs:", run.display());

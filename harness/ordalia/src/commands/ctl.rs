@@ -9,13 +9,13 @@ use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_history::{Event, EventType, Process, pair};
 use ordalia_report::format::{many, shorten, time, value};
 use ordalia_runner::NodeState;
-use ordalia_store::record::{ConfinedPath, RunFolder, last_lines, read_history};
+use ordalia_store::record::{ConfinedPath, RunDirectory, last_lines, read_history};
 
 use super::table::table;
 use crate::Catalog;
 use crate::args::{Action, CtlArgs};
-use crate::by_hand::{ByHand, Reply, ask};
 use crate::exit::Outcome;
+use crate::interactive::{Interactive, Reply, ask};
 use crate::streams::{note, stdout, wrapped};
 
 /// Asks the cluster, and prints its answer.
@@ -33,17 +33,19 @@ pub fn ctl(catalog: &Catalog, args: &CtlArgs) -> Outcome {
             last_lines(&ConfinedPath::new(log), u64::MAX, *lines)?.join("\n")
         }
         (Reply::File(file), Action::History) => history(&file)?,
-        (Reply::File(file), _) => return check(catalog, &RunFolder::open(file.parent().unwrap_or(&file))?),
+        (Reply::File(file), _) => {
+            return check(catalog, &RunDirectory::open(file.parent().unwrap_or(&file))?);
+        }
     };
     writeln!(stdout(), "{}", text.trim_end())?;
     Ok(None)
 }
 
 /// Checks the history so far.
-fn check(catalog: &Catalog, run: &RunFolder) -> Outcome {
+fn check(catalog: &Catalog, run: &RunDirectory) -> Outcome {
     let events = read_history(&run.history())?.events;
     let seen = View { events: &events, operations: pair(&events)?.into() };
-    let judgements = ByHand
+    let judgements = Interactive
         .checkers()
         .into_iter()
         .map(|checker| (checker.name().to_owned(), checker.judge(&seen, &Budget::default())));

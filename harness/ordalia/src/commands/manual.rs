@@ -35,12 +35,12 @@ pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
 }
 
 /// Writes a page for each command, or prints the main page, or the whole reference as Markdown.
-pub fn man(catalog: &Catalog, folder: Option<&Path>, markdown: bool) -> Outcome {
+pub fn man(catalog: &Catalog, directory: Option<&Path>, markdown: bool) -> Outcome {
     let parser = parser(catalog, None)?;
-    match folder {
-        Some(folder) => std::fs::create_dir_all(folder)
-            .and_then(|()| clap_mangen::generate_to(parser, folder))
-            .with_context(|| folder.display().to_string())?,
+    match directory {
+        Some(directory) => std::fs::create_dir_all(directory)
+            .and_then(|()| clap_mangen::generate_to(parser, directory))
+            .with_context(|| directory.display().to_string())?,
         None if markdown => write!(stdout(), "{}", reference(catalog, parser))?,
         None => clap_mangen::Man::new(parser).render(&mut stdout())?,
     }

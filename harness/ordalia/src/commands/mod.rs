@@ -50,7 +50,7 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Open(args) => open::open(catalog, &args),
         Command::Serve(args) => crate::serve::serve(&args),
         Command::Completions { shell } => manual::completions(catalog, shell),
-        Command::Man { folder, markdown } => manual::man(catalog, folder.as_deref(), markdown),
+        Command::Man { directory, markdown } => manual::man(catalog, directory.as_deref(), markdown),
         Command::Doctor => doctor::doctor(catalog),
         Command::Gate(args) => gate::gate(catalog, &args),
         Command::Campaign(args) => campaign::campaign(catalog, &args),

@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use ordalia_store::record::{ConfinedPath, RunFolder};
+use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::args::OpenArgs;
 use crate::exit::Outcome;
@@ -12,14 +12,14 @@ use crate::{Catalog, store};
 
 /// Prints the path of the page, and starts `$BROWSER` or the desktop's browser with it.
 pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {
-    let folder = store::resolve(&args.results, &args.run)?;
+    let directory = store::resolve(&args.results, &args.run)?;
     let page = match ["report/index.html", "index.html"]
         .into_iter()
-        .map(|name| ConfinedPath::new(&folder).join(name))
+        .map(|name| ConfinedPath::new(&directory).join(name))
         .find(ConfinedPath::is_file)
     {
         Some(page) => page.path().to_owned(),
-        None => catalog.draw(&RunFolder::open(&folder)?.locked()?)?,
+        None => catalog.draw(&RunDirectory::open(&directory)?.locked()?)?,
     };
     writeln!(stdout(), "{}", page.display())?;
     if ["BROWSER", "DISPLAY", "WAYLAND_DISPLAY"].iter().all(|name| std::env::var_os(name).is_none()) {

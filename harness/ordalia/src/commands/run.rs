@@ -18,10 +18,10 @@ use crate::view::{View, waiting};
 /// Runs one test, or with `--test-count` several. The verdict is that of the last one.
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let plan = match &args.repeat {
-        Some(folder) => {
+        Some(directory) => {
             args.target.check_alone(&TestPlan { executable: None, ..args.plan() })?;
-            let plan = TestPlan { executable: args.executable.clone(), ..repeated(folder)? };
-            consent::ask_unless_made_here(catalog, folder, &plan, args.yes)?;
+            let plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
+            consent::ask_unless_made_here(catalog, directory, &plan, args.yes)?;
             plan
         }
         None => TestPlan { seeds: args.seed.unwrap_or_else(draw_seed).into(), ..args.plan() },
@@ -55,16 +55,16 @@ fn run_one(
         note!("{note}");
     }
     let view = View::new(&test.settings().plan.target_words(), args.output.display.plain).with_keys();
-    let (folder, verdict) = test.run(&view, interrupted.clone())?;
+    let (directory, verdict) = test.run(&view, interrupted.clone())?;
     drop(view);
-    if read_json::<Schedule>(&folder.schedule(), "a schedule")
+    if read_json::<Schedule>(&directory.schedule(), "a schedule")
         .is_ok_and(|stored| stored.faults.len() > test.settings().schedule.faults.len())
     {
         let command =
-            Command::new([catalog.program(), "run", "--repeat", &folder.root().display().to_string()]);
+            Command::new([catalog.program(), "run", "--repeat", &directory.root().display().to_string()]);
         note!("to repeat it with the faults that you made: {command}");
     }
-    waiting("writing the report", || show(catalog, &folder, &verdict, args.output.display.json))?;
+    waiting("writing the report", || show(catalog, &directory, &verdict, args.output.display.json))?;
     Ok(verdict.valid)
 }
 

@@ -12,10 +12,10 @@ use ordalia_store::plan::{Command, Mode, TestPlan};
 use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};
-use crate::by_hand::{ByHand, Operator, Socket, router};
 use crate::catalog::Startable;
 use crate::commands::{interrupt, report};
 use crate::exit::{Failure, Outcome};
+use crate::interactive::{Interactive, Operator, Socket, router};
 use crate::streams::{lock, note, stdout};
 use crate::test::{RealTest, runtime};
 use crate::{Catalog, http};
@@ -40,7 +40,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         client_timeout: Some(Duration::from_secs(3)),
         ..args.target.plan(&TestArgs::default(), Mode::Real)
     };
-    let test = RealTest::new(catalog, &plan, &args.results)?.with_workload(Box::new(ByHand));
+    let test = RealTest::new(catalog, &plan, &args.results)?.with_workload(Box::new(Interactive));
     let ((remote, orders), nodes) = (Remote::new(), test.settings().schedule.nodes);
     let groups = test.target().groups(nodes);
     let operator = Arc::new(Operator {
@@ -50,7 +50,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         electing: Group::electing(&groups),
         keeps_text: matches!(catalog.startable(&plan.target)?, Startable::System(_)),
         restarting: Default::default(),
-        folder: OnceLock::new(),
+        directory: OnceLock::new(),
         cut_off: Mutex::default(),
         faulty: Mutex::default(),
     });
@@ -68,8 +68,8 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     let instructions = instructions(catalog, args, nodes, has_keys) + &endpoints;
     let console =
         Console { operator, instructions, orders: Mutex::new(Some(orders)), last: Mutex::default() };
-    let (folder, verdict) = test.run(&console, watch::channel(false).1)?;
-    report::show(catalog, &folder, &verdict, false)?;
+    let (directory, verdict) = test.run(&console, watch::channel(false).1)?;
+    report::show(catalog, &directory, &verdict, false)?;
     Ok(Some(verdict.valid))
 }
 
@@ -96,13 +96,13 @@ fn instructions(catalog: &Catalog, args: &UpArgs, nodes: u16, has_keys: bool) ->
     let of_keys = if has_keys { &["put x 1", "get x --node n1", "check"][..] } else { &[] };
     let actions = ["status"].iter().chain(of_keys).chain(&["kill n1", "heal", "down", "--help"]);
     let head =
-        format!("{} is up, n1 to n{nodes}. In another terminal, in this folder:\n", args.target.target);
+        format!("{} is up, n1 to n{nodes}. In another terminal, in this directory:\n", args.target.target);
     actions.fold(head, |text, action| format!("{text}  {ctl} {action}\n"))
 }
 
 impl Observer for Console {
-    fn folder(&self, root: &Path) {
-        self.operator.folder.get_or_init(|| std::path::absolute(root).unwrap_or_default());
+    fn directory(&self, root: &Path) {
+        self.operator.directory.get_or_init(|| std::path::absolute(root).unwrap_or_default());
         note!("starting the cluster; recording to {}", root.display());
     }
 

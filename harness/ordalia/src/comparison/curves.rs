@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::conditions::Conditions;
 use super::side::{self, Side};
-use super::{By, Folder, Sides};
+use super::{By, Directory, Sides};
 use crate::args::processors;
 use crate::exit::Failure;
 
@@ -24,7 +24,7 @@ struct Step {
 }
 
 impl Sides<'_> {
-    /// Compares the sides for each value of a setting. `trade_off` names two figures to draw against each other. Of
+    /// Compares the sides for each value of a setting. `trade_off` names two metrics to draw against each other. Of
     /// the simulated runs, only the first that is not valid is stored for each side and verdict.
     ///
     /// # Errors
@@ -35,31 +35,31 @@ impl Sides<'_> {
         trade_off: Option<[String; 2]>,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Curves, Folder), Failure> {
+    ) -> Result<(Curves, Directory), Failure> {
         let (sides, notes) = side::sides(self, 1)?;
         let step = |value: &u64| self.step(&sides, &by.setting, *value, notes.clone());
         let steps: Vec<Step> = by.values.iter().map(step).collect::<Result<_, _>>()?;
         let mut curves = self.without_runs(by, trade_off, &sides, &steps);
-        let folder = Folder::create(self.results)?;
-        observer.note(&format!("the page grows with each value: {}", folder.page().display()));
+        let directory = Directory::create(self.results)?;
+        observer.note(&format!("the page grows with each value: {}", directory.page().display()));
         for step in steps.iter().take_while(|_| !*interrupted.borrow()) {
             observer.note(&format!("{} {}", by.setting, step.value));
             if self.plan.mode == Mode::Sim {
-                self.add_simulated(step, &folder, interrupted, &mut curves.runs)?;
+                self.add_simulated(step, &directory, interrupted, &mut curves.runs)?;
             } else {
-                let place = (&folder, &*format!("{}-", step.value));
+                let place = (&directory, &*format!("{}-", step.value));
                 let runs = self.make_runs(&step.sides, &step.conditions, place, observer, interrupted)?;
                 curves
                     .runs
                     .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));
             }
-            folder.write_curves(&summarized(curves.clone(), &steps, false))?;
+            directory.write_curves(&summarized(curves.clone(), &steps, false))?;
         }
         let curves = summarized(curves, &steps, !*interrupted.borrow());
-        folder.write_curves(&curves)?;
-        folder.point_latest(self.results)?;
-        check_trade_off(&curves, &folder)?;
-        Ok((curves, folder))
+        directory.write_curves(&curves)?;
+        directory.point_latest(self.results)?;
+        check_trade_off(&curves, &directory)?;
+        Ok((curves, directory))
     }
 
     /// Checks the sides with one value. A side without such an option stays as it is.
@@ -99,7 +99,7 @@ impl Sides<'_> {
     ) -> Curves {
         let mut command = self.command();
         command.flag("--by", by);
-        command.flag_if("--trade-off", trade_off.as_ref().map(|figures| figures.join(",")));
+        command.flag_if("--trade-off", trade_off.as_ref().map(|metrics| metrics.join(",")));
         let mut notes: Vec<String> = steps.iter().flat_map(|step| step.conditions.notes.clone()).collect();
         notes.sort();
         notes.dedup();
@@ -121,7 +121,7 @@ impl Sides<'_> {
     fn add_simulated(
         &self,
         Step { value, sides, conditions }: &Step,
-        folder: &Folder,
+        directory: &Directory,
         interrupted: &watch::Receiver<bool>,
         runs: &mut Vec<CurveRun>,
     ) -> Result<(), Failure> {
@@ -143,15 +143,15 @@ impl Sides<'_> {
                 },
             )?;
             for (side, result) in results {
-                let (verdict, figures, info) = result?;
+                let (verdict, metrics, info) = result?;
                 let is_first = !runs.iter().any(|run| run.side == side && run.verdict == verdict.valid);
-                let folder = match is_first && verdict.valid != Verdict::Valid {
-                    true => folder.relative(&self.store(&tests[side])?),
+                let directory = match is_first && verdict.valid != Verdict::Valid {
+                    true => directory.relative(&self.store(&tests[side])?),
                     false => String::new(),
                 };
                 runs.push(CurveRun::new(
                     *value,
-                    Entry { side, info, schedule: schedule.clone(), verdict, figures, folder },
+                    Entry { side, info, schedule: schedule.clone(), verdict, metrics, directory },
                 ));
             }
         }
@@ -160,7 +160,7 @@ impl Sides<'_> {
 }
 
 fn summarized(mut curves: Curves, steps: &[Step], is_complete: bool) -> Curves {
-    curves.summarize(|side, figure| predicted(steps, side, figure));
+    curves.summarize(|side, metric| predicted(steps, side, metric));
     if !is_complete {
         curves.notes.push("Interrupted, or still running: some runs are missing.".to_owned());
         curves.verdict = curves.verdict.max(Verdict::Unknown);
@@ -168,11 +168,11 @@ fn summarized(mut curves: Curves, steps: &[Step], is_complete: bool) -> Curves {
     curves
 }
 
-/// What theory predicts for a figure of a side, if it does so for all values.
-fn predicted(steps: &[Step], side: usize, figure: &str) -> Option<Predicted> {
+/// What theory predicts for a metric of a side, if it does so for all values.
+fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<Predicted> {
     let at = |step: &Step| {
         let all = step.sides.get(side)?.theory(step.conditions.plan.nodes?);
-        all.into_iter().find(|theory| theory.figure == figure && theory.value.is_finite())
+        all.into_iter().find(|theory| theory.metric == metric && theory.value.is_finite())
     };
     let all: Vec<_> = steps.iter().map(at).collect::<Option<_>>()?;
     Some(Predicted {
@@ -181,11 +181,11 @@ fn predicted(steps: &[Step], side: usize, figure: &str) -> Option<Predicted> {
     })
 }
 
-/// Only the runs show which figures exist.
-fn check_trade_off(curves: &Curves, folder: &Folder) -> Result<(), Failure> {
+/// Only the runs show which metrics exist.
+fn check_trade_off(curves: &Curves, directory: &Directory) -> Result<(), Failure> {
     let Some(name) = curves.trade_off.iter().flatten().find(|name| curves.curve(name).is_none()) else {
         return Ok(());
     };
-    let why = unknown("figure", name, curves.curves.iter().map(|curve| curve.figure.as_str()));
-    Err(Failure::usage(format!("--trade-off: {why}; the other plots are in {}", folder.page().display())))
+    let why = unknown("metric", name, curves.curves.iter().map(|curve| curve.metric.as_str()));
+    Err(Failure::usage(format!("--trade-off: {why}; the other plots are in {}", directory.page().display())))
 }

@@ -1,12 +1,12 @@
 //! Compares targets, or one target with different options, under the same faults and operations.
 //!
-//! [`Sides`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`Folder`] with
+//! [`Sides`] makes the runs and compares them, [`stored`] compares stored runs. Both write a [`Directory`] with
 //! `compare.json`, a page and links to the runs.
 
 mod by;
 mod conditions;
 mod curves;
-mod folder;
+mod directory;
 mod runs;
 mod side;
 mod stored;
@@ -16,13 +16,13 @@ use std::time::Duration;
 
 pub use by::By;
 use conditions::Conditions;
-pub use folder::Folder;
+pub use directory::Directory;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, Entry, Unit, Unlike, compare};
-use ordalia_store::metrics::figures_of;
+use ordalia_store::metrics::metrics_of;
 use ordalia_store::plan::{Command, Mode, TestPlan, span};
-use ordalia_store::record::{RunFolder, RunInfo, read_json};
+use ordalia_store::record::{RunDirectory, RunInfo, read_json};
 use side::Side;
 pub use stored::stored;
 use tokio::sync::watch;
@@ -41,7 +41,7 @@ pub struct Sides<'a> {
     pub plan: TestPlan,
     /// The duration of a first run of each side, without faults, which does not count.
     pub warm_up: Option<Duration>,
-    /// The folder for stored runs.
+    /// The directory for stored runs.
     pub results: &'a Path,
 }
 
@@ -50,7 +50,7 @@ struct Runs {
     /// The names of the sides, in their order.
     names: Vec<String>,
     /// One for each side and seed.
-    entries: Vec<(Entry, RunFolder)>,
+    entries: Vec<(Entry, RunDirectory)>,
     /// Notes for the reader of the comparison.
     notes: Vec<String>,
     /// Whether some runs are missing.
@@ -73,24 +73,24 @@ impl Sides<'_> {
         &self,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<(Comparison, Folder), Failure> {
+    ) -> Result<(Comparison, Directory), Failure> {
         let (sides, notes) = side::sides(self, 2)?;
         let conditions = Conditions::of(self.catalog, self.plan.clone(), &sides, notes)?;
         conditions.notes.iter().for_each(|note| observer.note(note));
-        let folder = Folder::create(self.results)?;
+        let directory = Directory::create(self.results)?;
         let mut later = Command::new([self.catalog.program(), "compare"]);
         later.flag_if("--results", (self.results != Path::new("results")).then(|| self.results.display()));
-        later.flag("--runs", folder.links().display());
+        later.flag("--runs", directory.links().display());
         observer.note(&format!("if this is cut off, make the page of the finished runs with: {later}/*"));
         if self.warm_up.is_some() {
             self.warm_up(&sides, &conditions, observer, interrupted)?;
         }
-        let runs = self.make_runs(&sides, &conditions, (&folder, ""), observer, interrupted)?;
-        let folders: Vec<RunFolder> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
-        let comparison = runs.compare(&folder, self.results)?;
+        let runs = self.make_runs(&sides, &conditions, (&directory, ""), observer, interrupted)?;
+        let directories: Vec<RunDirectory> = runs.entries.iter().map(|(_, run)| run.clone()).collect();
+        let comparison = runs.compare(&directory, self.results)?;
         // All commands can read compressed histories.
-        folders.iter().try_for_each(|run| run.compress().map(drop))?;
-        Ok((comparison, folder))
+        directories.iter().try_for_each(|run| run.compress().map(drop))?;
+        Ok((comparison, directory))
     }
 
     /// Makes all runs: for each seed one run of each side. Each seed starts with another side. The names of the
@@ -99,14 +99,14 @@ impl Sides<'_> {
         &self,
         sides: &[Side],
         conditions: &Conditions,
-        (folder, prefix): (&Folder, &str),
+        (directory, prefix): (&Directory, &str),
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
     ) -> Result<Runs, Failure> {
         let mut entries = Vec::new();
         for (at, seed) in self.plan.seeds.iter().enumerate() {
             let schedule = conditions.schedule(seed)?;
-            let path = folder.keep_schedule(&format!("{prefix}{seed}"), &schedule)?;
+            let path = directory.keep_schedule(&format!("{prefix}{seed}"), &schedule)?;
             let mut of_seed = Vec::new();
             for turn in 0..sides.len() {
                 let number = (at + turn) % sides.len();
@@ -127,7 +127,7 @@ impl Sides<'_> {
                 if *interrupted.borrow() {
                     break;
                 }
-                let entry = entry(number, info_of(&run)?, &run, folder.relative(&run))?;
+                let entry = entry(number, info_of(&run)?, &run, directory.relative(&run))?;
                 observer.note(&line(&side.name, seed, &entry));
                 let (done, all) =
                     (at * sides.len() + turn + 1, self.plan.seeds.len().saturating_mul(sides.len() as u64));
@@ -138,7 +138,7 @@ impl Sides<'_> {
                 break;
             }
             if prefix.is_empty() {
-                of_seed.iter().try_for_each(|(entry, run)| folder.link(entry.side, seed, run))?;
+                of_seed.iter().try_for_each(|(entry, run)| directory.link(entry.side, seed, run))?;
             }
             entries.append(&mut of_seed);
         }
@@ -162,36 +162,36 @@ impl Sides<'_> {
     }
 }
 
-/// The entry of a stored run with a verdict. `folder` is its path in `compare.json`.
-fn entry(side: usize, info: RunInfo, run: &RunFolder, folder: String) -> Result<Entry, Failure> {
+/// The entry of a stored run with a verdict. `directory` is its path in `compare.json`.
+fn entry(side: usize, info: RunInfo, run: &RunDirectory, directory: String) -> Result<Entry, Failure> {
     Ok(Entry {
         side,
         info,
         schedule: read_json(&run.schedule(), "a fault schedule")?,
         verdict: read_json(&run.verdict(), "a verdict")?,
-        figures: figures_of(run)?,
-        folder,
+        metrics: metrics_of(run)?,
+        directory,
     })
 }
 
 /// A line for a run that is done.
 fn line(side: &str, seed: u64, entry: &Entry) -> String {
-    let figures = &entry.figures;
-    let p99 = figures.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us));
-    let unavailable = Unit::Milliseconds.text(figures.unavailable_ms as f64);
-    let (verdict, ok) = (entry.verdict.valid, Unit::PerSecond.text(figures.ok_per_s));
+    let metrics = &entry.metrics;
+    let p99 = metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us));
+    let unavailable = Unit::Milliseconds.text(metrics.unavailable_ms as f64);
+    let (verdict, ok) = (entry.verdict.valid, Unit::PerSecond.text(metrics.ok_per_s));
     format!("seed {seed}, {side}: {verdict}, {ok} ok, p99 {p99}, unavailable {unavailable}")
 }
 
 impl Runs {
     /// Compares the sides, and writes `compare.json` and the page.
-    fn compare(self, folder: &Folder, results: &Path) -> Result<Comparison, Failure> {
+    fn compare(self, directory: &Directory, results: &Path) -> Result<Comparison, Failure> {
         let Runs { names, entries, mut notes, interrupted, command } = self;
         if entries.is_empty() {
             let why = "nothing to compare: interrupted before every side had a run";
             return Err(anyhow::anyhow!(why).into());
         }
-        let (entries, runs): (Vec<Entry>, Vec<RunFolder>) = entries.into_iter().unzip();
+        let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
         let places = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
         // Runs that cannot be compared are wrong usage.
         let refused = |unlike: Unlike| Failure::usage(unlike.to_string());
@@ -203,8 +203,8 @@ impl Runs {
         comparison.notes = notes;
         comparison.made = ordalia_runner::time_text();
         comparison.command = command;
-        folder.write(&comparison, &places.into_iter().zip(runs).collect::<Vec<_>>())?;
-        folder.point_latest(results)?;
+        directory.write(&comparison, &places.into_iter().zip(runs).collect::<Vec<_>>())?;
+        directory.point_latest(results)?;
         Ok(comparison)
     }
 }

@@ -5,7 +5,7 @@ use std::path::Path;
 use ordalia_nemesis::Schedule;
 use ordalia_runner::{Observer, load_shape};
 use ordalia_store::plan::TestPlan;
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
 use super::Sides;
@@ -24,15 +24,15 @@ impl Sides<'_> {
         schedule: &Path,
         observer: &dyn Observer,
         interrupted: &watch::Receiver<bool>,
-    ) -> Result<RunFolder, Failure> {
+    ) -> Result<RunDirectory, Failure> {
         let schedule = Some(schedule.to_owned());
         let plan = TestPlan { schedule, faults: None, ..side.plan(&conditions.plan).with_seed(seed) };
         let test = RealTest::new(self.catalog, &plan, self.results)?;
-        let (folder, _) = test.run(observer, interrupted.clone())?;
+        let (directory, _) = test.run(observer, interrupted.clone())?;
         observer.phase("writing the report");
-        self.catalog.draw(&folder)?;
+        self.catalog.draw(&directory)?;
         // It is not locked any more: each lock is an open file, and there may be many runs.
-        Ok(RunFolder::open(folder.root())?)
+        Ok(RunDirectory::open(directory.root())?)
     }
 
     /// A short run of each side without faults, so that caches are warm before the first run that counts.
@@ -81,9 +81,9 @@ impl Sides<'_> {
     }
 
     /// Runs a simulated test, and stores it with its report.
-    pub(super) fn store(&self, test: &SimTest) -> Result<RunFolder, Failure> {
+    pub(super) fn store(&self, test: &SimTest) -> Result<RunDirectory, Failure> {
         let kept = keep(self.catalog, test, self.results, &self.plan.budget(), &|_| {})?;
-        self.catalog.draw(&kept.folder)?;
-        Ok(RunFolder::open(kept.folder.root())?)
+        self.catalog.draw(&kept.directory)?;
+        Ok(RunDirectory::open(kept.directory.root())?)
     }
 }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::anyhow;
 use ordalia_store::metrics::comparison::{Comparison, Entry};
 use ordalia_store::plan::Command;
-use ordalia_store::record::{RunFolder, RunInfo, TargetSettings};
+use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 
-use super::{Folder, Runs, entry};
+use super::{Directory, Runs, entry};
 use crate::Catalog;
 use crate::exit::Failure;
 use crate::test::{info_of, target_of};
@@ -16,12 +16,16 @@ use crate::test::{info_of, target_of};
 ///
 /// # Errors
 /// One of them cannot be read, or they cannot be compared.
-pub fn stored(catalog: &Catalog, runs: &[PathBuf], results: &Path) -> Result<(Comparison, Folder), Failure> {
+pub fn stored(
+    catalog: &Catalog,
+    runs: &[PathBuf],
+    results: &Path,
+) -> Result<(Comparison, Directory), Failure> {
     let mut command = Command::new([catalog.program(), "compare", "--runs"]);
     runs.iter().for_each(|run| command.word(run.display()));
     let runs = read(runs, command.to_string())?;
-    let folder = Folder::create(results)?;
-    Ok((runs.compare(&folder, results)?, folder))
+    let directory = Directory::create(results)?;
+    Ok((runs.compare(&directory, results)?, directory))
 }
 
 /// Reads the runs and sorts them into sides. Runs are on the same side if their target, options, bugs and build are the
@@ -30,7 +34,7 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Failure> {
     let mut sides: Vec<(TargetSettings, String, Vec<u64>)> = Vec::new();
     let mut entries = Vec::new();
     for path in runs {
-        let run = RunFolder::open(path).map_err(|error| Failure::usage(error.to_string()))?;
+        let run = RunDirectory::open(path).map_err(|error| Failure::usage(error.to_string()))?;
         let info = info_of(&run)?;
         let same = |side: &(TargetSettings, String, Vec<u64>)| {
             side.0 == info.target && side.1 == info.binary && !side.2.contains(&info.seed)
@@ -47,15 +51,15 @@ fn read(runs: &[PathBuf], command: String) -> Result<Runs, Failure> {
 }
 
 /// The entry of a stored run, with its absolute path.
-fn stored_entry(side: usize, info: RunInfo, run: &RunFolder, path: &Path) -> Result<Entry, Failure> {
+fn stored_entry(side: usize, info: RunInfo, run: &RunDirectory, path: &Path) -> Result<Entry, Failure> {
     if !run.verdict().exists() {
         return Err(Failure::usage(format!(
             "{} has no verdict yet; run this first: ordalia report {0}",
             run.root().display()
         )));
     }
-    let folder = std::fs::canonicalize(path).map_err(|error| anyhow!("{}: {error}", path.display()))?;
-    entry(side, info, run, folder.display().to_string())
+    let directory = std::fs::canonicalize(path).map_err(|error| anyhow!("{}: {error}", path.display()))?;
+    entry(side, info, run, directory.display().to_string())
 }
 
 /// The names of the sides. Equal names get the build or a number.

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
-use ordalia_store::record::{ConfinedPath, FolderLock, TargetSettings, folders, read_json};
+use ordalia_store::record::{ConfinedPath, DirectoryLock, TargetSettings, directories, read_json};
 use serde::Deserialize;
 
 use super::layout::{encoded, frame, pages, pill, table};
@@ -89,7 +89,7 @@ fn bugs_first(target: &TargetSettings) -> String {
 }
 
 pub(super) fn campaigns(site: &Site, asked: &Asked) -> Page {
-    let names = folders(&ConfinedPath::new(&site.results).join("campaigns"))?
+    let names = directories(&ConfinedPath::new(&site.results).join("campaigns"))?
         .into_iter()
         .map(|name| format!("campaigns/{name}"));
     groups(site, asked, "Campaigns", &names.collect::<Vec<_>>(), "summary.json")
@@ -111,17 +111,17 @@ fn groups(site: &Site, asked: &Asked, title: &str, parents: &[String], summary: 
     let mut all = Vec::new();
     let results = ConfinedPath::new(&site.results);
     for parent in parents {
-        all.extend(folders(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
+        all.extend(directories(&results.join(parent))?.into_iter().map(|stamp| (stamp, parent)));
     }
     all.sort_unstable();
     let (shown, links) = paged(asked, asked.from()?, all.into_iter().rev());
     let rows = shown.into_iter().map(|(stamp, parent)| {
-        let (folder, page) = (format!("{parent}/{stamp}"), format!("{parent}/{stamp}/index.html"));
-        let (state, name) = match Some(results.join(&folder).join(summary)).filter(ConfinedPath::exists).map(|file| read_json(&file, "a summary")) {
-            _ if FolderLock::is_held(&site.results.join(&folder)) => ("running".to_owned(), folder),
+        let (directory, page) = (format!("{parent}/{stamp}"), format!("{parent}/{stamp}/index.html"));
+        let (state, name) = match Some(results.join(&directory).join(summary)).filter(ConfinedPath::exists).map(|file| read_json(&file, "a summary")) {
+            _ if DirectoryLock::is_held(&site.results.join(&directory)) => ("running".to_owned(), directory),
             Some(Ok(Summary { verdict, name })) => (verdict.to_string(), shorten(&name, 160)),
-            Some(Err(_)) => ("damaged".to_owned(), folder),
-            None => ("unfinished".to_owned(), folder),
+            Some(Err(_)) => ("damaged".to_owned(), directory),
+            None => ("unfinished".to_owned(), directory),
         };
         html! {
             td { (pill(&state)) }

@@ -1,4 +1,4 @@
-//! `ordalia serve`: pages over the folder of results. They only read, and only files inside it.
+//! `ordalia serve`: pages over the directory of results. They only read, and only files inside it.
 
 mod access;
 mod files;
@@ -25,7 +25,7 @@ use ordalia_store::record::ConfinedPath;
 use crate::args::ServeArgs;
 use crate::exit::Outcome;
 use crate::http;
-use crate::store::{StoredRun, results_folder};
+use crate::store::{StoredRun, results_directory};
 use crate::streams::stdout;
 
 struct Site {
@@ -43,7 +43,7 @@ type Page = Result<Markup, Problem>;
 /// Serves until the program is ended.
 pub fn serve(args: &ServeArgs) -> Outcome {
     let token = (!args.host.is_loopback()).then(|| format!("{:032x}", rand::random::<u128>()));
-    let site = Arc::new(Site { results: results_folder(&args.results)?, token });
+    let site = Arc::new(Site { results: results_directory(&args.results)?, token });
     let router = Router::new()
         .route("/", page(lists::runs))
         .route("/campaigns", page(lists::campaigns))
@@ -80,7 +80,7 @@ fn page(make: fn(&Site, &Asked) -> Page) -> MethodRouter<Arc<Site>> {
 }
 
 impl Site {
-    /// A file or a folder, if it is inside the results after all links are followed.
+    /// A file or a directory, if it is inside the results after all links are followed.
     fn inside(&self, path: impl AsRef<Path>) -> Option<PathBuf> {
         self.results
             .join(path)
@@ -96,12 +96,12 @@ impl Site {
         file.is_file().then_some(file)
     }
 
-    /// Whether a folder has only ordinary files and folders. A link could lead outside, and a pipe would block its reader.
-    fn is_safe(&self, folder: &Path) -> bool {
+    /// Whether a directory has only ordinary files and directories. A link could lead outside, and a pipe would block its reader.
+    fn is_safe(&self, directory: &Path) -> bool {
         let is_plain =
             |entry: std::fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_file() || kind.is_dir());
-        self.inside(folder)
-            .and_then(|folder| folder.read_dir().ok())
+        self.inside(directory)
+            .and_then(|directory| directory.read_dir().ok())
             .is_some_and(|entries| entries.flatten().all(is_plain))
     }
 
@@ -109,7 +109,7 @@ impl Site {
         let root = self.inside(name).filter(|root| self.is_safe(root));
         let name =
             root.as_ref().and_then(|root| root.strip_prefix(&self.results).ok()?.to_str()?.split_once('/'));
-        name.map(|(test, folder)| StoredRun::at(&self.results, test, folder))
+        name.map(|(test, directory)| StoredRun::at(&self.results, test, directory))
             .ok_or_else(|| Problem::missing("run, or it has links and special files"))
     }
 }

@@ -7,7 +7,7 @@ use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_report::Story;
-use ordalia_store::record::{FaultRecord, FolderLock, RunFolder, StatusSample, last_lines, read_json};
+use ordalia_store::record::{DirectoryLock, FaultRecord, RunDirectory, StatusSample, last_lines, read_json};
 use serde::de::DeserializeOwned;
 
 use super::layout::{encoded, frame, pill, table};
@@ -26,7 +26,7 @@ pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
         Some(Verdict::Invalid) => "invalid",
         Some(Verdict::Unknown) => "unknown",
         Some(Verdict::Valid) => "valid",
-        None if FolderLock::is_held(&run.root) => "running",
+        None if DirectoryLock::is_held(&run.root) => "running",
         None if run.file("verdict.json").exists() => "damaged",
         None => "unfinished",
     }
@@ -41,7 +41,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
     let run = site.run(asked.text("name"))?;
     let events = last_lines(&run.file("history.jsonl"), u64::MAX, 10).unwrap_or_default();
     let content = html! {
-        div id=(if FolderLock::is_held(&run.root) { "live" } else { "ended" }) {
+        div id=(if DirectoryLock::is_held(&run.root) { "live" } else { "ended" }) {
             (head(site, &run))
             h2 { "Nodes" }
             (nodes(&run))
@@ -55,7 +55,8 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
 
 /// The verdict with its reasons or what is wrong with the run, and the links to its pages.
 pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
-    let info = RunFolder::open(&run.root).map_err(Problem::from).and_then(|folder| Ok(info_of(&folder)?));
+    let info =
+        RunDirectory::open(&run.root).map_err(Problem::from).and_then(|directory| Ok(info_of(&directory)?));
     let (state, verdict) =
         (state(site, run), read_json::<TestVerdict>(&run.file("verdict.json"), "a verdict"));
     let pages = [("index", "Report"), ("linearization", "Timeline"), ("space-time", "Space–time diagram")];

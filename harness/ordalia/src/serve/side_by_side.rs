@@ -30,7 +30,7 @@ pub(super) fn page(site: &Site, asked: &Asked) -> Page {
             },
             Err(why) => p.missing { (why) },
         }
-        @if !are_small { p.quiet { "A history is too large for this page. The command " code { "results diff" } " compares the figures." } }
+        @if !are_small { p.quiet { "A history is too large for this page. The command " code { "results diff" } " compares the metrics." } }
     };
     Ok(frame("Side by side", &content))
 }

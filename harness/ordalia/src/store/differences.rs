@@ -5,8 +5,8 @@ use std::path::Path;
 
 use ordalia_checker::TestVerdict;
 use ordalia_history::verdict::text::one_line;
-use ordalia_store::metrics::figures_of;
-use ordalia_store::record::{RunFolder, read_json};
+use ordalia_store::metrics::metrics_of;
+use ordalia_store::record::{RunDirectory, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
@@ -46,17 +46,17 @@ pub(crate) struct Differences {
     pub runs: [String; 2],
     settings: Vec<Difference>,
     verdicts: Vec<Difference>,
-    figures: Vec<Difference>,
+    metrics: Vec<Difference>,
 }
 
 impl Differences {
-    /// For the figures, both histories are loaded.
-    pub fn of(results: &Path, first: &Path, second: &Path, with_figures: bool) -> Result<Self, Failure> {
-        let (first, second) = (side(results, first, with_figures)?, side(results, second, with_figures)?);
+    /// For the metrics, both histories are loaded.
+    pub fn of(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
+        let (first, second) = (side(results, first, with_metrics)?, side(results, second, with_metrics)?);
         Ok(Self {
             settings: differences(&first.settings, &second.settings, false),
             verdicts: differences(&first.verdicts, &second.verdicts, true),
-            figures: differences(&first.figures, &second.figures, true),
+            metrics: differences(&first.metrics, &second.metrics, true),
             runs: [first.name, second.name],
         })
     }
@@ -69,7 +69,7 @@ impl Differences {
         [
             ("settings that differ", rows(&self.settings)),
             ("verdicts", rows(&self.verdicts)),
-            ("figures", rows(&self.figures)),
+            ("metrics", rows(&self.metrics)),
         ]
     }
 }
@@ -79,29 +79,29 @@ struct Side {
     name: String,
     settings: Map<String, Value>,
     verdicts: Map<String, Value>,
-    figures: Map<String, Value>,
+    metrics: Map<String, Value>,
 }
 
-fn side(results: &Path, name: &Path, with_figures: bool) -> Result<Side, Failure> {
+fn side(results: &Path, name: &Path, with_metrics: bool) -> Result<Side, Failure> {
     let run = named(results, name)?;
-    let folder = RunFolder::open(&run.root)?;
-    let info = info_of(&folder)?;
+    let directory = RunDirectory::open(&run.root)?;
+    let info = info_of(&directory)?;
     let mut verdicts = Map::new();
-    if let Ok(verdict) = read_json::<TestVerdict>(&folder.verdict(), "a verdict") {
+    if let Ok(verdict) = read_json::<TestVerdict>(&directory.verdict(), "a verdict") {
         verdicts.insert("verdict".to_owned(), verdict.valid.to_string().into());
         let checkers = verdict.checkers.into_iter();
         verdicts.extend(checkers.map(|(name, judged)| (name, judged.valid.to_string().into())));
     }
     let mut settings = flat(&serde_json::to_value(info)?);
-    let schedule: Option<Value> = read_json(&folder.schedule(), "a fault schedule").ok();
+    let schedule: Option<Value> = read_json(&directory.schedule(), "a fault schedule").ok();
     let faults = schedule.map_or(Value::Null, |schedule| {
         serde_json::to_vec(&schedule)
             .map_or(Value::Null, |text| format!("{:08x}", crc32fast::hash(&text)).into())
     });
     settings.insert("schedule (checksum)".to_owned(), faults);
-    let figures = with_figures.then(|| figures_of(&folder).ok()).flatten().map(serde_json::to_value);
-    let figures = figures.unwrap_or(Ok(Value::Null))?;
-    Ok(Side { name: run.name, settings, verdicts, figures: flat(&figures) })
+    let metrics = with_metrics.then(|| metrics_of(&directory).ok()).flatten().map(serde_json::to_value);
+    let metrics = metrics.unwrap_or(Ok(Value::Null))?;
+    Ok(Side { name: run.name, settings, verdicts, metrics: flat(&metrics) })
 }
 
 /// All values in an object by their path, without those that always differ.

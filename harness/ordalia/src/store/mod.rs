@@ -1,4 +1,4 @@
-//! Finds stored runs by the names of their folders. Files are opened only when needed, so thousands of runs are listed
+//! Finds stored runs by the names of their directories. Files are opened only when needed, so thousands of runs are listed
 //! quickly.
 
 mod differences;
@@ -12,7 +12,7 @@ use anyhow::Context;
 pub(crate) use differences::Differences;
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
-    ConfinedPath, RecordError, RunInfo, TargetSettings, each_line, folders, read_json,
+    ConfinedPath, RecordError, RunInfo, TargetSettings, directories, each_line, read_json,
 };
 pub use removal::{remove, repair_links};
 use serde::{Deserialize, Serialize};
@@ -20,10 +20,10 @@ use serde::{Deserialize, Serialize};
 use crate::exit::Failure;
 use crate::test::target_of;
 
-/// The folders in the results folder that have no runs.
+/// The directories in the results directory that have no runs.
 const OTHERS: [&str; 3] = ["campaigns", "comparisons", "baselines"];
 
-/// A stored run, known by the name of its folder.
+/// A stored run, known by the name of its directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoredRun {
     /// When it started, in UTC: `20260102T030405Z`.
@@ -32,7 +32,7 @@ pub struct StoredRun {
     pub test: String,
     /// `TARGET.WORKLOAD/STAMP-SEED`.
     pub name: String,
-    /// The folder.
+    /// The directory.
     pub root: PathBuf,
 }
 
@@ -63,28 +63,29 @@ pub struct Row {
     pub ended_early: Option<String>,
 }
 
-/// The path of the results folder, without links.
+/// The path of the results directory, without links.
 ///
 /// # Errors
-/// There is no such folder.
-pub fn results_folder(results: &Path) -> Result<PathBuf, Failure> {
-    let found = fs::canonicalize(results).ok().filter(|folder| folder.is_dir());
-    found.ok_or_else(|| Failure::usage(format!("--results {}: there is no such folder", results.display())))
+/// There is no such directory.
+pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
+    let found = fs::canonicalize(results).ok().filter(|directory| directory.is_dir());
+    found
+        .ok_or_else(|| Failure::usage(format!("--results {}: there is no such directory", results.display())))
 }
 
 /// All stored runs, newest first.
 ///
 /// # Errors
-/// A folder cannot be read.
+/// A directory cannot be read.
 pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
     let (mut runs, all) = (Vec::new(), ConfinedPath::new(results));
-    for test in folders(&all)? {
+    for test in directories(&all)? {
         if OTHERS.contains(&test.as_str()) || !test.contains('.') || test.starts_with('.') {
             continue;
         }
-        for folder in folders(&all.join(&test))? {
-            if folder.contains('-') {
-                runs.push(StoredRun::at(results, &test, &folder));
+        for directory in directories(&all.join(&test))? {
+            if directory.contains('-') {
+                runs.push(StoredRun::at(results, &test, &directory));
             }
         }
     }
@@ -99,11 +100,11 @@ struct ShortVerdict {
 }
 
 impl StoredRun {
-    /// The run in `TEST/FOLDER`.
-    pub fn at(results: &Path, test: &str, folder: &str) -> Self {
-        let stamp = folder.split('-').next().unwrap_or_default().to_owned();
-        let root = results.join(test).join(folder);
-        Self { stamp, test: test.to_owned(), name: format!("{test}/{folder}"), root }
+    /// The run in `TEST/DIRECTORY`.
+    pub fn at(results: &Path, test: &str, directory: &str) -> Self {
+        let stamp = directory.split('-').next().unwrap_or_default().to_owned();
+        let root = results.join(test).join(directory);
+        Self { stamp, test: test.to_owned(), name: format!("{test}/{directory}"), root }
     }
 
     /// A file of the run, by its relative path.
@@ -117,12 +118,12 @@ impl StoredRun {
         short.ok().map(|short| short.valid)
     }
 
-    /// Its settings; `None` if the folder has none.
+    /// Its settings; `None` if the directory has none.
     pub fn info(&self) -> Option<RunInfo> {
         read_json(&self.file("run.json"), "the settings of a run").ok()
     }
 
-    /// Its row in a list; `None` if the folder has no run.
+    /// Its row in a list; `None` if the directory has no run.
     pub fn row(&self) -> Option<Row> {
         let info = self.info()?;
         Some(Row {
@@ -140,29 +141,29 @@ impl StoredRun {
     }
 }
 
-/// Finds a stored run by its path, or by its path in the results folder.
+/// Finds a stored run by its path, or by its path in the results directory.
 ///
 /// # Errors
 /// There is no such run.
 pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
     let root = resolve(results, name)?;
     let parts = root.parent().and_then(Path::file_name).zip(root.file_name());
-    let texts = parts.and_then(|(test, folder)| Some((test.to_str()?, folder.to_str()?)));
+    let texts = parts.and_then(|(test, directory)| Some((test.to_str()?, directory.to_str()?)));
     match texts {
-        Some((test, folder)) if ConfinedPath::new(&root).join("run.json").exists() => {
-            Ok(StoredRun { root: root.clone(), ..StoredRun::at(results, test, folder) })
+        Some((test, directory)) if ConfinedPath::new(&root).join("run.json").exists() => {
+            Ok(StoredRun { root: root.clone(), ..StoredRun::at(results, test, directory) })
         }
         _ => Err(Failure::usage(format!(
-            "{} has no run; expected a folder with run.json, such as results/latest",
+            "{} has no run; expected a directory with run.json, such as results/latest",
             name.display()
         ))),
     }
 }
 
-/// Finds a folder by its path, or by its path in the results folder, and follows links.
+/// Finds a directory by its path, or by its path in the results directory, and follows links.
 ///
 /// # Errors
-/// There is no such folder.
+/// There is no such directory.
 pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
     let found = [results.join(name), name.to_owned()].into_iter().find(|path| path.exists());
     let missing = || {
@@ -179,23 +180,23 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 /// The names of all runs that a campaign, comparison or baseline refers to, each with the one that refers to it.
 ///
 /// # Errors
-/// A folder or a file cannot be read. Then it is unknown which runs are still needed.
+/// A directory or a file cannot be read. Then it is unknown which runs are still needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let (mut all, results) = (BTreeMap::new(), ConfinedPath::new(results));
-    for name in folders(&results.join("campaigns"))? {
+    for name in directories(&results.join("campaigns"))? {
         let campaigns = results.join("campaigns").join(&name);
-        for stamp in folders(&campaigns)? {
+        for stamp in directories(&campaigns)? {
             let by = format!("campaigns/{name}/{stamp}");
             mentions(&campaigns.join(&stamp).join("journal.jsonl"), &by, &mut all)?;
         }
     }
-    for stamp in folders(&results.join("comparisons"))? {
+    for stamp in directories(&results.join("comparisons"))? {
         let by = format!("comparisons/{stamp}");
         mentions(&results.join(&by).join("compare.json"), &by, &mut all)?;
     }
     let baselines = results.join("baselines");
-    for (name, is_folder) in baselines.entries().map_err(RecordError::at(&baselines))? {
-        if !is_folder {
+    for (name, is_directory) in baselines.entries().map_err(RecordError::at(&baselines))? {
+        if !is_directory {
             mentions(&baselines.join(&name), &format!("baselines/{name}"), &mut all)?;
         }
     }
@@ -208,23 +209,23 @@ fn mentions(file: &ConfinedPath, by: &str, all: &mut BTreeMap<String, String>) -
         let text = String::from_utf8_lossy(line);
         for token in text.split('"').filter(|token| token.contains('/') && token.len() < 4096) {
             let mut parts = token.trim_end_matches('/').rsplit('/');
-            if let (Some(folder), Some(test)) = (parts.next(), parts.next())
+            if let (Some(directory), Some(test)) = (parts.next(), parts.next())
                 && test.contains('.')
-                && folder.contains('-')
+                && directory.contains('-')
             {
-                all.entry(format!("{test}/{folder}")).or_insert_with(|| by.to_owned());
+                all.entry(format!("{test}/{directory}")).or_insert_with(|| by.to_owned());
             }
         }
         Ok(())
     })
 }
 
-/// The size of all files in a folder in bytes. Links are not followed.
+/// The size of all files in a directory in bytes. Links are not followed.
 pub fn bytes_of(root: &Path) -> u64 {
     let mut total = 0;
     let mut waiting = vec![root.to_owned()];
-    while let Some(folder) = waiting.pop() {
-        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+    while let Some(directory) = waiting.pop() {
+        for entry in fs::read_dir(&directory).into_iter().flatten().flatten() {
             match entry.metadata() {
                 Ok(meta) if meta.is_dir() => waiting.push(entry.path()),
                 Ok(meta) => total += meta.len(),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::Context;
 use ordalia_checker::Verdict;
-use ordalia_store::record::{ConfinedPath, FolderLock, append_line, folders, link_latest};
+use ordalia_store::record::{ConfinedPath, DirectoryLock, append_line, directories, link_latest};
 use serde::Serialize;
 
 use super::{bytes_of, runs};
@@ -16,8 +16,8 @@ use crate::exit::Failure;
 struct Removed<'a> {
     /// The time, RFC 3339 in UTC.
     at: String,
-    /// The folder, relative to the results folder.
-    folder: &'a str,
+    /// The directory, relative to the results directory.
+    directory: &'a str,
     /// Its size.
     bytes: u64,
     /// The verdict, if it was a run with a verdict.
@@ -28,42 +28,42 @@ struct Removed<'a> {
     why: &'a str,
 }
 
-/// Removes a folder, given relative to the results folder, and returns its size in bytes. `removed.jsonl` keeps the
+/// Removes a directory, given relative to the results directory, and returns its size in bytes. `removed.jsonl` keeps the
 /// verdict, the command and the reason.
 ///
 /// # Errors
-/// The folder is still under way or the line cannot be written (then nothing is removed), or the folder cannot be
+/// The directory is still under way or the line cannot be written (then nothing is removed), or the directory cannot be
 /// removed.
 pub fn remove(
     results: &Path,
-    folder: &str,
+    directory: &str,
     verdict: Option<Verdict>,
     command: Option<String>,
     why: &str,
 ) -> Result<u64, Failure> {
-    let root = results.join(folder);
-    let _lock = FolderLock::new(&root)?;
+    let root = results.join(directory);
+    let _lock = DirectoryLock::new(&root)?;
     let bytes = bytes_of(&root);
-    let line = Removed { at: ordalia_runner::time_text(), folder, bytes, verdict, command, why };
+    let line = Removed { at: ordalia_runner::time_text(), directory, bytes, verdict, command, why };
     append_line(&ConfinedPath::new(results).join("removed.jsonl"), &line)?;
     fs::remove_dir_all(&root).with_context(|| root.display().to_string())?;
     Ok(bytes)
 }
 
-/// Points broken `latest` links to the newest remaining folder.
+/// Points broken `latest` links to the newest remaining directory.
 ///
 /// # Errors
-/// A folder cannot be read, or a link cannot be created.
+/// A directory cannot be read, or a link cannot be created.
 pub fn repair_links(results: &Path) -> Result<(), Failure> {
     let newest = runs(results)?.into_iter().next().map(|run| run.name);
     repair(results, newest)?;
     let campaigns = ConfinedPath::new(results).join("campaigns");
-    for name in folders(&campaigns)? {
+    for name in directories(&campaigns)? {
         let parent = campaigns.join(name);
-        repair(parent.path(), folders(&parent)?.into_iter().max())?;
+        repair(parent.path(), directories(&parent)?.into_iter().max())?;
     }
     let comparisons = ConfinedPath::new(results).join("comparisons");
-    repair(comparisons.path(), folders(&comparisons)?.into_iter().max())
+    repair(comparisons.path(), directories(&comparisons)?.into_iter().max())
 }
 
 fn repair(parent: &Path, newest: Option<String>) -> Result<(), Failure> {

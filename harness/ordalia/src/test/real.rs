@@ -10,7 +10,7 @@ use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
 use ordalia_runner::{Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Concurrency, TestPlan, span};
-use ordalia_store::record::{RunFolder, judge_folder};
+use ordalia_store::record::{RunDirectory, judge_directory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
@@ -126,17 +126,17 @@ impl RealTest {
         &self,
         observer: &dyn Observer,
         interrupted: watch::Receiver<bool>,
-    ) -> Result<(RunFolder, TestVerdict), Failure> {
+    ) -> Result<(RunDirectory, TestVerdict), Failure> {
         let (target, workload) = (self.target.as_ref(), self.workload.as_ref());
         let test = async || run_test(target, workload, &self.settings, observer, interrupted).await;
-        let folder = block_on(target, test)?.map_err(as_usage)?;
+        let directory = block_on(target, test)?.map_err(as_usage)?;
         observer.phase("checking the history");
-        let verdict = judge_folder(
-            &folder,
+        let verdict = judge_directory(
+            &directory,
             &workload.checkers_for(&target.settings().options),
             &self.settings.plan.budget(),
         )?;
-        Ok((folder, verdict))
+        Ok((directory, verdict))
     }
 }
 

@@ -11,7 +11,7 @@ use ordalia_history::fault_windows;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_node::Trigger;
 use ordalia_sim::{Branch, Corpus, Effort, SimRun, SimSettings, Swarm, Variation, Watch, first_difference};
-use ordalia_store::metrics::{Figures, RunRecord, figures};
+use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Mode, TestPlan, unknown};
 use ordalia_store::record::{ConfinedPath, RunInfo, read_json, write_json};
 use serde::{Deserialize, Serialize};
@@ -57,8 +57,9 @@ impl SimFile {
     fn read(file: &ConfinedPath) -> Result<Self, Failure> {
         const EXPECTED: &str = "the settings of a simulated run";
         let shown = file.display();
-        let Versioned { version } = read_json(file, EXPECTED)
-            .with_context(|| format!("{shown}: expected the folder of a simulated run, or its sim.json"))?;
+        let Versioned { version } = read_json(file, EXPECTED).with_context(|| {
+            format!("{shown}: expected the directory of a simulated run, or its sim.json")
+        })?;
         if !version.as_u64().is_some_and(|version| (1..=u64::from(VERSION)).contains(&version)) {
             let why = format!("{shown}: expected version {VERSION} or older, found {version}");
             return Err(Failure::usage(why));
@@ -82,7 +83,7 @@ pub struct SimTest {
 }
 
 impl SimTest {
-    /// Reads a stored test from the folder of a run, or from its `sim.json`.
+    /// Reads a stored test from the directory of a run, or from its `sim.json`.
     ///
     /// # Errors
     /// The file cannot be read, or this program cannot run the test.
@@ -171,13 +172,13 @@ impl SimTest {
         Ok((verdict, run, history))
     }
 
-    /// Runs and checks the test, and returns the verdict, the figures and the record of the run. Nothing is stored.
+    /// Runs and checks the test, and returns the verdict, the metrics and the record of the run. Nothing is stored.
     ///
     /// # Errors
     /// The simulator recorded no history.
-    pub fn measured(&self, budget: &Budget) -> Result<(TestVerdict, Figures, RunInfo), Failure> {
+    pub fn measured(&self, budget: &Budget) -> Result<(TestVerdict, Metrics, RunInfo), Failure> {
         let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
-        let figures = figures(&RunRecord {
+        let metrics = metrics(&RunRecord {
             info: &run.info,
             operations: &history.operations,
             faults: &fault_windows(&history.events),
@@ -186,7 +187,7 @@ impl SimTest {
             disks: &run.disks,
             elections: None,
         });
-        Ok((verdict, figures, run.info))
+        Ok((verdict, metrics, run.info))
     }
 }
 

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
-use ordalia_store::record::{ConfinedPath, RecordError, RunFolder, RunInfo, TargetSettings, read_json};
+use ordalia_store::record::{ConfinedPath, RecordError, RunDirectory, RunInfo, TargetSettings, read_json};
 use serde::Deserialize;
 
 use crate::exit::Failure;
@@ -19,8 +19,8 @@ struct Versioned {
 ///
 /// # Errors
 /// The file cannot be read. A run in the format of another version, or with impossible values, is wrong usage.
-pub fn info_of(folder: &RunFolder) -> Result<RunInfo, Failure> {
-    read_info(&folder.run_json())
+pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Failure> {
+    read_info(&directory.run_json())
 }
 
 /// Reads and checks a `run.json`, as [`info_of`] does.
@@ -52,7 +52,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     TestPlan {
         mode: if info.simulated { Mode::Sim } else { Mode::Real },
         // Faults by hand are repeated under the usual load.
-        workload: Some(info.workload.clone()).filter(|name| name != crate::by_hand::ByHand::NAME),
+        workload: Some(info.workload.clone()).filter(|name| name != crate::interactive::Interactive::NAME),
         nodes: Some(info.nodes),
         concurrency: Some(Concurrency::Total(info.concurrency)),
         rate: Some(Rate(info.rate)),
@@ -76,12 +76,12 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
 /// The plan that repeats a stored run with real processes and the same fault schedule.
 ///
 /// # Errors
-/// The folder has no run.
-pub fn repeated(folder: &Path) -> Result<TestPlan, Failure> {
-    let folder = RunFolder::open(folder)?;
-    let info = info_of(&folder)?;
+/// The directory has no run.
+pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
+    let directory = RunDirectory::open(directory)?;
+    let info = info_of(&directory)?;
     // A plan has an ordinary path, which is later opened like one that the user has named.
-    let schedule = folder.schedule();
+    let schedule = directory.schedule();
     schedule.open().map_err(RecordError::at(&schedule))?;
     let plan = TestPlan { mode: Mode::Real, schedule: Some(schedule.path().to_owned()), ..plan_of(&info) };
     Ok(match info.simulated {

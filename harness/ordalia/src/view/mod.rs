@@ -78,7 +78,7 @@ impl View {
 }
 
 impl Observer for View {
-    fn folder(&self, root: &Path) {
+    fn directory(&self, root: &Path) {
         note!("recording to {}", root.display());
         lock(&self.board).begin_run();
     }

@@ -68,8 +68,8 @@ fn square(seed: u64, result: Option<&JobResult>) -> Markup {
     let why = why.map_or(String::new(), |worst| format!(" · {}: {}", worst.checker, worst.why));
     let title = format::shorten(&format!("seed {seed} · {}{why}", result.verdict), MAX_TITLE);
     html! {
-        @match &result.folder {
-            Some(folder) => a.square.kept.(class) href=(report_of(folder)) title=(title) { (seed) },
+        @match &result.directory {
+            Some(directory) => a.square.kept.(class) href=(report_of(directory)) title=(title) { (seed) },
             None => span.square.(class) title=(title) { (seed) },
         }
     }

@@ -1,8 +1,8 @@
 //! The page of a campaign: the verdict, the runs, the findings, and the performance of the cells.
 
-mod figures;
 mod findings;
 mod grid;
+mod metrics;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
@@ -15,7 +15,7 @@ use crate::{ReportError, format, palette};
 /// The style sheet of this page alone.
 const OWN_STYLE: &str = include_str!("style.css");
 
-/// The relative path from a campaign's folder to the results folder.
+/// The relative path from a campaign's directory to the results directory.
 const TO_RESULTS: &str = "../../..";
 
 /// Writes a campaign's page. Its links to runs are relative to `results/campaigns/NAME/STAMP/`.
@@ -45,11 +45,11 @@ fn render(summary: &Summary) -> Markup {
                     nav {
                         a href="#runs" { "Runs" }
                         a href="#findings" { "Findings" }
-                        a href="#figures" { "Performance" }
+                        a href="#metrics" { "Performance" }
                     }
                     (grid::section(summary))
                     (findings::section(summary))
-                    (figures::section(summary))
+                    (metrics::section(summary))
                     footer {
                         "Ordalia " (summary.plan.version) " · binary " code { (summary.plan.binary) }
                         " · matrix " code { (summary.plan.checksum) } " · started " (summary.started)
@@ -92,7 +92,7 @@ fn banner(summary: &Summary) -> Markup {
             div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
             p.because { (because(summary)) }
             @for place in &summary.not_reached { p.because { "Not reached in " (place) } }
-            dl.figures {
+            dl.metrics {
                 @for (what, count) in [("valid", valid), ("unknown", unknown), ("invalid", invalid)] {
                     div { dt { (what) } dd { (format::count(count)) } }
                 }
@@ -128,6 +128,6 @@ fn because(summary: &Summary) -> String {
 }
 
 /// The address of a run's report, relative to the campaign's page.
-fn report_of(folder: &str) -> String {
-    format!("{TO_RESULTS}/{folder}/report/index.html")
+fn report_of(directory: &str) -> String {
+    format!("{TO_RESULTS}/{directory}/report/index.html")
 }

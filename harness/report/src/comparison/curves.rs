@@ -1,4 +1,4 @@
-//! The page of a comparison over the values of a setting: a plot and a table for each figure.
+//! The page of a comparison over the values of a setting: a plot and a table for each metric.
 
 use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::{Better, Verdict};
@@ -53,7 +53,7 @@ fn verdicts(all: &Curves) -> Markup {
             @if let Some(worst) = runs.iter().rev().max_by_key(|run| run.verdict) {
                 p.warning {
                     (swatch(side)) strong { (name) } " is not valid in " (format::many(runs.len(), "run")) ". "
-                    a href={ (worst.folder) "/report/index.html" } {
+                    a href={ (worst.directory) "/report/index.html" } {
                         "Seed " (worst.seed) " with " (all.setting) " " (worst.value) " is " (worst.verdict)
                     }
                     ": " (format::shorten(&worst.why, 360))
@@ -74,9 +74,9 @@ fn section(all: &Curves, curve: &Curve) -> Result<Markup, ReportError> {
         Better::Neither => "",
     };
     let caption =
-        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", all.setting, curve.figure);
+        format!("Horizontal: {}.{better} Its name for --trade-off: “{}”.", all.setting, curve.metric);
     Ok(html! {
-        section id=(curve.figure) {
+        section id=(curve.metric) {
             (figure(all, &curve.title, &svg, &caption))
             (scrolling(&table(&all.table(curve))))
         }
@@ -96,7 +96,7 @@ fn series(side: usize, line: &Line, values: &[f64]) -> [Series; 2] {
     ]
 }
 
-/// One figure against another, with a point for each value of the setting.
+/// One metric against another, with a point for each value of the setting.
 fn trade_off(all: &Curves) -> Result<Markup, ReportError> {
     let Some((x, y)) = all.trade_off.as_ref().and_then(|[x, y]| all.curve(x).zip(all.curve(y))) else {
         return Ok(html! {});

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 pub use curves::draw_curves;
 use ordalia_store::metrics::comparison::Comparison;
-use ordalia_store::record::{ConfinedPath, RunFolder};
+use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::ReportError;
 use crate::load::Loaded;
@@ -22,7 +22,7 @@ use crate::plots::comparison::{Picture, SideRun, ink, pictures};
 /// The page cannot be written, or a plot cannot be drawn.
 pub fn draw(
     comparison: &Comparison,
-    runs: &[((usize, u64), RunFolder)],
+    runs: &[((usize, u64), RunDirectory)],
     path: &ConfinedPath,
 ) -> Result<(), ReportError> {
     let mut seeds: BTreeMap<u64, Vec<Picture>> = BTreeMap::new();
@@ -36,14 +36,14 @@ pub fn draw(
 /// leader` may have killed another node on another side.
 fn of_seed(
     comparison: &Comparison,
-    runs: &[((usize, u64), RunFolder)],
+    runs: &[((usize, u64), RunDirectory)],
     seed: u64,
 ) -> Result<Vec<Picture>, ReportError> {
     let mut own: Vec<_> = runs.iter().filter(|((_, of), _)| *of == seed).collect();
     own.sort_by_key(|((side, _), _)| *side);
     let (mut side_runs, mut faults, mut end_ns) = (Vec::new(), Vec::new(), 1);
-    for ((side, _), folder) in own {
-        let loaded = Loaded::read(folder);
+    for ((side, _), directory) in own {
+        let loaded = Loaded::read(directory);
         end_ns = end_ns.max(loaded.end_ns);
         let name = comparison.sides.get(*side).map(|side| side.name.clone()).unwrap_or_default();
         side_runs.push(SideRun { name, ink: ink(*side), operations: loaded.clients().to_vec() });

@@ -26,7 +26,7 @@ pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>
             @for (at, side) in comparison.sides.iter().enumerate() { (article(at, side)) }
         }
         @for note in &comparison.notes { p.warning { (note) } }
-        section #figures {
+        section #metrics {
             h2 { "Performance" }
             (table(comparison, &comparison.rows))
             (reading(comparison))
@@ -157,7 +157,7 @@ fn reading(comparison: &Comparison) -> Markup {
             "Each cell shows the median of the side's runs, then the minimum and the maximum. Unavailable is the total time in "
             "which clients waited and none got an answer for at least 100 ms. Messages, bytes and fsyncs are those of the whole "
             "cluster per ok operation."
-            @if comparison.runs.iter().any(|run| run.figures.fsyncs_at_least) {
+            @if comparison.runs.iter().any(|run| run.metrics.fsyncs_at_least) {
                 " The number of fsyncs is a lower bound, because a killed process loses the end of its count."
             }
         }
@@ -227,20 +227,20 @@ fn runs(comparison: &Comparison) -> Markup {
 }
 
 fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
-    let figures = &run.figures;
+    let metrics = &run.metrics;
     let name = comparison.sides.get(run.side).map_or("", |side| side.name.as_str());
     html! {
         tr {
             td.number { (run.seed) }
             td { (swatch(run.side)) (format::shorten(name, 60)) }
             td { span class={ "pill " (class(run.verdict)) } title=(run.why) { (run.verdict) } }
-            td.number { (format::count(figures.ok)) }
-            td.number { (format::count(figures.fail)) }
-            td.number { (format::count(figures.info)) }
-            td.number { (Unit::PerSecond.text(figures.ok_per_s)) }
-            td.number { (figures.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us))) }
-            td.number { (Unit::Milliseconds.text(figures.unavailable_ms as f64)) }
-            td { a href={ (run.folder) "/report/index.html" } title=(run.repeat) { "report" } }
+            td.number { (format::count(metrics.ok)) }
+            td.number { (format::count(metrics.fail)) }
+            td.number { (format::count(metrics.info)) }
+            td.number { (Unit::PerSecond.text(metrics.ok_per_s)) }
+            td.number { (metrics.latency.map_or("–".to_owned(), |all| Unit::Microseconds.text(all.invocation.p99_us))) }
+            td.number { (Unit::Milliseconds.text(metrics.unavailable_ms as f64)) }
+            td { a href={ (run.directory) "/report/index.html" } title=(run.repeat) { "report" } }
         }
     }
 }

@@ -89,7 +89,7 @@ impl Scale {
 
 fn groups(comparison: &Comparison) -> Vec<Group> {
     let all =
-        || comparison.runs.iter().flat_map(|run| run.figures.after.iter().map(move |after| (run, after)));
+        || comparison.runs.iter().flat_map(|run| run.metrics.after.iter().map(move |after| (run, after)));
     let kinds: BTreeSet<(&str, Mark)> = all().map(|(_, after)| (after.kind.as_str(), after.phase)).collect();
     let group = |(kind, mark): (&str, Mark)| {
         let strip = |side: usize| {

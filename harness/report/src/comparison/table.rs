@@ -1,4 +1,4 @@
-//! The tables: a row for each figure, a column for each side.
+//! The tables: a row for each metric, a column for each side.
 
 use maud::{Markup, html};
 use ordalia_store::metrics::comparison::{Better, Comparison, Middle, Row};

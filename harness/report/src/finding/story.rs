@@ -22,7 +22,7 @@ pub struct Story {
 }
 
 impl Story {
-    /// Where it is in the folder of a run, as JSON. Its readers need not load the history.
+    /// Where it is in the directory of a run, as JSON. Its readers need not load the history.
     pub const FILE: &str = "report/finding.json";
 
     pub(crate) fn of(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {

@@ -79,7 +79,7 @@ fn picture(example: &Example, names: Names) -> Markup {
     let times = || transactions.iter().filter_map(|txn| txn.times).flatten();
     let span = [times().min().unwrap_or(0), times().max().unwrap_or(0)];
     html! {
-        p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a circle. No order can do that." } }
+        p.because { @if cycle.is_empty() { (sentence) "." } @else { "Each of these transactions must come before the next, in a cycle. No order can do that." } }
         div.txns.cycle[!cycle.is_empty()] {
             @for (at, txn) in transactions.iter().take(MOST).enumerate() {
                 (transaction(txn, span, names))

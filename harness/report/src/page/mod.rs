@@ -4,8 +4,8 @@
 mod assertions;
 mod details;
 mod faults;
-mod figures;
 mod links;
+mod metrics;
 mod nodes;
 mod settings;
 mod statistics;
@@ -69,7 +69,7 @@ pub(crate) fn render(
                     (violation::section(loaded))
                     @for section in sections { (section.markup()) }
                     (verdict::section(loaded, finding.as_ref()))
-                    (figures::section(loaded))
+                    (metrics::section(loaded))
                     (settings::section(loaded))
                     section #plots {
                         h2 { "Latency and throughput" }

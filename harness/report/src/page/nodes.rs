@@ -104,7 +104,7 @@ fn row(node: NodeId, loaded: &Loaded, outages: &[Outage]) -> Markup {
     }
 }
 
-/// The log's path relative to the run's folder.
+/// The log's path relative to the run's directory.
 fn log_path(node: NodeId) -> String {
     format!("nodes/{node}/log")
 }

@@ -80,12 +80,12 @@ fn latencies(all: &[OperationStatistics]) -> Markup {
 /// One row, if there are latencies.
 fn latency(f: &str, basis: &str, quantiles: Option<Quantiles>) -> Markup {
     let Some(quantiles) = quantiles else { return html! {} };
-    let figures = [quantiles.p50, quantiles.p90, quantiles.p99, quantiles.p999, quantiles.max];
+    let metrics = [quantiles.p50, quantiles.p90, quantiles.p99, quantiles.p999, quantiles.max];
     html! {
         tr {
             th scope="row" { (f) }
             td { (basis) }
-            @for figure in figures { td.number { (format::duration(figure)) } }
+            @for metric in metrics { td.number { (format::duration(metric)) } }
         }
     }
 }

@@ -35,7 +35,7 @@ fn pill(verdict: Verdict) -> Markup {
     html! { span class={ "pill " (class) } { (sign) " " (verdict) } }
 }
 
-/// The verdict in large letters, with the finding, or else with its first reason and the most important figures.
+/// The verdict in large letters, with the finding, or else with its first reason and the most important metrics.
 pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
     let (class, sign) = appearance(loaded.verdict.as_ref().map(|verdict| verdict.valid));
     html! {
@@ -50,7 +50,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
                 (finding)
             } @else {
                 p.because { (first_reason(loaded)) }
-                dl.figures { (figures(loaded)) }
+                dl.metrics { (metrics(loaded)) }
             }
         }
         @if !loaded.missing.is_empty() || ended_early(loaded).is_some() {
@@ -90,37 +90,37 @@ fn first_reason(loaded: &Loaded) -> String {
     }
 }
 
-/// The figures under the verdict.
-fn figures(loaded: &Loaded) -> Markup {
+/// The metrics under the verdict.
+fn metrics(loaded: &Loaded) -> Markup {
     let counts = statistics::counts(loaded.clients());
     let latency = statistics::latencies(loaded.clients(), Basis::Invocation);
     let gap = longest_gap(loaded);
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let slowest = recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max();
     html! {
-        (figure(&format::count(counts.total()), if counts.total() == 1 { "operation" } else { "operations" }))
-        @if let Some(fraction) = counts.ok_fraction() { (figure(&format::percent(fraction), "ok")) }
+        (metric(&format::count(counts.total()), if counts.total() == 1 { "operation" } else { "operations" }))
+        @if let Some(fraction) = counts.ok_fraction() { (metric(&format::percent(fraction), "ok")) }
         @if let Some(latency) = latency {
-            (figure(&format::duration(latency.p50), "p50 latency"))
-            (figure(&format::duration(latency.p99), "p99 latency"))
+            (metric(&format::duration(latency.p50), "p50 latency"))
+            (metric(&format::duration(latency.p99), "p99 latency"))
         }
-        (figure(&loaded.windows.len().to_string(), if loaded.windows.len() == 1 { "fault" } else { "faults" }))
-        @if let Some(gap) = gap { (figure(&gap, "longest time without an ok operation")) }
-        @if let Some(slowest) = slowest { (figure(&format::duration(slowest), "slowest recovery")) }
+        (metric(&loaded.windows.len().to_string(), if loaded.windows.len() == 1 { "fault" } else { "faults" }))
+        @if let Some(gap) = gap { (metric(&gap, "longest time without an ok operation")) }
+        @if let Some(slowest) = slowest { (metric(&format::duration(slowest), "slowest recovery")) }
     }
 }
 
-/// One figure with its label.
-fn figure(figure: &str, name: &str) -> Markup {
-    html! { div { dt { (name) } dd { (figure) } } }
+/// One metric with its label.
+fn metric(value: &str, name: &str) -> Markup {
+    html! { div { dt { (name) } dd { (value) } } }
 }
 
 /// The longest time without an ok operation, from the availability checker. If there is none above the checker's
 /// minimum, the text is `<` and that minimum.
 fn longest_gap(loaded: &Loaded) -> Option<String> {
     let details = &loaded.verdict.as_ref()?.checkers.get("availability")?.details;
-    let figure = |name| details.get(name).and_then(Value::as_u64);
-    match (figure("longest_gap_ns")?, figure("min_gap_ns")) {
+    let metric = |name| details.get(name).and_then(Value::as_u64);
+    match (metric("longest_gap_ns")?, metric("min_gap_ns")) {
         (0, Some(bound)) => Some(format!("< {}", format::duration(bound))),
         (gap, _) => Some(format::duration(gap)),
     }
@@ -132,7 +132,7 @@ pub(super) fn section(loaded: &Loaded, shown: Option<&Explanation<'_>>) -> Marku
     html! {
         section #why {
             h2 { "Checkers" }
-            @if shown.is_some() { dl.figures { (figures(loaded)) } br; }
+            @if shown.is_some() { dl.metrics { (metrics(loaded)) } br; }
             @match &loaded.verdict {
                 None => p.absent { "This run was not judged." },
                 Some(verdict) => {

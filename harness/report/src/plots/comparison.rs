@@ -57,7 +57,7 @@ pub(crate) fn pictures(
 }
 
 /// A quantile with its heading.
-type Figure = (&'static str, fn(&Quantiles) -> u64);
+type Metric = (&'static str, fn(&Quantiles) -> u64);
 
 fn latency(
     side_runs: &[SideRun],
@@ -65,7 +65,7 @@ fn latency(
     end_ns: u64,
     width: u64,
     y: &LogSpan,
-    (title, figure): Figure,
+    (title, metric): Metric,
 ) -> Result<Picture, ReportError> {
     let frame = Frame::new(0, end_ns, LATENCY_HEIGHT, faults);
     let lines: Vec<(Ink, Broken)> = side_runs
@@ -74,7 +74,7 @@ fn latency(
             let windows = over_time(&ok_samples(&side_run.operations, Basis::Invocation), width, end_ns);
             let point = |(at, window): (usize, &Option<Quantiles>)| {
                 let middle = (at as f64 + 0.5) * width as f64;
-                window.as_ref().map(|window| (middle, logarithm(figure(window))))
+                window.as_ref().map(|window| (middle, logarithm(metric(window))))
             };
             (side_run.ink, windows.iter().enumerate().map(point).collect())
         })

@@ -13,7 +13,7 @@ use crate::{ReportError, format};
 /// The height of the plotting area.
 const HEIGHT: f64 = 280.0;
 
-/// A line of the plot: its name, its colour and its figure.
+/// A line of the plot: its name, its colour and its metric.
 type Line = (&'static str, Ink, fn(&Quantiles) -> u64);
 
 const LINES: [Line; 4] = [
@@ -53,10 +53,10 @@ pub(super) fn draw(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, Report
 
 /// The lines, with a gap for each empty window.
 fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> Drawn {
-    for (_, ink, figure) in LINES {
+    for (_, ink, metric) in LINES {
         let point = |(at, window): (usize, &Option<Quantiles>)| {
             let middle = (at as f64 + 0.5) * width as f64;
-            window.as_ref().map(|window| (middle, logarithm(figure(window))))
+            window.as_ref().map(|window| (middle, logarithm(metric(window))))
         };
         let points: Vec<Option<(f64, f64)>> = windows.iter().enumerate().map(point).collect();
         for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {

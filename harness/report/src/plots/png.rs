@@ -15,7 +15,7 @@ const FONTS: [&str; 4] = ["DejaVu Sans", "Liberation Sans", "Noto Sans", "Arial"
 /// Writes each plot beside its SVG file.
 pub(crate) fn write<'a>(
     plots: impl Iterator<Item = &'a Plot>,
-    folder: &ConfinedPath,
+    directory: &ConfinedPath,
 ) -> Result<(), ReportError> {
     let mut options = Options::default();
     let fonts = options.fontdb_mut();
@@ -25,7 +25,7 @@ pub(crate) fn write<'a>(
     let message = "no font is installed; on Debian: apt-get install fonts-dejavu-core".to_owned();
     fonts.set_sans_serif_family(best.ok_or(ReportError::Plot { plot: "as PNG", message })?);
     for plot in plots {
-        let path = folder.join(std::path::Path::new(plot.file).with_extension("png"));
+        let path = directory.join(std::path::Path::new(plot.file).with_extension("png"));
         render(&plot.svg, &options)
             .and_then(|png| path.write(png))
             .map_err(|source| ReportError::Write { path: path.path().to_owned(), source })?;

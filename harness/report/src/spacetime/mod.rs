@@ -17,7 +17,7 @@ mod window;
 use causality::Clocks;
 use data::Data;
 use diagram::Diagram;
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use window::{cut, focus};
 
 use crate::format::many;
@@ -44,10 +44,10 @@ const MOST_BYTES: usize = 3_600_000;
 /// The most events in the file for ShiViz, which is slow with more.
 const MOST_FOR_SHIVIZ: usize = 3_000;
 
-/// Writes the diagram into the report's folder if the run has a trace, and returns whether it did. A trace that
+/// Writes the diagram into the report's directory if the run has a trace, and returns whether it did. A trace that
 /// cannot be read is noted in `loaded.missing`.
 pub(crate) fn draw(
-    run: &RunFolder,
+    run: &RunDirectory,
     loaded: &mut Loaded,
     reporter: &crate::Reporter<'_>,
 ) -> Result<bool, ReportError> {

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use ordalia_report::Reporter;
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 
 use crate::synthetic;
 
@@ -12,7 +12,7 @@ const SECTIONS: [&str; 10] =
     ["verdict", "violation", "why", "settings", "plots", "leaders", "nodes", "links", "faults", "operations"];
 
 /// Draws the run and returns its page.
-fn page(run: &RunFolder) -> String {
+fn page(run: &RunDirectory) -> String {
     fs::read_to_string(Reporter::default().draw(run).unwrap()).unwrap()
 }
 
@@ -39,7 +39,7 @@ fn assert_balanced(text: &str, void: &[&str]) {
     assert!(open.is_empty(), "never closed: {open:?}");
 }
 
-fn svg_files(run: &RunFolder) -> Vec<String> {
+fn svg_files(run: &RunDirectory) -> Vec<String> {
     let files = fs::read_dir(run.report()).unwrap().map(|entry| entry.unwrap().path());
     let svg = files.filter(|path| path.extension().is_some_and(|extension| extension == "svg"));
     svg.map(|path| fs::read_to_string(path).unwrap()).collect()
@@ -51,8 +51,8 @@ fn remove(path: &Path) {
 
 #[test]
 fn the_page_of_a_complete_run_has_all_sections_and_plots() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     let page = page(&run);
     assert_balanced(&page, &["meta", "link", "br"]);
     let places: Vec<usize> =
@@ -74,8 +74,8 @@ fn the_page_of_a_complete_run_has_all_sections_and_plots() {
 
 #[test]
 fn the_page_loads_no_other_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let page = page(&synthetic::write(folder.path()));
+    let directory = tempfile::tempdir().unwrap();
+    let page = page(&synthetic::write(directory.path()));
     for reference in [" src=", "@import", "url(", "href=\"http", "<link"] {
         assert!(!page.contains(reference), "{reference}");
     }
@@ -83,8 +83,8 @@ fn the_page_loads_no_other_file() {
 
 #[test]
 fn hostile_text_is_escaped() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     let page = page(&run);
     assert!(!page.contains(synthetic::HOSTILE) && !page.contains("<script>alert"));
     assert!(page.contains("&lt;script&gt;alert"), "the hostile text should be shown, escaped");
@@ -96,8 +96,8 @@ fn hostile_text_is_escaped() {
 
 #[test]
 fn missing_files_are_listed() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     for path in [run.verdict(), run.links(), run.faults(), run.status()] {
         remove(path.path());
     }
@@ -116,8 +116,8 @@ fn missing_files_are_listed() {
 
 #[test]
 fn damaged_files_are_listed_and_the_rest_is_drawn() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     fs::write(run.run_json(), "{").unwrap();
     fs::write(run.verdict(), "[]").unwrap();
     fs::write(run.history(), "x\n").unwrap();
@@ -136,8 +136,8 @@ fn damaged_files_are_listed_and_the_rest_is_drawn() {
 
 #[test]
 fn a_damaged_history_is_drawn_up_to_the_first_invalid_event() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     let history = fs::read_to_string(run.history()).unwrap();
     let mut lines: Vec<String> = history.lines().map(str::to_owned).collect();
     let at = 2_000;
@@ -150,18 +150,18 @@ fn a_damaged_history_is_drawn_up_to_the_first_invalid_event() {
 
 #[test]
 fn an_empty_run_has_a_page() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("run.json"), "{}").unwrap();
-    fs::write(folder.path().join("history.jsonl"), "").unwrap();
-    let run = RunFolder::open(folder.path()).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("run.json"), "{}").unwrap();
+    fs::write(directory.path().join("history.jsonl"), "").unwrap();
+    let run = RunDirectory::open(directory.path()).unwrap();
     assert_balanced(&page(&run), &["meta"]);
     assert!(Reporter::default().summary(&run).contains("0 ok, 0 fail, 0 info"));
 }
 
 #[test]
 fn the_summary_has_verdict_latency_recovery_and_report() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path());
     let text = Reporter::default().summary(&run);
     let starts: Vec<&str> = text.lines().map(|line| line.split("  ").next().unwrap()).collect();
     assert!(

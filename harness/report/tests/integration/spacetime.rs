@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use ordalia_report::Reporter;
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use serde_json::{Value, json};
 
 use crate::packed::data;
@@ -16,7 +16,7 @@ const HOSTILE: &str = "</script><script>alert('x')</script>\n\"'&\u{2028}{}";
 const LOAD: u64 = 1_000_000;
 
 /// Writes the files of a run with two nodes and one client. The history has the client's operations of the trace.
-fn store(root: &Path, trace: &[Value]) -> RunFolder {
+fn store(root: &Path, trace: &[Value]) -> RunDirectory {
     let info = json!({
         "version": "0", "binary": "0", "command": "ordalia sim --seed 1", "started": "now",
         "target": {"name": "t"}, "workload": "w", "seed": 1, "nodes": 2, "concurrency": 1, "time_limit_ms": 1,
@@ -37,7 +37,7 @@ fn store(root: &Path, trace: &[Value]) -> RunFolder {
     fs::write(root.join("history.jsonl"), history).unwrap();
     let lines: Vec<String> = trace.iter().map(Value::to_string).collect();
     fs::write(root.join("trace.jsonl"), lines.join("\n") + "\n").unwrap();
-    RunFolder::open(root).unwrap()
+    RunDirectory::open(root).unwrap()
 }
 
 /// A trace in which both nodes start. In each round the first node sends two messages, of which one is lost, and the
@@ -69,8 +69,8 @@ fn trace(rounds: u64, text: impl Fn(u64) -> String) -> Vec<Value> {
 
 /// Draws a run with this trace; returns the page and the file for ShiViz.
 fn drawn(trace: &[Value]) -> (String, String) {
-    let folder = tempfile::tempdir().unwrap();
-    let run = store(folder.path(), trace);
+    let directory = tempfile::tempdir().unwrap();
+    let run = store(directory.path(), trace);
     let index = fs::read_to_string(Reporter::default().draw(&run).unwrap()).unwrap();
     assert!(index.contains("href=\"space-time.html\""), "the report should link to the diagram");
     let read = |file: &str| fs::read_to_string(run.report().join(file)).unwrap();
@@ -184,8 +184,8 @@ fn of_a_long_run_the_part_around_the_failure_is_drawn() {
 
 #[test]
 fn a_damaged_trace_is_listed_and_the_report_is_drawn() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = store(folder.path(), &trace(2, |_| "Vote".to_owned()));
+    let directory = tempfile::tempdir().unwrap();
+    let run = store(directory.path(), &trace(2, |_| "Vote".to_owned()));
     fs::write(run.trace(), "{\"at\": 1, \"what\": \"up\"}\n{}\n").unwrap();
     let index = fs::read_to_string(Reporter::default().draw(&run).unwrap()).unwrap();
     assert!(index.contains("trace.jsonl cannot be read") && index.contains("trace.jsonl:1"));

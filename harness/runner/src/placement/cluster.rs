@@ -18,7 +18,7 @@ use crate::placement::{
     ClusterError, Exit, ExitNotice, LaunchSpec, PauseEvidence, Pipes, StartEvidence, StopEvidence, log,
 };
 
-/// A file that is created and removed to check that a data folder is writable.
+/// A file that is created and removed to check that a data directory is writable.
 const TEST_FILE: &str = ".ordalia-writable";
 
 /// The processes of all nodes.
@@ -56,7 +56,7 @@ impl Cluster {
     /// Starts a node. Success means that its program was executed, not that the node is ready.
     ///
     /// # Errors
-    /// The node is already running, its data folder or its log cannot be written, or its program cannot be started.
+    /// The node is already running, its data directory or its log cannot be written, or its program cannot be started.
     pub async fn start(&mut self, node: NodeId) -> Result<StartEvidence, ClusterError> {
         let state = self.nodes.get_mut(&node).ok_or(ClusterError::UnknownNode(node))?;
         if let Some(process) = state.alive() {
@@ -232,14 +232,14 @@ impl NodeState {
 }
 
 impl LaunchSpec {
-    /// Creates the folders and files, opens the log, and returns the command. Programs that use Antithesis's SDK write
+    /// Creates the directories and files, opens the log, and returns the command. Programs that use Antithesis's SDK write
     /// their assertions beside the log.
     fn command(&self, node: NodeId, incarnation: u32) -> Result<Command, ClusterError> {
-        let folder = &self.data_folder;
-        let no_data = |source| ClusterError::DataFolder { node, path: folder.clone(), source };
-        ensure_writable(folder).map_err(no_data)?;
+        let directory = &self.data_directory;
+        let no_data = |source| ClusterError::DataDirectory { node, path: directory.clone(), source };
+        ensure_writable(directory).map_err(no_data)?;
         for (name, text) in self.files.iter().filter(|_| incarnation == 1) {
-            fs::write(folder.join(name), text).map_err(no_data)?;
+            fs::write(directory.join(name), text).map_err(no_data)?;
         }
         let no_log = |source| ClusterError::Log { node, path: self.log_file.clone(), source };
         let output = log::open(&self.log_file, incarnation).map_err(no_log)?;
@@ -254,14 +254,14 @@ impl LaunchSpec {
         if let Some(namespace) = &self.namespace {
             crate::placement::guard::enter(&mut command, namespace.clone());
         }
-        if let Some(working_folder) = &self.working_folder {
+        if let Some(working_directory) = &self.working_directory {
             // Otherwise the error would look like that of a missing program.
-            fs::metadata(working_folder).map_err(|source| ClusterError::WorkingFolder {
+            fs::metadata(working_directory).map_err(|source| ClusterError::WorkingDirectory {
                 node,
-                path: working_folder.clone(),
+                path: working_directory.clone(),
                 source,
             })?;
-            command.current_dir(working_folder);
+            command.current_dir(working_directory);
         }
         Ok(command)
     }
@@ -273,9 +273,9 @@ fn connect(command: &mut Command, pipes: &Pipes) -> io::Result<()> {
     pipes.send((input, output)).map_err(|_| io::ErrorKind::BrokenPipe.into())
 }
 
-fn ensure_writable(folder: &Path) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
-    let test_file = folder.join(TEST_FILE);
+fn ensure_writable(directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    let test_file = directory.join(TEST_FILE);
     File::create(&test_file)?;
     fs::remove_file(test_file)
 }

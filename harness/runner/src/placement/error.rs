@@ -18,22 +18,22 @@ pub enum ClusterError {
     /// There is no such node.
     #[error("there is no node {0} in this cluster")]
     UnknownNode(NodeId),
-    /// The data folder cannot be created or written.
-    #[error("{node}: expected a data folder that can be written at {}: {source}", path.display())]
-    DataFolder {
+    /// The data directory cannot be created or written.
+    #[error("{node}: expected a data directory that can be written at {}: {source}", path.display())]
+    DataDirectory {
         /// The node.
         node: NodeId,
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// What the system said.
         source: io::Error,
     },
-    /// The working folder does not exist.
-    #[error("{node}: expected a working folder at {}: {source}", path.display())]
-    WorkingFolder {
+    /// The working directory does not exist.
+    #[error("{node}: expected a working directory at {}: {source}", path.display())]
+    WorkingDirectory {
         /// The node.
         node: NodeId,
-        /// The folder.
+        /// The directory.
         path: PathBuf,
         /// What the system said.
         source: io::Error,

@@ -21,10 +21,10 @@ pub struct LaunchSpec {
     /// Additional environment variables.
     pub env: BTreeMap<String, String>,
     /// The working directory; that of the controller if absent.
-    pub working_folder: Option<PathBuf>,
-    /// The folder of its data, which is created before the first start and kept over restarts.
-    pub data_folder: PathBuf,
-    /// Files that are written into the data folder before the first start, by name. The node may change them.
+    pub working_directory: Option<PathBuf>,
+    /// The directory of its data, which is created before the first start and kept over restarts.
+    pub data_directory: PathBuf,
+    /// Files that are written into the data directory before the first start, by name. The node may change them.
     pub files: BTreeMap<String, String>,
     /// The file for its standard output and standard error. Restarts append to it.
     pub log_file: PathBuf,

@@ -12,8 +12,8 @@ const TAIL_BYTES: u64 = 256 * 1024;
 
 /// Opens a log for appending. From the second incarnation on, a line marks the start.
 pub(crate) fn open(path: &Path, incarnation: u32) -> io::Result<File> {
-    if let Some(folder) = path.parent() {
-        fs::create_dir_all(folder)?;
+    if let Some(directory) = path.parent() {
+        fs::create_dir_all(directory)?;
     }
     let mut file = OpenOptions::new().create(true).append(true).read(true).open(path)?;
     if incarnation > 1 {
@@ -70,8 +70,8 @@ mod tests {
 
     #[test]
     fn the_message_of_a_panic_is_not_pushed_out_by_its_backtrace() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log");
         let frames: String = (0..99)
             .map(|frame| format!("  {frame}: main::run\n             at ./src/main.rs:3:5\n"))
             .collect();
@@ -85,8 +85,8 @@ mod tests {
 
     #[test]
     fn the_tail_has_only_complete_lines() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log");
         fs::write(&path, "a\nb\nc\nhalf").unwrap();
         assert_eq!(tail(&path, 2).unwrap(), ["c", "half"]);
         assert_eq!(tail(&path, 9).unwrap().len(), 4);
@@ -95,13 +95,13 @@ mod tests {
         let lines = tail(&path, usize::MAX).unwrap();
         assert!(lines.iter().all(|line| line.starts_with("line ")), "{:?}", lines.first());
         assert_eq!(lines.last().unwrap(), "line 99999");
-        assert!(tail(&folder.path().join("none"), 2).is_err());
+        assert!(tail(&directory.path().join("none"), 2).is_err());
     }
 
     #[test]
     fn a_new_life_starts_on_a_line_of_its_own() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("deep/log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("deep/log");
         write!(open(&path, 1).unwrap(), "half").unwrap();
         writeln!(open(&path, 2).unwrap(), "whole").unwrap();
         drop(open(&path, 3).unwrap());

@@ -137,8 +137,8 @@ mod tests {
 
     #[test]
     fn start_restart_and_end_are_kept_and_offsets_lead_to_the_same_lines() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("log");
         let (mut log, mut cap) = (File::create(&path).unwrap(), LogCap::new(0));
         let (flood, mut marks) = ("noise\n".repeat(3 << 20), Vec::new());
         for (line, after) in [("first\n", &flood[..]), ("restart\n", &flood), ("last\n", "")] {

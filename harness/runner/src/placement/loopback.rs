@@ -17,14 +17,17 @@ pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
     Ipv4Addr::new(127, high, low, 1)
 }
 
-/// The path of a program in `PATH`, or in an `sbin` beside one of its folders; `None` if it is not installed.
+/// The path of a program in `PATH`, or in an `sbin` beside one of its directories; `None` if it is not installed.
 pub fn installed_program(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     // Servers and network tools are there, but ordinary users do not have it in their path.
     let of_root = std::env::split_paths(&path)
-        .filter(|folder| folder.ends_with("bin"))
-        .map(|folder| folder.with_file_name("sbin"));
-    std::env::split_paths(&path).chain(of_root).map(|folder| folder.join(name)).find(|file| file.is_file())
+        .filter(|directory| directory.ends_with("bin"))
+        .map(|directory| directory.with_file_name("sbin"));
+    std::env::split_paths(&path)
+        .chain(of_root)
+        .map(|directory| directory.join(name))
+        .find(|file| file.is_file())
 }
 
 /// A cache of [`listening_process`], which has to look at all processes.

@@ -44,7 +44,7 @@ pub struct NodePlace {
     pub peers: BTreeMap<NodeId, SocketAddr>,
     /// The address at which each node listens. Traffic to it passes no proxy.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
-    /// Its data folder.
+    /// Its data directory.
     pub data: PathBuf,
     /// Its log file.
     pub log: PathBuf,
@@ -99,7 +99,7 @@ impl Default for Timing {
     }
 }
 
-/// Puts an installed store behind an external service. The store has its files in the folder.
+/// Puts an installed store behind an external service. The store has its files in the directory.
 pub type Backing =
     for<'a> fn(Box<dyn ExternalService>, &'a Path) -> Async<'a, io::Result<Box<dyn ExternalService>>>;
 
@@ -168,7 +168,7 @@ pub trait Target: Send + Sync {
     }
 
     /// Makes its programs, while the network of the machine can still be reached.
-    fn build<'a>(&'a self, _run_folder: &'a Path) -> Async<'a, Result<(), String>> {
+    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
 

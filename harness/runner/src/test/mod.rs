@@ -11,7 +11,7 @@ use ordalia_generator::{
 };
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{
-    HealInfo, NodeEventsInfo, NodeLog, Phase, RunFolder, RunInfo, merge_node_events, read_assertions,
+    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, merge_node_events, read_assertions,
     write_json,
 };
 use tokio::sync::watch;
@@ -43,47 +43,47 @@ struct Test<'a> {
     workload: &'a dyn Workload,
     settings: &'a TestSettings,
     observer: &'a dyn Observer,
-    folder: RunFolder,
+    directory: RunDirectory,
     info: RunInfo,
     node_events: NodeEventsInfo,
     interrupt: watch::Receiver<bool>,
 }
 
 /// Runs one test against real processes and records it. For the verdict, call
-/// [`judge_folder`](ordalia_store::record::judge_folder).
+/// [`judge_directory`](ordalia_store::record::judge_directory).
 ///
 /// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
 ///
 /// When `interrupt` becomes true, the load ends early. The test is still completed in order.
 ///
 /// # Errors
-/// The test could not be completed. Everything that was recorded before is in the folder.
+/// The test could not be completed. Everything that was recorded before is in the directory.
 pub async fn run_test(
     target: &dyn Target,
     workload: &dyn Workload,
     settings: &TestSettings,
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
-) -> Result<RunFolder, RunError> {
+) -> Result<RunDirectory, RunError> {
     check_test(target, workload, settings)?;
     let test = format!("{}.{}", target.settings().name, workload.name());
-    let folder = RunFolder::create(&settings.results, &test, &time_stamp(), settings.seed())?;
-    observer.folder(folder.root());
+    let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
+    observer.directory(directory.root());
     let info = describe(target, workload, settings);
-    folder.write_info(&info)?;
-    write_json(&folder.schedule(), &settings.schedule)?;
+    directory.write_info(&info)?;
+    write_json(&directory.schedule(), &settings.schedule)?;
     let node_events = NodeEventsInfo::default();
-    let mut test = Test { target, workload, settings, observer, folder, info, node_events, interrupt };
+    let mut test = Test { target, workload, settings, observer, directory, info, node_events, interrupt };
     let outcome = test.run().await;
     if let Err(error) = &outcome {
         test.info.ended_early = Some(error.to_string());
     }
     // Report the first error: it may have caused the second.
-    let written = test.folder.write_info(&test.info);
-    let compacted = compact_logs(&test.folder, test.info.nodes);
+    let written = test.directory.write_info(&test.info);
+    let compacted = compact_logs(&test.directory, test.info.nodes);
     outcome?;
     written.and(compacted)?;
-    Ok(test.folder)
+    Ok(test.directory)
 }
 
 impl Test<'_> {
@@ -93,16 +93,16 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        let world = World::new(self.target, self.settings, &self.folder, url.as_deref()).await?;
+        let world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
         match world.start().await {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
             started => started?,
         }
-        let path = self.folder.history().path().to_owned();
+        let path = self.directory.history().path().to_owned();
         let recorder = Arc::new(Recorder::create(&path).map_err(recording(&path))?);
         let stalls = StallMeter::start(&recorder);
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
-        write_json(&self.folder.node_events_json(), &self.node_events)?;
+        write_json(&self.directory.node_events_json(), &self.node_events)?;
         events.begin(&recorder);
         let outcome = self.run_phases(&world, &recorder).await;
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
@@ -115,8 +115,8 @@ impl Test<'_> {
         world.cluster.read().await.stop_all(STOP_GRACE).await?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
-        merge_node_events(&self.folder, &self.info.deaths)?;
-        let (assertions, violated) = read_assertions(&self.folder, self.info.nodes, recorder.now_ns())?;
+        merge_node_events(&self.directory, &self.info.deaths)?;
+        let (assertions, violated) = read_assertions(&self.directory, self.info.nodes, recorder.now_ns())?;
         self.info.assertions = assertions;
         self.info.findings.extend(violated);
         outcome
@@ -127,7 +127,7 @@ impl Test<'_> {
         self.info.unresponsive = unresponsive;
         self.info.ended_early = Some(NodeLog::UNRESPONSIVE.to_owned());
         let (history, faults) =
-            (self.folder.history().path().to_owned(), self.folder.faults().path().to_owned());
+            (self.directory.history().path().to_owned(), self.directory.faults().path().to_owned());
         let recorder = Arc::new(Recorder::create(&history).map_err(recording(&history))?);
         Journal::create(&faults, recorder).map(drop).map_err(recording(&faults))
     }
@@ -135,12 +135,12 @@ impl Test<'_> {
     /// Ends the history, and records the totals of the messages, links and disks for the same time.
     async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
         self.node_events.end_ns = Some(recorder.close());
-        write_json(&self.folder.node_events_json(), &self.node_events)?;
+        write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.traffic();
-        write_json(&self.folder.links(), &world.link_totals())?;
+        write_json(&self.directory.links(), &world.link_totals())?;
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
-            write_json(&self.folder.disks(), &disks)?;
+            write_json(&self.directory.disks(), &disks)?;
         }
         Ok(())
     }
@@ -151,7 +151,7 @@ impl Test<'_> {
         let Some(mut service) = self.target.external_service(seed) else { return Ok(None) };
         let failed = |source| RunError::System { what: "the external service cannot be started", source };
         if let Some(back) = self.target.backing() {
-            service = back(service, &self.folder.root().join("store")).await.map_err(failed)?;
+            service = back(service, &self.directory.root().join("store")).await.map_err(failed)?;
         }
         Server::start(service, seed, events.clone()).await.map(Some).map_err(failed)
     }
@@ -174,11 +174,11 @@ impl Test<'_> {
             invoked: 0,
         };
         let view = SharedView::default();
-        let path = self.folder.status().path().to_owned();
+        let path = self.directory.status().path().to_owned();
         let watching = watch(world, &view, recorder, &path);
-        let folder = self.folder.clone();
+        let directory = self.directory.clone();
         tokio::select! {
-            Err(error) = mark_logs(world, recorder, &folder) => Err(recording(folder.root())(error)),
+            Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             error = watching => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
             outcome = world.complaint() => outcome,
@@ -253,7 +253,7 @@ impl Test<'_> {
         let groups = world.target.groups(self.info.nodes);
         if let Some(probe) = Probe::new(load.workload, suspended, &groups, |_| true, limit_ns) {
             self.observer.phase("asking each node");
-            self.info.probe = load.probe(probe).await.map_err(recording(self.folder.history().path()))?;
+            self.info.probe = load.probe(probe).await.map_err(recording(self.directory.history().path()))?;
         }
         Ok(())
     }
@@ -270,7 +270,7 @@ impl Test<'_> {
         // An interrupt does not end the final phase: without it the rest has little meaning.
         let (_sender, mut never) = watch::channel(false);
         let outcome = load.run(Box::new(operations), self.settings.final_limit(), &mut never).await;
-        outcome.map_err(recording(self.folder.history().path()))
+        outcome.map_err(recording(self.directory.history().path()))
     }
 
     /// Heals all faults, and reports what did not recover.
@@ -307,7 +307,7 @@ pub fn check_test(
     let results = std::path::absolute(&settings.results);
     if let Some(path) = results.ok().filter(|path| path.to_str().is_none()) {
         // Nodes get the paths of their files as text.
-        return wrong(format!("expected a folder for results whose path is UTF-8, found {path:?}"));
+        return wrong(format!("expected a directory for results whose path is UTF-8, found {path:?}"));
     }
     let (nodes, clients) = (settings.schedule.nodes, settings.threads());
     if nodes == 0 || !(1..=Concurrency::MOST).contains(&clients) {

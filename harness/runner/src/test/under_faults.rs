@@ -12,8 +12,8 @@ use tokio::sync::watch;
 use tokio::time::interval;
 
 use super::{Test, recording};
-use crate::by_hand::{Calls, Faults};
 use crate::counts::Counts;
+use crate::interactive::{Calls, Faults};
 use crate::journal::Journal;
 use crate::load::Load;
 use crate::monitor::SharedView;
@@ -34,7 +34,7 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         let (recorder, counts, plan) = (Arc::clone(load.recorder), load.counts, &self.settings.plan);
         let (history, faults) =
-            (self.folder.history().path().to_owned(), self.folder.faults().path().to_owned());
+            (self.directory.history().path().to_owned(), self.directory.faults().path().to_owned());
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
         let ((stop, stopped), (end, mut ended), ended_ms) =
             (watch::channel(false), watch::channel(false), Cell::new(None));
@@ -51,7 +51,7 @@ impl Test<'_> {
             let Some(orders) = self.observer.orders() else { return Ok(()) };
             let changed = |schedule: &Schedule| {
                 self.observer.schedule(schedule);
-                write_json(&self.folder.schedule(), schedule).map_err(|error| error.to_string())
+                write_json(&self.directory.schedule(), schedule).map_err(|error| error.to_string())
             };
             let calls = Calls {
                 world,
@@ -95,11 +95,11 @@ impl Test<'_> {
             return Ok(());
         }
         let mut command = Command::new([self.settings.command.split(' ').next().unwrap_or_default(), "run"]);
-        command.flag("--repeat", self.folder.root().display());
+        command.flag("--repeat", self.directory.root().display());
         (self.info.command, self.info.faults) = (command.to_string(), vec!["schedule".to_owned()]);
         let beyond = schedule.beyond(&self.target.fault_model().assumes);
         self.info.beyond_assumptions = beyond.into_iter().map(|kind| kind.name().to_owned()).collect();
-        Ok(write_json(&self.folder.schedule(), &schedule)?)
+        Ok(write_json(&self.directory.schedule(), &schedule)?)
     }
 
     /// Reports the progress until the future is dropped.

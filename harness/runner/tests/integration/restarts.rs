@@ -20,12 +20,12 @@ use tokio::sync::watch;
 
 /// A node that responds half a second after its start.
 struct Slow {
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 impl Slow {
     fn file(&self, address: SocketAddr) -> PathBuf {
-        self.folder.join(address.port().to_string())
+        self.directory.join(address.port().to_string())
     }
 }
 
@@ -49,8 +49,8 @@ impl Target for Slow {
             program: PathBuf::from("/bin/sh"),
             args: vec!["-c".to_owned(), script],
             env: BTreeMap::new(),
-            working_folder: None,
-            data_folder: place.data.clone(),
+            working_directory: None,
+            data_directory: place.data.clone(),
             files: BTreeMap::new(),
             log_file: place.log.clone(),
             ..LaunchSpec::default()
@@ -126,10 +126,10 @@ async fn a_node_that_is_killed_again_during_its_start_is_no_error() {
         TimedFault::new(at_ms, for_ms, Kill { targets })
     };
     let settings = settings(results.path(), Schedule::new(1, None, vec![kill(50, 50), kill(250, 400)]));
-    let target = Slow { folder: results.path().to_owned() };
+    let target = Slow { directory: results.path().to_owned() };
     let (_sender, interrupt) = watch::channel(false);
-    let folder = run_test(&target, &Idle, &settings, &Silent, interrupt).await.unwrap();
-    let records: Vec<FaultRecord> = read_json_lines(&folder.faults(), "what a fault did").unwrap();
+    let directory = run_test(&target, &Idle, &settings, &Silent, interrupt).await.unwrap();
+    let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did").unwrap();
     assert_eq!(records.len(), 8, "{records:?}");
     assert!(records.iter().all(|record| record.error.is_none()), "{records:?}");
 }

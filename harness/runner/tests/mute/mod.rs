@@ -12,7 +12,7 @@ use ordalia_node::{
 use ordalia_runner::placement::LaunchSpec;
 use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target};
 use ordalia_runner::{BuiltIn, TestSettings};
-use ordalia_store::record::{RunInfo, TargetSettings, judge_folder, read_json};
+use ordalia_store::record::{RunInfo, TargetSettings, judge_directory, read_json};
 
 use super::{Writes, run, settings};
 
@@ -90,10 +90,10 @@ pub fn a_cluster_that_answers_no_client_is_found() {
     settings.plan.client_timeout = Some(Duration::from_millis(200));
     settings.plan.liveness = Some(Duration::from_secs(2));
     let workload = Writes { last: 4 };
-    let folder = run(&target, &workload, &settings);
-    let info: RunInfo = read_json(&folder.run_json(), "settings").unwrap();
+    let directory = run(&target, &workload, &settings);
+    let info: RunInfo = read_json(&directory.run_json(), "settings").unwrap();
     let heal = info.heal.unwrap();
     assert!(heal.problems.is_empty() && heal.network_problems.is_empty(), "{heal:?}");
-    let verdict = judge_folder(&folder, &workload.checkers(), &Budget::default()).unwrap();
+    let verdict = judge_directory(&directory, &workload.checkers(), &Budget::default()).unwrap();
     assert_eq!(verdict.checkers["liveness"].kinds(), ["not-answered"], "{verdict:?}");
 }

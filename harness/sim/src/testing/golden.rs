@@ -5,12 +5,12 @@
 
 use std::path::{Path, PathBuf};
 
-/// The text of a scenario in a folder of the crate under test.
+/// The text of a scenario in a directory of the crate under test.
 ///
 /// # Panics
 /// The file does not exist.
-pub fn script(folder: &str, name: &str) -> String {
-    read(&format!("{folder}/{name}.txt"))
+pub fn script(directory: &str, name: &str) -> String {
+    read(&format!("{directory}/{name}.txt"))
 }
 
 /// The content of a file of the crate under test.
@@ -23,11 +23,11 @@ pub(super) fn read(file: &str) -> String {
 ///
 /// # Panics
 /// They differ. The message says where.
-pub fn check(folder: &str, name: &str, play: impl Fn(&str) -> String) {
-    let expected = script(folder, name);
+pub fn check(directory: &str, name: &str, play: impl Fn(&str) -> String) {
+    let expected = script(directory, name);
     let found = play(&expected);
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
-        std::fs::write(file(folder, name), &found).unwrap();
+        std::fs::write(file(directory, name), &found).unwrap();
         return;
     }
     for (number, (expected, found)) in expected.lines().zip(found.lines()).enumerate() {
@@ -36,15 +36,15 @@ pub fn check(folder: &str, name: &str, play: impl Fn(&str) -> String) {
     assert_eq!(expected, found, "{name}.txt has a different length");
 }
 
-/// Checks that every file of the folder is one of these scenarios.
+/// Checks that every file of the directory is one of these scenarios.
 ///
 /// # Panics
 /// A file is not listed.
-pub fn check_listed(folder: &str, names: &[&str]) {
-    for file in std::fs::read_dir(manifest().join(folder)).unwrap() {
+pub fn check_listed(directory: &str, names: &[&str]) {
+    for file in std::fs::read_dir(manifest().join(directory)).unwrap() {
         let file = file.unwrap().file_name().into_string().unwrap();
         let name = file.strip_suffix(".txt");
-        assert!(name.is_none_or(|name| names.contains(&name)), "{folder}/{file} is not listed");
+        assert!(name.is_none_or(|name| names.contains(&name)), "{directory}/{file} is not listed");
     }
 }
 
@@ -62,34 +62,34 @@ pub fn transcript(script: &str, mut command: impl FnMut(&str) -> String) -> Stri
     transcript
 }
 
-fn file(folder: &str, name: &str) -> PathBuf {
-    manifest().join(folder).join(format!("{name}.txt"))
+fn file(directory: &str, name: &str) -> PathBuf {
+    manifest().join(directory).join(format!("{name}.txt"))
 }
 
-/// The folder of the crate whose tests run. Cargo sets it.
+/// The directory of the crate whose tests run. Cargo sets it.
 pub(super) fn manifest() -> &'static Path {
-    static FOLDER: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {
+    static DIRECTORY: std::sync::LazyLock<PathBuf> = std::sync::LazyLock::new(|| {
         std::env::var_os("CARGO_MANIFEST_DIR").map_or_else(|| PathBuf::from("."), PathBuf::from)
     });
-    &FOLDER
+    &DIRECTORY
 }
 
-/// Defines a test for each golden scenario of a folder, and one that checks that all of its files are listed.
+/// Defines a test for each golden scenario of a directory, and one that checks that all of its files are listed.
 ///
 /// ```ignore
 /// ordalia_sim::golden_scenarios! { "tests/scenarios", play; election figure_8 }
 /// ```
 #[macro_export]
 macro_rules! golden_scenarios {
-    ($folder:literal, $play:expr; $($name:ident)*) => {
+    ($directory:literal, $play:expr; $($name:ident)*) => {
         $(#[test]
         fn $name() {
-            $crate::testing::golden::check($folder, stringify!($name), $play);
+            $crate::testing::golden::check($directory, stringify!($name), $play);
         })*
 
         #[test]
         fn every_scenario_is_listed() {
-            $crate::testing::golden::check_listed($folder, &[$(stringify!($name)),*]);
+            $crate::testing::golden::check_listed($directory, &[$(stringify!($name)),*]);
         }
     };
 }

@@ -6,19 +6,19 @@ use std::path::Path;
 
 use super::golden::manifest;
 
-/// The messages of all `reachable`, `sometimes` and `always` in the Rust files of a folder of the crate under test, each
+/// The messages of all `reachable`, `sometimes` and `always` in the Rust files of a directory of the crate under test, each
 /// once and in order. The messages must be literals. Compare them with [`Node::POINTS`](ordalia_node::Node::POINTS).
 ///
 /// # Panics
 /// A file cannot be read.
-pub fn points_in(folder: &str) -> Vec<String> {
+pub fn points_in(directory: &str) -> Vec<String> {
     let mut points = BTreeSet::new();
-    collect(&manifest().join(folder), &mut points);
+    collect(&manifest().join(directory), &mut points);
     points.into_iter().collect()
 }
 
-fn collect(folder: &Path, points: &mut BTreeSet<String>) {
-    for entry in fs::read_dir(folder).unwrap() {
+fn collect(directory: &Path, points: &mut BTreeSet<String>) {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() {
             collect(&path, points);

@@ -24,7 +24,7 @@ struct Regression {
     because: BTreeMap<String, Vec<String>>,
 }
 
-/// Runs the regression test of a file in a folder of the crate under test. The file has the name of the bug. `extra` checks
+/// Runs the regression test of a file in a directory of the crate under test. The file has the name of the bug. `extra` checks
 /// each judgement that reports it.
 ///
 /// # Panics

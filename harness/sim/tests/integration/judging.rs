@@ -1,4 +1,4 @@
-//! The verdict on a simulated run is the same from memory and from its folder, each time.
+//! The verdict on a simulated run is the same from memory and from its directory, each time.
 
 // Tests may fail by panicking.
 
@@ -13,7 +13,7 @@ use ordalia_node::{
     Body, Effects, Env, FaultModel, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
 };
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_store::record::{RunFolder, TargetSettings, judge_folder};
+use ordalia_store::record::{RunDirectory, TargetSettings, judge_directory};
 
 use crate::toy;
 use crate::toy::{Message, Toy, Writes};
@@ -90,22 +90,22 @@ fn settings(bugs: &[&str]) -> SimSettings {
     }
 }
 
-/// The verdict on a run. It must be the same from memory and from the folder, each time.
+/// The verdict on a run. It must be the same from memory and from the directory, each time.
 fn verdict(settings: &SimSettings) -> TestVerdict {
     let results = tempfile::tempdir().unwrap();
-    let folder = RunFolder::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
+    let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405Z", settings.seed).unwrap();
     let run = simulate::<Defective>(settings, &Writes, Watch { status: true, ..Watch::default() });
-    run.store(&settings.schedule, &folder).unwrap();
+    run.store(&settings.schedule, &directory).unwrap();
     let budget = Budget::default();
     let unstored = run.judge(settings, &Writes, &budget).unwrap();
     let judge = || {
-        let verdict = judge_folder(&folder, &Writes.checkers(), &budget).unwrap();
-        (verdict, fs::read(folder.verdict()).unwrap())
+        let verdict = judge_directory(&directory, &Writes.checkers(), &budget).unwrap();
+        (verdict, fs::read(directory.verdict()).unwrap())
     };
     let first = judge();
     assert_eq!(first.0, unstored, "from memory");
     assert_eq!(judge(), first, "a second time");
-    folder.compress().unwrap();
+    directory.compress().unwrap();
     assert_eq!(judge(), first, "compressed");
     first.0
 }
@@ -147,7 +147,7 @@ fn a_fault_without_effect_is_named() {
 }
 
 #[test]
-fn findings_of_the_run_are_in_the_verdict_from_its_folder() {
+fn findings_of_the_run_are_in_the_verdict_from_its_directory() {
     let liveness = |kind| vec![("liveness", vec![kind])];
     let late = SimSettings { liveness: Duration::ZERO, ..settings(&[]) };
     assert_eq!(findings(&verdict(&late)), liveness("answered-late"));

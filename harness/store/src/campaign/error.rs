@@ -11,7 +11,7 @@ pub enum CampaignError {
     /// A file could not be read or written.
     #[error("{}: {source}", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -33,11 +33,11 @@ pub enum CampaignError {
     /// A file of the record could not be read or written.
     #[error(transparent)]
     Record(#[from] crate::record::RecordError),
-    /// The folder of an abandoned run could not be marked.
-    #[error("{folder}: the abandoned run cannot be marked: {why}")]
+    /// The directory of an abandoned run could not be marked.
+    #[error("{directory}: the abandoned run cannot be marked: {why}")]
     Mark {
-        /// The run's folder, relative to the folder of results.
-        folder: String,
+        /// The run's directory, relative to the directory of results.
+        directory: String,
         /// The reason.
         why: String,
     },

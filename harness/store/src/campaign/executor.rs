@@ -7,22 +7,22 @@ use crate::campaign::{Cell, Job, JobResult};
 pub enum JobOutcome {
     /// It is done. This includes a test that could not be completed: [`JobResult::failed`].
     Done(Box<JobResult>),
-    /// It was interrupted, and will be run again. If a folder is left of it, it is marked as ended early.
+    /// It was interrupted, and will be run again. If a directory is left of it, it is marked as ended early.
     Interrupted(Option<String>),
 }
 
 /// Runs jobs. Several may run at once, each on its own thread.
 pub trait JobExecutor: Sync {
-    /// Runs one job. `recording` is called with the run's folder, relative to the folder of results, when it is
+    /// Runs one job. `recording` is called with the run's directory, relative to the directory of results, when it is
     /// created.
     fn execute(&self, cell: &Cell, job: Job, recording: &(dyn Fn(&str) + Sync)) -> JobOutcome;
 
     /// The command that repeats a job.
     fn repeat(&self, cell: &Cell, job: Job) -> String;
 
-    /// Marks the folder of a run whose controller died. It is named by the journal, relative to the folder of results.
+    /// Marks the directory of a run whose controller died. It is named by the journal, relative to the directory of results.
     ///
     /// # Errors
     /// It is outside of the results, or cannot be written.
-    fn abandon(&self, folder: &str) -> Result<(), String>;
+    fn abandon(&self, directory: &str) -> Result<(), String>;
 }

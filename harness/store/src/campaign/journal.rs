@@ -31,8 +31,8 @@ pub enum Line {
         cell: String,
         /// The seed.
         seed: u64,
-        /// The run's folder, relative to the folder of results.
-        folder: String,
+        /// The run's directory, relative to the directory of results.
+        directory: String,
     },
     /// A job is done.
     Done {
@@ -49,9 +49,9 @@ pub enum Line {
         cell: String,
         /// The seed.
         seed: u64,
-        /// The folder of the abandoned run, which is marked as ended early.
+        /// The directory of the abandoned run, which is marked as ended early.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        folder: Option<String>,
+        directory: Option<String>,
     },
 }
 
@@ -63,7 +63,7 @@ pub type JobId = (String, u64);
 pub struct Past {
     /// The jobs that are done.
     pub done: BTreeMap<JobId, JobResult>,
-    /// The jobs that were begun, but neither done nor abandoned, with the folder of the run if there is one.
+    /// The jobs that were begun, but neither done nor abandoned, with the directory of the run if there is one.
     pub begun: BTreeMap<JobId, Option<String>>,
 }
 
@@ -73,8 +73,8 @@ impl Past {
             Line::Begun { cell, seed } => {
                 self.begun.insert((cell, seed), None);
             }
-            Line::Recording { cell, seed, folder } => {
-                self.begun.insert((cell, seed), Some(folder));
+            Line::Recording { cell, seed, directory } => {
+                self.begun.insert((cell, seed), Some(directory));
             }
             Line::Done { cell, seed, result } => {
                 self.begun.remove(&(cell.clone(), seed));
@@ -171,14 +171,14 @@ mod tests {
 
     #[test]
     fn what_was_begun_and_not_done_is_told_and_a_torn_line_is_dropped() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(folder.path()).join("journal.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
         let (mut journal, past) = Journal::open(&path).unwrap();
         assert_eq!(past, Past::default());
         for line in [begun(1), done(1), begun(2), begun(3)] {
             journal.add(&line).unwrap();
         }
-        let line = Line::Recording { cell: "c".to_owned(), seed: 3, folder: "t.w/x-3".to_owned() };
+        let line = Line::Recording { cell: "c".to_owned(), seed: 3, directory: "t.w/x-3".to_owned() };
         journal.add(&line).unwrap();
         drop(journal);
         let whole = fs::read(&path).unwrap();
@@ -194,8 +194,8 @@ mod tests {
 
     #[test]
     fn a_journal_is_locked_and_errors_name_the_line() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(folder.path()).join("journal.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("journal.jsonl");
         let (open, _) = Journal::open(&path).unwrap();
         assert!(matches!(Journal::open(&path), Err(CampaignError::UnderWay { .. })));
         drop(open);

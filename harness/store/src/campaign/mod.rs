@@ -8,7 +8,7 @@
 //! | `catalog` | the interface to the targets, workloads and faults, to check the file |
 //! | `executor` | the interface to run one test |
 //! | `work` | the order of the tests, and the threads that run them |
-//! | `folder`, `journal` | the stored campaign, from which it can be resumed |
+//! | `directory`, `journal` | the stored campaign, from which it can be resumed |
 //! | `result`, `detection`, `summary` | the results |
 //! | [`gate`] | the comparison with a baseline |
 //!
@@ -17,10 +17,10 @@
 mod catalog;
 mod cell;
 mod detection;
+mod directory;
 mod error;
 mod executor;
 mod file;
-mod folder;
 pub mod gate;
 mod journal;
 mod plan;
@@ -31,10 +31,10 @@ mod work;
 pub use catalog::PlanCatalog;
 pub use cell::{Cell, Job};
 pub use detection::Detection;
+pub use directory::{CampaignDirectory, Stored};
 pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
 pub use file::{FileError, parse_plan, read_plan};
-pub use folder::{CampaignFolder, Stored};
 pub use journal::{JobId, Journal, Line, Past};
 pub use plan::{Plan, PlanRecord, StopEarly};
 pub use result::{Complaint, JobResult, complaints, storable};

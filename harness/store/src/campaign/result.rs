@@ -3,7 +3,7 @@
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 
 /// The complaint of one checker about a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,16 +24,16 @@ pub struct JobResult {
     /// The complaints, the worst first. Empty if the run is valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub complaints: Vec<Complaint>,
-    /// The run's folder, relative to the folder of results. Absent if the run was not stored.
+    /// The run's directory, relative to the directory of results. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub folder: Option<String>,
+    pub directory: Option<String>,
     /// The command that repeats it.
     pub repeat: String,
     /// Its duration in milliseconds of real time.
     pub wall_ms: u64,
-    /// Its figures. Absent if the test could not be completed.
+    /// Its metrics. Absent if the test could not be completed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub figures: Option<Figures>,
+    pub metrics: Option<Metrics>,
     /// The places in the code of the nodes that it did not reach. Only if the campaign demands them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_reached: Option<Vec<String>>,
@@ -41,15 +41,15 @@ pub struct JobResult {
 
 impl JobResult {
     /// The result of a test that the harness could not complete. Its verdict is unknown.
-    pub fn failed(why: String, folder: Option<String>, repeat: String, wall_ms: u64) -> Self {
+    pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
         let complaint = Complaint { checker: "harness".to_owned(), verdict: Verdict::Unknown, why };
         Self {
             verdict: Verdict::Unknown,
             complaints: vec![complaint],
-            folder,
+            directory,
             repeat,
             wall_ms,
-            figures: None,
+            metrics: None,
             not_reached: None,
         }
     }
@@ -69,8 +69,8 @@ pub fn complaints(verdict: &TestVerdict) -> Vec<Complaint> {
     complaints
 }
 
-/// The figures, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.
-pub fn storable(figures: Figures) -> Option<Figures> {
-    let text = serde_json::to_string(&figures).ok()?;
-    serde_json::from_str::<Figures>(&text).is_ok().then_some(figures)
+/// The metrics, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.
+pub fn storable(metrics: Metrics) -> Option<Metrics> {
+    let text = serde_json::to_string(&metrics).ok()?;
+    serde_json::from_str::<Metrics>(&text).is_ok().then_some(metrics)
 }

@@ -7,7 +7,7 @@ use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{Cell, Complaint, Detection, Ended, Job, JobResult, Plan, PlanRecord, Worked};
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 use crate::metrics::statistics::{bootstrap_median, median};
 
 /// The version of the format of `summary.json`.
@@ -87,8 +87,8 @@ pub struct CellSummary {
     pub detection: Option<Detection>,
     /// The findings, the worst first.
     pub findings: Vec<Finding>,
-    /// Figures over its runs, by name. The name ends with the unit.
-    pub figures: BTreeMap<String, Spread>,
+    /// Metrics over its runs, by name. The name ends with the unit.
+    pub metrics: BTreeMap<String, Spread>,
 }
 
 /// The findings of one checker with one verdict in the runs of a cell.
@@ -115,12 +115,12 @@ pub struct First {
     pub why: String,
     /// The command that repeats it.
     pub repeat: String,
-    /// Its folder, relative to the folder of results.
+    /// Its directory, relative to the directory of results.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub folder: Option<String>,
+    pub directory: Option<String>,
 }
 
-/// The median of a figure over the runs of a cell, with its 95 % confidence interval.
+/// The median of a metric over the runs of a cell, with its 95 % confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Spread {
     /// The median.
@@ -224,16 +224,16 @@ impl CellSummary {
             invalid: count(Verdict::Invalid),
             detection: Detection::among(runs().map(|(_, result)| result)),
             findings: findings(runs()),
-            figures: spreads(runs().filter_map(|(_, result)| result.figures.as_ref())),
+            metrics: spreads(runs().filter_map(|(_, result)| result.metrics.as_ref())),
         }
     }
 }
 
-/// Reads one figure of a run, if it is known.
-type Take = fn(&Figures) -> Option<f64>;
+/// Reads one metric of a run, if it is known.
+type Take = fn(&Metrics) -> Option<f64>;
 
-/// The figures in the summary, with their names.
-const FIGURES: [(&str, Take); 11] = [
+/// The metrics in the summary, with their names.
+const METRICS: [(&str, Take); 11] = [
     ("ok_per_s", |f| Some(f.ok_per_s)),
     ("p50_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p50_us)),
     ("p99_us", |f| f.latency.as_ref().map(|latency| latency.invocation.p99_us)),
@@ -248,19 +248,19 @@ const FIGURES: [(&str, Take); 11] = [
 ];
 
 /// The slowest recovery of a run after a fault or a heal, in milliseconds. `None` if there was none.
-fn slowest_recovery(figures: &Figures) -> Option<f64> {
-    figures.after.iter().filter_map(|after| after.recovery_ms).max_by(f64::total_cmp)
+fn slowest_recovery(metrics: &Metrics) -> Option<f64> {
+    metrics.after.iter().filter_map(|after| after.recovery_ms).max_by(f64::total_cmp)
 }
 
-/// Summarizes the figures of several runs. The bootstrap seed is fixed, so that equal runs have equal summaries.
-fn spreads<'a>(runs: impl Iterator<Item = &'a Figures>) -> BTreeMap<String, Spread> {
-    let runs: Vec<&Figures> = runs.collect();
-    let spread = |figure: Take| {
-        let values: Vec<f64> = runs.iter().filter_map(|run| figure(run)).collect();
+/// Summarizes the metrics of several runs. The bootstrap seed is fixed, so that equal runs have equal summaries.
+fn spreads<'a>(runs: impl Iterator<Item = &'a Metrics>) -> BTreeMap<String, Spread> {
+    let runs: Vec<&Metrics> = runs.collect();
+    let spread = |metric: Take| {
+        let values: Vec<f64> = runs.iter().filter_map(|run| metric(run)).collect();
         let (median, interval) = (median(&values)?, bootstrap_median(&values, 0)?);
         Some(Spread { median, low: interval.low, high: interval.high })
     };
-    let named = FIGURES.into_iter().filter_map(|(name, figure)| Some((name.to_owned(), spread(figure)?)));
+    let named = METRICS.into_iter().filter_map(|(name, metric)| Some((name.to_owned(), spread(metric)?)));
     named.collect()
 }
 
@@ -285,7 +285,7 @@ impl Finding {
             seed,
             why: complaint.why.clone(),
             repeat: result.repeat.clone(),
-            folder: result.folder.clone(),
+            directory: result.directory.clone(),
         };
         let (checker, verdict) = (complaint.checker.clone(), complaint.verdict);
         Self { checker, verdict, seeds: Vec::new(), count: 0, first }

@@ -153,12 +153,12 @@ impl Work<'_> {
 
     /// Marks the jobs that were running when an earlier process died.
     fn mark_abandoned(&self, journal: &mut Journal, past: &Past) -> Result<(), CampaignError> {
-        for ((cell, seed), folder) in &past.begun {
-            if let Some(folder) = folder {
-                let marked = self.executor.abandon(folder);
-                marked.map_err(|why| CampaignError::Mark { folder: folder.clone(), why })?;
+        for ((cell, seed), directory) in &past.begun {
+            if let Some(directory) = directory {
+                let marked = self.executor.abandon(directory);
+                marked.map_err(|why| CampaignError::Mark { directory: directory.clone(), why })?;
             }
-            let line = Line::Abandoned { cell: cell.clone(), seed: *seed, folder: folder.clone() };
+            let line = Line::Abandoned { cell: cell.clone(), seed: *seed, directory: directory.clone() };
             journal.add(&line)?;
         }
         Ok(())
@@ -228,9 +228,9 @@ impl Workers<'_> {
 
     /// Runs a job. A panic ends that job, but not the campaign.
     fn execute(&self, job: Job, cell: &Cell) -> JobOutcome {
-        let recording = |folder: &str| {
-            let (cell, folder) = (cell.name.clone(), folder.to_owned());
-            self.state().note(&Line::Recording { cell, seed: job.seed, folder });
+        let recording = |directory: &str| {
+            let (cell, directory) = (cell.name.clone(), directory.to_owned());
+            self.state().note(&Line::Recording { cell, seed: job.seed, directory });
         };
         let outcome = catch_unwind(AssertUnwindSafe(|| self.work.executor.execute(cell, job, &recording)));
         outcome.unwrap_or_else(|panic| {
@@ -257,9 +257,9 @@ impl Workers<'_> {
                 drop(state);
                 self.work.watcher.done(cell, job, &result);
             }
-            JobOutcome::Interrupted(folder) => {
+            JobOutcome::Interrupted(directory) => {
                 let mut state = self.state();
-                state.note(&Line::Abandoned { cell: name, seed, folder });
+                state.note(&Line::Abandoned { cell: name, seed, directory });
                 state.ended = Ended::Interrupted;
                 drop(state);
                 self.work.watcher.interrupted(cell, job);

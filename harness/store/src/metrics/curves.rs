@@ -1,11 +1,11 @@
-//! Curves: how the figures of several sides change with one setting, such as the number of nodes.
+//! Curves: how the metrics of several sides change with one setting, such as the number of nodes.
 
-use ordalia_history::verdict::{Better, Figure, Unit, Verdict};
+use ordalia_history::verdict::{Better, Metric, Unit, Verdict};
 use serde::Serialize;
 
-use crate::metrics::comparison::{Entry, FIGURES, Middle, why};
+use crate::metrics::comparison::{Entry, METRICS, Middle, why};
 
-/// The general figures that get a curve, after those of the workload.
+/// The general metrics that get a curve, after those of the workload.
 const GENERAL: [&str; 6] =
     ["ok_per_s", "p50_us", "p99_us", "unavailable_ms", "recovery_start_ms", "messages_per_op"];
 
@@ -28,9 +28,9 @@ pub struct Curves {
     pub values: Vec<u64>,
     /// The names of the sides.
     pub sides: Vec<String>,
-    /// Two figures that are drawn against each other: the horizontal one, then the vertical one.
+    /// Two metrics that are drawn against each other: the horizontal one, then the vertical one.
     pub trade_off: Option<[String; 2]>,
-    /// One curve for each figure.
+    /// One curve for each metric.
     pub curves: Vec<Curve>,
     /// All runs.
     pub runs: Vec<CurveRun>,
@@ -38,11 +38,11 @@ pub struct Curves {
     pub notes: Vec<String>,
 }
 
-/// One figure of all sides.
+/// One metric of all sides.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Curve {
-    /// The name of the figure.
-    pub figure: String,
+    /// The name of the metric.
+    pub metric: String,
     /// Its title.
     pub title: String,
     /// Its unit.
@@ -53,7 +53,7 @@ pub struct Curve {
     pub lines: Vec<Line>,
 }
 
-/// One figure of one side.
+/// One metric of one side.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Line {
     /// The summary of the runs with each value of the setting.
@@ -85,39 +85,39 @@ pub struct CurveRun {
     /// Why it is not valid. Empty if it is.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// Its folder, relative to that of `compare.json`. Empty if the run was not stored.
+    /// Its directory, relative to that of `compare.json`. Empty if the run was not stored.
     #[serde(skip_serializing_if = "String::is_empty")]
-    pub folder: String,
-    /// Its figures.
-    pub figures: Vec<Figure>,
+    pub directory: String,
+    /// Its metrics.
+    pub metrics: Vec<Metric>,
 }
 
 impl CurveRun {
     /// A run with this value of the setting.
     pub fn new(value: u64, entry: Entry) -> Self {
         let why = why(&entry.verdict);
-        let Entry { side, info, verdict, figures, folder, .. } = entry;
-        let general = FIGURES.iter().filter(|info| GENERAL.contains(&info.name)).filter_map(|info| {
-            Some(Figure {
+        let Entry { side, info, verdict, metrics, directory, .. } = entry;
+        let general = METRICS.iter().filter(|info| GENERAL.contains(&info.name)).filter_map(|info| {
+            Some(Metric {
                 better: info.better,
-                ..Figure::cost(info.name, info.title, info.unit, (info.of)(&figures)?)
+                ..Metric::cost(info.name, info.title, info.unit, (info.of)(&metrics)?)
             })
         });
-        let figures = verdict.figures.into_iter().chain(general).collect();
-        Self { side, value, seed: info.seed, verdict: verdict.valid, why, folder, figures }
+        let metrics = verdict.metrics.into_iter().chain(general).collect();
+        Self { side, value, seed: info.seed, verdict: verdict.valid, why, directory, metrics }
     }
 }
 
 impl Curves {
-    /// Computes the verdict and the curves from the runs. `theory` gets a side and the name of a figure.
+    /// Computes the verdict and the curves from the runs. `theory` gets a side and the name of a metric.
     pub fn summarize(&mut self, theory: impl Fn(usize, &str) -> Option<Predicted>) {
         self.verdict = self.runs.iter().map(|run| run.verdict).max().unwrap_or(Verdict::Unknown);
-        for Figure { name, title, unit, better, .. } in self.runs.iter().flat_map(|run| &run.figures) {
+        for Metric { name, title, unit, better, .. } in self.runs.iter().flat_map(|run| &run.metrics) {
             if self.curve(name).is_none() {
                 let line = |side| Line { measured: self.measured(side, name), theory: theory(side, name) };
                 let lines = (0..self.sides.len()).map(line).collect();
                 self.curves.push(Curve {
-                    figure: name.clone(),
+                    metric: name.clone(),
                     title: title.clone(),
                     unit: *unit,
                     better: *better,
@@ -125,12 +125,12 @@ impl Curves {
                 });
             }
         }
-        self.curves.sort_by_key(|curve| GENERAL.contains(&curve.figure.as_str()));
+        self.curves.sort_by_key(|curve| GENERAL.contains(&curve.metric.as_str()));
     }
 
-    /// The curve of a figure, if a run has it.
-    pub fn curve(&self, figure: &str) -> Option<&Curve> {
-        self.curves.iter().find(|curve| curve.figure == figure)
+    /// The curve of a metric, if a run has it.
+    pub fn curve(&self, metric: &str) -> Option<&Curve> {
+        self.curves.iter().find(|curve| curve.metric == metric)
     }
 
     /// A curve as text: a header with the values of the setting, a row for each side, and one for each theory.
@@ -153,8 +153,8 @@ impl Curves {
     fn measured(&self, side: usize, name: &str) -> Vec<Middle> {
         let at = |value: &u64| {
             let runs = self.runs.iter().filter(|run| run.side == side && run.value == *value);
-            let figures = runs.flat_map(|run| &run.figures).filter(|figure| figure.name == name);
-            Middle::of(figures.map(|figure| figure.value))
+            let metrics = runs.flat_map(|run| &run.metrics).filter(|metric| metric.name == name);
+            Middle::of(metrics.map(|metric| metric.value))
         };
         self.values.iter().map(at).collect()
     }

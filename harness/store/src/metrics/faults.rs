@@ -34,7 +34,7 @@ pub struct AfterFault {
     pub recovery_ms: Option<f64>,
 }
 
-/// The figures after all starts and heals, in order of time. `gaps` are the unavailable time spans.
+/// The metrics after all starts and heals, in order of time. `gaps` are the unavailable time spans.
 pub(crate) fn after(
     windows: &[FaultWindow],
     answers: &Answers,

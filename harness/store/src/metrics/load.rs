@@ -1,4 +1,4 @@
-//! The part of a run to which the figures apply: the load without the final phase.
+//! The part of a run to which the metrics apply: the load without the final phase.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! Statistics over the figures of several runs.
+//! Statistics over the metrics of several runs.
 //!
 //! Two runs with the same seed and the same faults form a pair, because the seed and the faults affect both in the
 //! same way. Differences are computed within pairs. Their median is reported with a confidence interval from a
@@ -39,12 +39,12 @@ impl Interval {
     }
 }
 
-/// The difference of a figure between two sides, over pairs of runs.
+/// The difference of a metric between two sides, over pairs of runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Difference {
     /// The number of pairs.
     pub pairs: usize,
-    /// The median of the differences, second minus first, in the figure's unit. `None` without pairs.
+    /// The median of the differences, second minus first, in the metric's unit. `None` without pairs.
     pub median_difference: Option<f64>,
     /// The confidence interval of that median. `None` without pairs.
     pub interval: Option<Interval>,

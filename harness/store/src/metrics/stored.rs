@@ -1,4 +1,4 @@
-//! The figures of a stored run.
+//! The metrics of a stored run.
 
 use std::path::PathBuf;
 
@@ -6,13 +6,13 @@ use ordalia_history::{PairError, fault_windows, pair};
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
-use crate::metrics::{Figures, RunRecord, figures};
+use crate::metrics::{Metrics, RunRecord, metrics};
 use crate::record::{
-    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunFolder, RunInfo, StatusSample, read_history,
+    ConfinedPath, DiskTotals, LinkTotals, RecordError, RunDirectory, RunInfo, StatusSample, read_history,
     read_json, read_json_lines,
 };
 
-/// Why the figures of a stored run cannot be computed.
+/// Why the metrics of a stored run cannot be computed.
 #[derive(Debug, Error)]
 pub enum MeasureError {
     /// A file of the run could not be read.
@@ -28,20 +28,20 @@ pub enum MeasureError {
     },
 }
 
-/// The figures of a stored run. The files `links.json`, `disks.json` and `status.jsonl` may be absent.
+/// The metrics of a stored run. The files `links.json`, `disks.json` and `status.jsonl` may be absent.
 ///
 /// # Errors
 /// A file cannot be read, or the history is not valid.
-pub fn figures_of(folder: &RunFolder) -> Result<Figures, MeasureError> {
-    let info: RunInfo = read_json(&folder.run_json(), "the settings of a run")?;
-    let path = folder.history();
+pub fn metrics_of(directory: &RunDirectory) -> Result<Metrics, MeasureError> {
+    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
+    let path = directory.history();
     let events = read_history(&path).map_err(RecordError::from)?.events;
     let operations =
         pair(&events).map_err(|source| MeasureError::Pairing { path: path.path().to_owned(), source })?;
-    let status: Vec<StatusSample> = read_json_lines(&folder.status(), "a node's status")?;
-    let links: Vec<LinkTotals> = read_list(&folder.links(), "a list of link totals")?;
-    let disks: Vec<DiskTotals> = read_list(&folder.disks(), "a list of disk totals")?;
-    Ok(figures(&RunRecord {
+    let status: Vec<StatusSample> = read_json_lines(&directory.status(), "a node's status")?;
+    let links: Vec<LinkTotals> = read_list(&directory.links(), "a list of link totals")?;
+    let disks: Vec<DiskTotals> = read_list(&directory.disks(), "a list of disk totals")?;
+    Ok(metrics(&RunRecord {
         info: &info,
         operations: &operations,
         faults: &fault_windows(&events),

@@ -7,7 +7,7 @@ use ordalia_node::assertion::{AssertionLine, FILES};
 use ordalia_node::{Assertions, NodeId};
 
 use crate::record::judge::ASSERTIONS;
-use crate::record::{ConfinedPath, Finding, RecordError, RunFolder};
+use crate::record::{ConfinedPath, Finding, RecordError, RunDirectory};
 
 /// How much of a file is read, in bytes. The SDK writes a few lines for each assertion.
 const MAX_BYTES: u64 = 64 << 20;
@@ -18,14 +18,14 @@ const MAX_BYTES: u64 = 64 << 20;
 /// # Errors
 /// A file cannot be read.
 pub fn read_assertions(
-    folder: &RunFolder,
+    directory: &RunDirectory,
     nodes: u16,
     now_ns: u64,
 ) -> Result<(Assertions, Vec<Finding>), RecordError> {
     let (mut all, mut findings) = (Assertions::default(), Vec::new());
     for node in NodeId::all(nodes) {
-        let path = folder.node(node);
-        let asserted = read_folder(&path).map_err(RecordError::at(&path))?;
+        let path = directory.node(node);
+        let asserted = read_directory(&path).map_err(RecordError::at(&path))?;
         for AssertionLine { antithesis_assert: one, time } in asserted {
             let ago = time.map(|time| time.elapsed().unwrap_or_default());
             let when = ago.map(|ago| wording::at(now_ns.saturating_sub(ago.as_nanos() as u64)));
@@ -46,11 +46,11 @@ pub fn read_assertions(
     Ok((all, findings))
 }
 
-fn read_folder(folder: &ConfinedPath) -> io::Result<Vec<AssertionLine>> {
+fn read_directory(directory: &ConfinedPath) -> io::Result<Vec<AssertionLine>> {
     let mut asserted = Vec::new();
-    for (name, _) in folder.entries()? {
+    for (name, _) in directory.entries()? {
         if name.starts_with(FILES) {
-            let reader = BufReader::new(folder.join(name).open()?.take(MAX_BYTES));
+            let reader = BufReader::new(directory.join(name).open()?.take(MAX_BYTES));
             for line in reader.split(b'\n') {
                 let parsed = serde_json::from_slice::<AssertionLine>(&line?);
                 asserted.extend(parsed.ok());
@@ -76,9 +76,9 @@ mod tests {
     #[test]
     fn all_processes_of_all_nodes_are_merged() {
         let results = tempfile::tempdir().unwrap();
-        let folder = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
         let write = |node: u16, file: &str, lines: &[String]| {
-            let path = folder.node(NodeId::new(node));
+            let path = directory.node(NodeId::new(node));
             fs::create_dir_all(&path).unwrap();
             fs::write(path.join(file), lines.join("\n")).unwrap();
         };
@@ -93,7 +93,7 @@ mod tests {
         write(1, "assertions-2.jsonl", &[declared, long(true)]);
         write(2, "assertions-1.jsonl", &[line("reachability", "no vote is lost", true, false)]);
         write(2, "log", &["no JSON".to_owned()]);
-        let (all, findings) = read_assertions(&folder, 3, 9).unwrap();
+        let (all, findings) = read_assertions(&directory, 3, 9).unwrap();
         assert_eq!(all.missing().collect::<Vec<_>>(), [("elected", "never reached")]);
         assert_eq!(all.iter().len(), 3);
         let [finding] = &findings[..] else { panic!("{findings:?}") };

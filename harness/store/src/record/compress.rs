@@ -4,7 +4,7 @@ use std::io::{self, BufRead, Write};
 
 use ordalia_history::{Sink, decompress};
 
-use crate::record::{ConfinedPath, RecordError, RunFolder};
+use crate::record::{ConfinedPath, RecordError, RunDirectory};
 
 /// The sizes before and after compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub fn plain_or_compressed(plain: ConfinedPath) -> ConfinedPath {
     if !plain.exists() && packed.exists() { packed } else { plain }
 }
 
-impl RunFolder {
+impl RunDirectory {
     /// Compresses the history and the trace to `history.jsonl.zst` and `trace.jsonl.zst`. The plain file is removed
     /// only after the compressed file was synced and compared with it.
     ///
@@ -36,9 +36,9 @@ impl RunFolder {
     /// A file cannot be read or written, or the compressed file differs. The plain file is kept. Nothing is done if the
     /// run is still under way.
     pub fn compress(&self) -> Result<Saved, RecordError> {
-        let (folder, mut saved) = (self.locked()?, Saved::default());
+        let (directory, mut saved) = (self.locked()?, Saved::default());
         for name in ["history.jsonl", "trace.jsonl"] {
-            let path = folder.file(name);
+            let path = directory.file(name);
             if path.exists() {
                 let (before, after) = compress(&path).map_err(RecordError::at(&path))?;
                 saved.before += before;
@@ -108,18 +108,18 @@ mod tests {
     #[test]
     fn a_compressed_run_can_be_read() {
         let results = tempfile::tempdir().unwrap();
-        let folder = RunFolder::create(results.path(), "t.w", "20260102T030405Z", 7).unwrap();
-        fs::write(folder.run_json(), "{}").unwrap();
+        let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405Z", 7).unwrap();
+        fs::write(directory.run_json(), "{}").unwrap();
         let lines: String = (0..200_000).map(|number| format!("{number}\n")).collect();
-        fs::write(folder.history(), &lines).unwrap();
-        fs::write(folder.trace(), "1\n2\n").unwrap();
-        let saved = folder.compress().unwrap();
+        fs::write(directory.history(), &lines).unwrap();
+        fs::write(directory.trace(), "1\n2\n").unwrap();
+        let saved = directory.compress().unwrap();
         assert!(saved.after * 2 < saved.before, "{saved:?}");
-        assert_eq!(folder.history().path().file_name().unwrap(), "history.jsonl.zst");
-        assert!(RunFolder::open(folder.root()).is_ok());
-        assert_eq!(read_json_lines::<u64>(&folder.history(), "a number").unwrap().len(), 200_000);
-        assert_eq!(read_json_lines::<u64>(&folder.trace(), "a number").unwrap(), [1, 2]);
-        assert_eq!(folder.compress().unwrap(), Saved::default());
-        assert_eq!(fs::read_dir(folder.root()).unwrap().count(), 4, "three files and a lock");
+        assert_eq!(directory.history().path().file_name().unwrap(), "history.jsonl.zst");
+        assert!(RunDirectory::open(directory.root()).is_ok());
+        assert_eq!(read_json_lines::<u64>(&directory.history(), "a number").unwrap().len(), 200_000);
+        assert_eq!(read_json_lines::<u64>(&directory.trace(), "a number").unwrap(), [1, 2]);
+        assert_eq!(directory.compress().unwrap(), Saved::default());
+        assert_eq!(fs::read_dir(directory.root()).unwrap().count(), 4, "three files and a lock");
     }
 }

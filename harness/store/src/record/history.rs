@@ -13,7 +13,7 @@ const FIRST_SERVICE: u64 = 1_000_000_000;
 /// … and nodes from here on.
 const FIRST_NODE: u64 = 2_000_000_000;
 
-/// Reads the history of a run, `history.jsonl` of its folder.
+/// Reads the history of a run, `history.jsonl` of its directory.
 ///
 /// # Errors
 /// The file cannot be read, or is not a history.
@@ -43,7 +43,9 @@ pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
     };
     if directory.join("run.json").exists() {
         let entries = directory.entries().map_err(RecordError::at(&directory))?;
-        for (name, _) in entries.iter().filter(|(name, is_folder)| !is_folder && name.starts_with(&*prefix)) {
+        for (name, _) in
+            entries.iter().filter(|(name, is_directory)| !is_directory && name.starts_with(&*prefix))
+        {
             let file = directory.join(name);
             file.open().map_err(RecordError::at(&file))?;
         }
@@ -54,7 +56,7 @@ pub fn history_file(named: &Path) -> Result<PathBuf, RecordError> {
 /// Sets the types of the processes in a history of an earlier version, where nodes and services were numbers. `path` is
 /// the file of the history.
 ///
-/// This is done only for a file in the folder of a run. In any other file all numbers are clients.
+/// This is done only for a file in the directory of a run. In any other file all numbers are clients.
 pub fn type_processes(path: &Path, events: &mut [Event]) {
     if !path.with_file_name("run.json").is_file() {
         return;
@@ -75,9 +77,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn large_process_numbers_are_nodes_only_in_the_folder_of_a_run() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(folder.path()).join("history.jsonl");
+    fn large_process_numbers_are_nodes_only_in_the_directory_of_a_run() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("history.jsonl");
         let line = |index: u64, process: &str| {
             format!(r#"{{"index":{index},"time":0,"process":{process},"type":"invoke","f":"read"}}"#)
         };
@@ -89,7 +91,7 @@ mod tests {
         };
         let (client, node) = (Process::Client, Process::Node);
         assert_eq!(read(), [client(3), client(1_000_000_000), client(2_000_000_005), node(1)]);
-        std::fs::write(folder.path().join("run.json"), "{}").unwrap();
+        std::fs::write(directory.path().join("run.json"), "{}").unwrap();
         assert_eq!(read(), [client(3), Process::Service(0), node(5), node(1)]);
     }
 }

@@ -1,4 +1,4 @@
-//! The link `latest` to the newest folder.
+//! The link `latest` to the newest directory.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use crate::record::RecordError;
 
-/// Points the link `latest` in a folder to one of its folders. The link is made under another name and renamed, so
+/// Points the link `latest` in a directory to one of its directories. The link is made under another name and renamed, so
 /// that it always exists, even if several runs start at the same time.
 ///
 /// # Errors
@@ -25,7 +25,7 @@ pub fn link_latest(results: &Path, run: &Path) -> Result<(), RecordError> {
     fs::rename(&fresh, &latest).map_err(io_error)
 }
 
-/// The folder that a link such as `latest` names now. Later it may name another one.
+/// The directory that a link such as `latest` names now. Later it may name another one.
 pub(crate) fn followed(path: &Path) -> PathBuf {
     // A slash at the end would follow the link before it is read.
     let path: PathBuf = path.components().collect();

@@ -1,6 +1,6 @@
-//! Locks of the folders in `results/`, so that each has one writer.
+//! Locks of the directories in `results/`, so that each has one writer.
 //!
-//! The process that makes a folder has locked `run.lock`. Those who later judge or compress a stored run share this
+//! The process that makes a directory has locked `run.lock`. Those who later judge or compress a stored run share this
 //! lock, and lock `report.lock` one after the other. The operating system ends a lock with its process, so after a crash
 //! nothing is locked, although the files stay.
 
@@ -8,30 +8,30 @@ use std::fs::{File, TryLockError};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use crate::record::{ConfinedPath, RecordError, RunFolder};
+use crate::record::{ConfinedPath, RecordError, RunDirectory};
 
-/// The lock of a folder, until it is dropped.
+/// The lock of a directory, until it is dropped.
 #[derive(Debug)]
-pub struct FolderLock {
+pub struct DirectoryLock {
     _files: Vec<LockFile>,
 }
 
-impl FolderLock {
-    /// Locks a folder for the process that makes, changes or removes it.
+impl DirectoryLock {
+    /// Locks a directory for the process that makes, changes or removes it.
     ///
     /// # Errors
     /// [`RecordError::UnderWay`] if another process has locked it; an I/O error if its files cannot be written.
-    pub fn new(folder: &Path) -> Result<Self, RecordError> {
-        let run = LockFile::open(folder, "run.lock")?;
+    pub fn new(directory: &Path) -> Result<Self, RecordError> {
+        let run = LockFile::open(directory, "run.lock")?;
         run.file.try_lock().map_err(|error| run.refused(error))?;
-        remove_parts(folder)?;
+        remove_parts(directory)?;
         Ok(Self { _files: vec![run] })
     }
 
-    /// Whether a process is making the folder now. The table of the kernel is read, because trying the lock could make that
+    /// Whether a process is making the directory now. The table of the kernel is read, because trying the lock could make that
     /// process fail.
-    pub fn is_held(folder: &Path) -> bool {
-        let Ok(lock) = ConfinedPath::new(folder).join("run.lock").open().and_then(|file| file.metadata())
+    pub fn is_held(directory: &Path) -> bool {
+        let Ok(lock) = ConfinedPath::new(directory).join("run.lock").open().and_then(|file| file.metadata())
         else {
             return false;
         };
@@ -41,32 +41,32 @@ impl FolderLock {
     }
 
     /// Locks a run that has ended, or whose process was killed. Waits for others who do the same.
-    fn of_stored(folder: &Path) -> Result<Self, RecordError> {
-        let run = LockFile::open(folder, "run.lock")?;
+    fn of_stored(directory: &Path) -> Result<Self, RecordError> {
+        let run = LockFile::open(directory, "run.lock")?;
         run.file.try_lock_shared().map_err(|error| run.refused(error))?;
-        let report = LockFile::open(folder, "report.lock")?;
+        let report = LockFile::open(directory, "report.lock")?;
         report.file.lock().map_err(|source| report.refused(TryLockError::Error(source)))?;
-        remove_parts(folder)?;
+        remove_parts(directory)?;
         Ok(Self { _files: vec![run, report] })
     }
 }
 
-/// Removes the temporary files that killed processes left in a folder. The folder must be locked.
-fn remove_parts(folder: &Path) -> Result<(), RecordError> {
-    let folder = ConfinedPath::new(folder);
-    folder.remove_parts().map_err(RecordError::at(&folder))
+/// Removes the temporary files that killed processes left in a directory. The directory must be locked.
+fn remove_parts(directory: &Path) -> Result<(), RecordError> {
+    let directory = ConfinedPath::new(directory);
+    directory.remove_parts().map_err(RecordError::at(&directory))
 }
 
-impl RunFolder {
-    /// The same folder, locked until the returned value and its clones are dropped. Waits while another process judges
-    /// or compresses the run. The folder of [`RunFolder::create`] is locked from the beginning.
+impl RunDirectory {
+    /// The same directory, locked until the returned value and its clones are dropped. Waits while another process judges
+    /// or compresses the run. The directory of [`RunDirectory::create`] is locked from the beginning.
     ///
     /// # Errors
     /// [`RecordError::UnderWay`] if the run is still being made; an I/O error if its files cannot be written.
     pub fn locked(&self) -> Result<Self, RecordError> {
         let lock = match &self.lock {
             Some(lock) => Arc::clone(lock),
-            None => Arc::new(FolderLock::of_stored(&self.root)?),
+            None => Arc::new(DirectoryLock::of_stored(&self.root)?),
         };
         Ok(Self { root: self.root.clone(), lock: Some(lock) })
     }
@@ -80,10 +80,10 @@ struct LockFile {
 }
 
 impl LockFile {
-    fn open(folder: &Path, name: &str) -> Result<Self, RecordError> {
-        let path = ConfinedPath::new(folder).join(name);
+    fn open(directory: &Path, name: &str) -> Result<Self, RecordError> {
+        let path = ConfinedPath::new(directory).join(name);
         let file = path.open_to_append().map_err(RecordError::at(&path))?;
-        Ok(Self { path: folder.join(name), file })
+        Ok(Self { path: directory.join(name), file })
     }
 
     fn refused(&self, error: TryLockError) -> RecordError {
@@ -109,18 +109,18 @@ mod tests {
 
     use super::*;
 
-    fn run(results: &Path) -> RunFolder {
-        let folder = RunFolder::create(results, "t.w", "20260102T030405Z", 7).unwrap();
-        fs::write(folder.run_json(), "{}").unwrap();
-        fs::write(folder.history(), "").unwrap();
-        folder
+    fn run(results: &Path) -> RunDirectory {
+        let directory = RunDirectory::create(results, "t.w", "20260102T030405Z", 7).unwrap();
+        fs::write(directory.run_json(), "{}").unwrap();
+        fs::write(directory.history(), "").unwrap();
+        directory
     }
 
     #[test]
     fn nobody_writes_to_a_run_that_is_under_way() {
         let results = tempfile::tempdir().unwrap();
         let made = run(results.path());
-        let other = RunFolder::open(made.root()).unwrap();
+        let other = RunDirectory::open(made.root()).unwrap();
         let error = other.locked().unwrap_err();
         assert!(matches!(error, RecordError::UnderWay { .. }), "{error}");
         assert!(error.to_string().contains("-7 is still under way"), "{error}");
@@ -130,9 +130,9 @@ mod tests {
         assert!(other.locked().is_err(), "a clone keeps the lock");
         drop(clone);
         let locked = other.locked().unwrap();
-        assert!(FolderLock::new(other.root()).is_err(), "it is being judged, so it cannot be removed");
+        assert!(DirectoryLock::new(other.root()).is_err(), "it is being judged, so it cannot be removed");
         drop(locked);
-        assert!(FolderLock::new(other.root()).is_ok());
+        assert!(DirectoryLock::new(other.root()).is_ok());
     }
 
     #[test]
@@ -142,7 +142,7 @@ mod tests {
         for name in ["x1.part", "run.json.part"] {
             fs::write(root.join(name), "{").unwrap();
         }
-        drop(RunFolder::open(&root).unwrap().locked().unwrap());
+        drop(RunDirectory::open(&root).unwrap().locked().unwrap());
         let names =
             fs::read_dir(&root).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
         let mut names: Vec<String> = names.collect();
@@ -154,7 +154,7 @@ mod tests {
     fn a_link_is_followed_when_the_run_is_opened() {
         let results = tempfile::tempdir().unwrap();
         let first = run(results.path());
-        let latest = RunFolder::open(&results.path().join("latest/")).unwrap();
+        let latest = RunDirectory::open(&results.path().join("latest/")).unwrap();
         run(results.path());
         assert_eq!(latest.root(), first.root(), "the link names another run by now");
     }

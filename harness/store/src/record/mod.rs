@@ -1,9 +1,9 @@
-//! The record of a run: the names and formats of the files in its folder.
+//! The record of a run: the names and formats of the files in its directory.
 //!
 //! | file | content |
 //! |---|---|
 //! | `run.json` | [`RunInfo`]: every setting, the seed, the command that repeats it |
-//! | `run.seal` | shows its maker that `run.json` is unchanged: [`RunFolder::was_made_here`] |
+//! | `run.seal` | shows its maker that `run.json` is unchanged: [`RunDirectory::was_made_here`] |
 //! | `schedule.json` | the fault schedule |
 //! | `history.jsonl` | the history, one event a line, in time order; `history.jsonl.zst` if compressed |
 //! | `faults.jsonl` | [`FaultRecord`]: the injected faults, with evidence |
@@ -18,7 +18,7 @@
 //! | `minimal.jsonl` | if the history is not linearizable: a minimal history that still fails |
 //! | `report/index.html` | the report |
 //! | `report/space-time.html`, `report/shiviz.log` | only simulated runs: the space–time diagram, and its data for ShiViz |
-//! | `run.lock`, `report.lock` | empty; locked by the process that writes to the folder: [`FolderLock`] |
+//! | `run.lock`, `report.lock` | empty; locked by the process that writes to the directory: [`DirectoryLock`] |
 //!
 //! Runners write these files, reports and comparisons read them, and [`judge`] computes the verdict from them. This
 //! crate does not run anything. A stored run is not trusted, so its files are opened only through [`ConfinedPath`].
@@ -26,9 +26,9 @@
 mod assertions;
 mod compress;
 mod confined;
+mod directory;
 mod evidence;
 mod fits;
-mod folder;
 mod history;
 mod info;
 mod judge;
@@ -46,18 +46,19 @@ mod traffic;
 pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
+pub use directory::{
+    RecordError, RunDirectory, create_directory, directories, inside, write_history, write_json,
+    write_json_lines,
+};
 pub use evidence::judge_faults;
 pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
-pub use folder::{
-    RecordError, RunFolder, create_folder, folders, inside, write_history, write_json, write_json_lines,
-};
 pub use history::{history_file, read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, RunInfo, TargetSettings};
 pub use judge::{
-    ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, REQUIRED_AVAILABILITY, Recorded, judge, judge_folder,
+    ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, REQUIRED_AVAILABILITY, Recorded, judge, judge_directory,
 };
 pub use latest::link_latest;
-pub use lock::FolderLock;
+pub use lock::DirectoryLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
 pub use nodes::{Ending, NodeLog, Retry};
 pub use ordalia_history::verdict::Finding;

@@ -14,13 +14,13 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
 use crate::record::reading::read_bytes;
-use crate::record::{RecordError, RunFolder, RunInfo, write_json};
+use crate::record::{RecordError, RunDirectory, RunInfo, write_json};
 
 const SEAL: &str = "run.seal";
 
 type Key = [u8; 32];
 
-impl RunFolder {
+impl RunDirectory {
     /// Writes `run.json` of a run that this user is making, and seals it.
     ///
     /// # Errors
@@ -92,7 +92,7 @@ mod tests {
     fn a_seal_holds_only_for_its_key_its_path_and_its_settings() {
         let results = tempfile::tempdir().unwrap();
         let key = |name: &str| read_or_create_key(&results.path().join(name).join("key")).unwrap();
-        let [run, copy] = [1, 2].map(|seed| RunFolder::create(results.path(), "t.w", "0", seed).unwrap());
+        let [run, copy] = [1, 2].map(|seed| RunDirectory::create(results.path(), "t.w", "0", seed).unwrap());
         run.run_json().write("{}").unwrap();
         assert!(!run.is_sealed_with(&key("mine")));
         run.seal(&key("mine")).unwrap();

@@ -168,15 +168,15 @@ mod tests {
 
     #[test]
     fn errors_name_the_file_and_the_line() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(folder.path()).join("faults.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("faults.jsonl");
         fs::write(&path, "1\nx\n3\n").unwrap();
         let error = read_json_lines::<u64>(&path, "a number").unwrap_err().to_string();
         assert!(error.contains("faults.jsonl:2: expected a number"), "{error}");
         fs::write(&path, "1\n2\n{\"to").unwrap();
         assert_eq!(read_json_lines::<u64>(&path, "a number").unwrap(), [1, 2]);
         assert_eq!(
-            read_json_lines::<u64>(&ConfinedPath::new(folder.path()).join("absent"), "a number").unwrap(),
+            read_json_lines::<u64>(&ConfinedPath::new(directory.path()).join("absent"), "a number").unwrap(),
             [0; 0]
         );
     }
@@ -199,8 +199,8 @@ mod tests {
 
     #[test]
     fn a_few_kilobytes_do_not_become_gigabytes() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = ConfinedPath::new(folder.path()).join("trace.jsonl.zst");
+        let directory = tempfile::tempdir().unwrap();
+        let path = ConfinedPath::new(directory.path()).join("trace.jsonl.zst");
         let frame = [0x28, 0xb5, 0x2f, 0xfd, 0, 7 << 3];
         // Each line has 20 MiB of blanks, in blocks that repeat a single byte.
         let line = [block(1, 1 << 17, b" ").repeat(160), block(0, 2, b"1\n")].concat();

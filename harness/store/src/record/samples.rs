@@ -100,7 +100,7 @@ pub struct LinkTotals {
 pub struct DiskTotals {
     /// The node, by name.
     pub node: String,
-    /// The fsync calls of all its incarnations. A real run counts each call, also for folders; a simulated run counts
+    /// The fsync calls of all its incarnations. A real run counts each call, also for directories; a simulated run counts
     /// commits.
     #[serde(deserialize_with = "bounded")]
     pub fsyncs: u64,
@@ -121,7 +121,7 @@ pub struct LogMark {
 }
 
 impl LogMark {
-    /// Their file in the folder of a run.
+    /// Their file in the directory of a run.
     pub const FILE: &str = "logs.jsonl";
     /// The time between two looks at a log.
     pub const PERIOD_NS: u64 = 100_000_000;

@@ -1,6 +1,6 @@
 //! The messages of a run whose network is in the harness, counted as in the `:net` results of Maelstrom.
 
-use ordalia_history::verdict::{Figure, Unit};
+use ordalia_history::verdict::{Metric, Unit};
 use serde::{Deserialize, Serialize};
 
 /// The messages that were sent from the start of the nodes to their end, including those that were lost. A request and
@@ -28,14 +28,14 @@ impl Traffic {
     }
 
     /// The messages per operation, without and with those of clients. Empty without operations.
-    pub(crate) fn figures(&self) -> Vec<Figure> {
+    pub(crate) fn metrics(&self) -> Vec<Metric> {
         let Some((servers, clients)) = self.of_servers_per_op().zip(self.per_op(self.with_clients)) else {
             return Vec::new();
         };
-        let figure = |name, title, value| Figure::cost(name, title, Unit::PerOperation, value);
+        let metric = |name, title, value| Metric::cost(name, title, Unit::PerOperation, value);
         vec![
-            figure("server_messages_per_op", "messages per operation, between servers", servers),
-            figure("all_messages_per_op", "messages per operation, with those of clients", servers + clients),
+            metric("server_messages_per_op", "messages per operation, between servers", servers),
+            metric("all_messages_per_op", "messages per operation, with those of clients", servers + clients),
         ]
     }
 }

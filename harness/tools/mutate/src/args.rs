@@ -6,11 +6,11 @@ use clap::Parser;
 
 /// Change targets in many small ways, and count the changes that the simulator finds.
 ///
-/// Call it in the folder of the workspace. Results are kept: call it again to continue.
+/// Call it in the directory of the workspace. Results are kept: call it again to continue.
 #[derive(Debug, Parser)]
 #[command(name = "ordalia-mutate")]
 pub struct Args {
-    /// Crates with a mutations.toml, or files and folders in them
+    /// Crates with a mutations.toml, or files and directories in them
     #[arg(required = true, value_name = "PATH", value_parser = inside)]
     pub paths: Vec<PathBuf>,
     /// Number of seeds of each sweep, after which a mutant has survived
@@ -37,16 +37,16 @@ pub struct Args {
     /// Write the tables to this Markdown file
     #[arg(long, value_name = "FILE")]
     pub page: Option<PathBuf>,
-    /// Folder for the changed copy, its build and the results
+    /// Directory for the changed copy, its build and the results
     #[arg(long, value_name = "DIR", default_value = "target/mutate")]
-    pub folder: PathBuf,
+    pub directory: PathBuf,
 }
 
-/// Parses a path that begins in the current folder.
+/// Parses a path that begins in the current directory.
 fn inside(text: &str) -> Result<PathBuf, String> {
     let path: PathBuf = Path::new(text).components().filter(|part| *part != Component::CurDir).collect();
     let is_inside = path.components().all(|part| matches!(part, Component::Normal(_)));
-    if is_inside && path.exists() { Ok(path) } else { Err("expected a path in this folder".to_owned()) }
+    if is_inside && path.exists() { Ok(path) } else { Err("expected a path in this directory".to_owned()) }
 }
 
 #[cfg(test)]

@@ -22,13 +22,13 @@ pub struct Built {
     pub unviable: BTreeSet<u32>,
 }
 
-/// Builds the program in a folder. Mutants that do not compile are left out; `unviable` are those already known.
+/// Builds the program in a directory. Mutants that do not compile are left out; `unviable` are those already known.
 ///
 /// # Errors
 /// The workspace cannot be copied, or does not compile without mutants either.
-pub fn build(folder: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
-    let (copy, target) = (folder.join("workspace"), folder.join("target"));
-    tag(folder).with_context(|| format!("cannot write to {}", folder.display()))?;
+pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
+    let (copy, target) = (directory.join("workspace"), directory.join("target"));
+    tag(directory).with_context(|| format!("cannot write to {}", directory.display()))?;
     reuse_release_build(&target).context("cannot copy the release build")?;
     loop {
         let written: BTreeMap<PathBuf, Schemata> =
@@ -74,7 +74,7 @@ struct Diagnostic {
 /// A place that a message is about.
 #[derive(Deserialize)]
 struct Span {
-    /// From the folder of the workspace.
+    /// From the directory of the workspace.
     file_name: PathBuf,
     byte_start: usize,
     is_primary: bool,

@@ -11,8 +11,8 @@ use crate::plan::{FILE, Plan};
 /// A crate to change.
 #[derive(Debug)]
 pub struct Crate {
-    /// Its folder, from that of the workspace.
-    pub folder: PathBuf,
+    /// Its directory, from that of the workspace.
+    pub directory: PathBuf,
     /// Its plan.
     pub plan: Plan,
     /// Its source files.
@@ -22,7 +22,7 @@ pub struct Crate {
 /// A source file.
 #[derive(Debug)]
 pub struct Source {
-    /// The file, from the folder of the workspace.
+    /// The file, from the directory of the workspace.
     pub path: String,
     /// Its text.
     pub text: String,
@@ -41,11 +41,11 @@ impl Crate {
     /// The sweeps that must find a mutant.
     pub fn sweeps(&self, mutant: &Mutant) -> &[String] {
         let file = Path::new(&mutant.file);
-        self.plan.sweeps(file.strip_prefix(&self.folder).unwrap_or(file))
+        self.plan.sweeps(file.strip_prefix(&self.directory).unwrap_or(file))
     }
 }
 
-/// Reads the crates of these paths: folders with a plan, or anything within them. All paths begin in the folder of the
+/// Reads the crates of these paths: directories with a plan, or anything within them. All paths begin in the directory of the
 /// workspace. Numbers begin at 1 and depend only on the sources and the order of the crates.
 ///
 /// # Errors
@@ -54,26 +54,26 @@ pub fn read(paths: &[PathBuf]) -> anyhow::Result<Vec<Crate>> {
     let mut crates: Vec<Crate> = Vec::new();
     let mut next = 1;
     for path in paths {
-        let folder = path.ancestors().find(|folder| folder.join(FILE).is_file());
-        let folder = folder.with_context(|| format!("{}: there is no {FILE}", path.display()))?;
-        if crates.iter().all(|known| known.folder != folder) {
-            let plan = Plan::read(folder)?;
-            let sources = sources(folder, &plan, &mut next)?;
-            crates.push(Crate { folder: folder.to_owned(), plan, sources });
+        let directory = path.ancestors().find(|directory| directory.join(FILE).is_file());
+        let directory = directory.with_context(|| format!("{}: there is no {FILE}", path.display()))?;
+        if crates.iter().all(|known| known.directory != directory) {
+            let plan = Plan::read(directory)?;
+            let sources = sources(directory, &plan, &mut next)?;
+            crates.push(Crate { directory: directory.to_owned(), plan, sources });
         }
     }
     Ok(crates)
 }
 
 /// The files that are compiled into the program, in the order of their modules.
-fn sources(folder: &Path, plan: &Plan, next: &mut u32) -> anyhow::Result<Vec<Source>> {
+fn sources(directory: &Path, plan: &Plan, next: &mut u32) -> anyhow::Result<Vec<Source>> {
     let mut sources = Vec::new();
     let mut waiting = vec![PathBuf::from("src/lib.rs")];
     while let Some(file) = waiting.pop() {
-        let path = folder.join(&file).to_string_lossy().into_owned();
+        let path = directory.join(&file).to_string_lossy().into_owned();
         let text = fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
         let found = find(&path, &text).map_err(|error| anyhow!("{path}: {error}"))?;
-        waiting.extend(found.modules.iter().rev().map(|module| module_file(folder, &file, module)));
+        waiting.extend(found.modules.iter().rev().map(|module| module_file(directory, &file, module)));
         let mut edits = Vec::new();
         if !plan.sweeps(&file).is_empty() {
             edits = (*next..).zip(found.edits).collect();
@@ -85,11 +85,11 @@ fn sources(folder: &Path, plan: &Plan, next: &mut u32) -> anyhow::Result<Vec<Sou
 }
 
 /// The file of a module that is declared in another file.
-fn module_file(folder: &Path, of: &Path, module: &str) -> PathBuf {
+fn module_file(directory: &Path, of: &Path, module: &str) -> PathBuf {
     let is_beside = of.ends_with("lib.rs") || of.ends_with("mod.rs");
     let path = if is_beside { of.with_file_name(module) } else { of.with_extension("").join(module) };
     let file = path.with_extension("rs");
-    if folder.join(&file).is_file() { file } else { path.join("mod.rs") }
+    if directory.join(&file).is_file() { file } else { path.join("mod.rs") }
 }
 
 #[cfg(test)]
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn modules_are_read_and_mutants_numbered() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         for (file, text) in [
             ("lib.rs", "mod log;\nmod tree;\n#[cfg(test)]\nmod fixtures;\nfn f() { g(); }\n"),
             ("log.rs", "mod index;\nfn f() { g(); }\n"),
@@ -106,15 +106,15 @@ mod tests {
             ("tree/mod.rs", "mod node;\nfn f() { g(); h(); }\n"),
             ("tree/node.rs", "fn f() { g(); }\n"),
         ] {
-            let path = folder.path().join("src").join(file);
+            let path = directory.path().join("src").join(file);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, text).unwrap();
         }
         let plan = "[[part]]\nfiles = [\"src/log\", \"src/tree\", \"src/lib.rs\"]\nsweeps = [\"store\"]\n";
         let (plan, mut next) = (toml::from_str(plan).unwrap(), 1);
-        let sources = sources(folder.path(), &plan, &mut next).unwrap();
+        let sources = sources(directory.path(), &plan, &mut next).unwrap();
         let numbers = |source: &Source| {
-            let name = Path::new(&source.path).strip_prefix(folder.path().join("src")).unwrap();
+            let name = Path::new(&source.path).strip_prefix(directory.path().join("src")).unwrap();
             let numbers = source.edits.iter().map(|(number, _)| *number).collect::<Vec<_>>();
             (name.to_string_lossy().into_owned(), numbers)
         };

@@ -165,7 +165,7 @@ mod tests {
             Source { path: "log/src/lib.rs".to_owned(), text: text.to_owned(), is_root: true, edits };
         let plan = "[[equivalent]]\nfile = \"src/lib.rs\"\nmutants = [['a', 'false']]\nbecause = \"a is never true\"\n";
         let plan = toml::from_str(plan).unwrap();
-        let crates = [Crate { folder: PathBuf::from("log"), plan, sources: vec![source] }];
+        let crates = [Crate { directory: PathBuf::from("log"), plan, sources: vec![source] }];
         let by = |by: &str| {
             let (sweep, why) = ("store".to_owned(), String::new());
             Outcome::Killed(Finding { sweep, seed: None, by: by.to_owned(), why })

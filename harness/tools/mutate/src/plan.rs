@@ -1,4 +1,4 @@
-//! `mutations.toml`, in the folder of a crate: which files are changed, which tests must notice it, and which changes
+//! `mutations.toml`, in the directory of a crate: which files are changed, which tests must notice it, and which changes
 //! make no difference.
 
 use std::fs;
@@ -30,7 +30,7 @@ pub struct Plan {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Part {
-    /// Files and folders, from the folder of the crate.
+    /// Files and directories, from the directory of the crate.
     files: Vec<String>,
     /// The arguments of `ordalia sim` for each sweep, without seeds.
     sweeps: Vec<String>,
@@ -40,7 +40,7 @@ struct Part {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reason {
-    /// The file, from the folder of the crate.
+    /// The file, from the directory of the crate.
     pub file: String,
     function: Option<String>,
     /// Expressions, each with its replacement.
@@ -54,13 +54,13 @@ impl Plan {
     ///
     /// # Errors
     /// The file cannot be read, or is invalid.
-    pub fn read(folder: &Path) -> anyhow::Result<Self> {
-        let path = folder.join(FILE);
+    pub fn read(directory: &Path) -> anyhow::Result<Self> {
+        let path = directory.join(FILE);
         let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;
         toml::from_str(&text).with_context(|| path.display().to_string())
     }
 
-    /// The sweeps for a file, given from the folder of the crate; none if the file is not to be changed. The first
+    /// The sweeps for a file, given from the directory of the crate; none if the file is not to be changed. The first
     /// part that has the file counts.
     pub fn sweeps(&self, file: &Path) -> &[String] {
         let part = self.part.iter().find(|part| part.files.iter().any(|within| file.starts_with(within)));

@@ -83,8 +83,8 @@ mod tests {
 
     #[test]
     fn results_are_kept_and_a_line_that_was_cut_off_is_skipped() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("results.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("results.jsonl");
         assert!(read(&path).unwrap().is_empty());
         let mutant = |line| Mutant {
             file: "src/log.rs".to_owned(),

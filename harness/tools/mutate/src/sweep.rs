@@ -45,13 +45,13 @@ struct Swept {
     failures: Vec<(u64, String, String)>,
 }
 
-/// Runs sweeps in a folder of its own.
+/// Runs sweeps in a directory of its own.
 #[derive(Debug)]
 pub struct Hunter<'a> {
     /// The program with all mutants.
     pub program: &'a Path,
-    /// The folder for what the program writes; it is emptied before each run.
-    pub folder: PathBuf,
+    /// The directory for what the program writes; it is emptied before each run.
+    pub directory: PathBuf,
     /// The average time that a seed may take.
     pub seed_time: Duration,
 }
@@ -81,9 +81,9 @@ impl Hunter<'_> {
 
     /// Runs one sweep until a run is invalid.
     fn run(&self, mutant: u32, sweep: &str, seeds: &Range<u64>) -> anyhow::Result<Option<Finding>> {
-        let _ = fs::remove_dir_all(&self.folder);
-        fs::create_dir_all(&self.folder).with_context(|| format!("{}", self.folder.display()))?;
-        let (output, errors) = (self.folder.join("output"), self.folder.join("errors"));
+        let _ = fs::remove_dir_all(&self.directory);
+        fs::create_dir_all(&self.directory).with_context(|| format!("{}", self.directory.display()))?;
+        let (output, errors) = (self.directory.join("output"), self.directory.join("errors"));
         let mut program = Command::new("sh")
             .args(["-c", SCRIPT])
             .arg(self.program)
@@ -91,7 +91,7 @@ impl Hunter<'_> {
             .args(sweep.split_whitespace())
             .args(["--seeds", &format!("{}..{}", seeds.start, seeds.end)])
             .args(["--fail-fast", "--json", "--plain", "--jobs", "1", "--results"])
-            .arg(self.folder.join("results"))
+            .arg(self.directory.join("results"))
             .env(CHOICE, mutant.to_string())
             .stdin(Stdio::null())
             .stdout(File::create(&output)?)
@@ -189,12 +189,12 @@ echo '{"failures":[]}'
 
     #[test]
     fn findings_are_those_that_the_unchanged_program_does_not_have() {
-        let folder = tempfile::tempdir().unwrap();
-        let program = folder.path().join("program");
+        let directory = tempfile::tempdir().unwrap();
+        let program = directory.path().join("program");
         fs::write(&program, PROGRAM).unwrap();
         fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();
         let seed_time = Duration::ZERO;
-        let hunter = Hunter { program: &program, folder: folder.path().join("run"), seed_time };
+        let hunter = Hunter { program: &program, directory: directory.path().join("run"), seed_time };
         let found =
             |mutant| hunter.hunt(mutant, &["store".to_owned()], 50).map_err(|error| error.to_string());
         assert_eq!(found(4), Ok(None));

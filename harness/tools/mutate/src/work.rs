@@ -30,7 +30,7 @@ struct Job<'a> {
 /// # Errors
 /// The program cannot be built or started, or a file cannot be read or written.
 pub fn work(args: &Args, crates: &[Crate]) -> anyhow::Result<BTreeMap<Mutant, Outcome>> {
-    let path = args.folder.join("results.jsonl");
+    let path = args.directory.join("results.jsonl");
     let read = || results::read(&path).with_context(|| format!("cannot read {}", path.display()));
     let known = read()?;
     let jobs = chosen(args, crates, &known);
@@ -82,7 +82,7 @@ fn test(
         .iter()
         .flat_map(Crate::mutants)
         .partition(|(_, mutant)| known.get(*mutant) == Some(&Outcome::Unviable));
-    let built = build(&args.folder, &sources, old.into_iter().map(|(number, _)| number).collect())?;
+    let built = build(&args.directory, &sources, old.into_iter().map(|(number, _)| number).collect())?;
     let writer = Writer::open(results).with_context(|| format!("cannot write {}", results.display()))?;
     for (_, mutant) in new.into_iter().filter(|(number, _)| built.unviable.contains(number)) {
         writer.add(mutant, &Outcome::Unviable, 0.0)?;
@@ -93,7 +93,9 @@ fn test(
         let started = Instant::now();
         let hunter = Hunter {
             program: &built.program,
-            folder: args.folder.join(format!("run-{}", rayon::current_thread_index().unwrap_or_default())),
+            directory: args
+                .directory
+                .join(format!("run-{}", rayon::current_thread_index().unwrap_or_default())),
             seed_time: Duration::from_secs(args.seed_time),
         };
         let found = hunter.hunt(job.number, job.sweeps, args.seeds)?;
@@ -132,7 +134,8 @@ mod tests {
         let source = Source { path: "src/args.rs".to_owned(), text, is_root: true, edits };
         let plan =
             "[[equivalent]]\nfile = \"args.rs\"\nmutants = [['a', 'false']]\nbecause = \"a is never true\"\n";
-        let krate = Crate { folder: "".into(), plan: toml::from_str(plan).unwrap(), sources: vec![source] };
+        let krate =
+            Crate { directory: "".into(), plan: toml::from_str(plan).unwrap(), sources: vec![source] };
         let crates = [krate];
         let outcomes = [Outcome::Unviable, Outcome::Survived { seeds: 9 }, Outcome::Survived { seeds: 9 }];
         let known = crates[0].mutants().map(|(_, mutant)| mutant.clone()).zip(outcomes).collect();

@@ -7,16 +7,16 @@ use std::{fs, io};
 /// What is not copied: no source needs it.
 const LEFT_OUT: [&str; 2] = ["target", "results"];
 
-/// A folder with this file can be made again (<https://bford.info/cachedir/>), so it is not copied either.
+/// A directory with this file can be made again (<https://bford.info/cachedir/>), so it is not copied either.
 const TAG: &str = "CACHEDIR.TAG";
 
-/// Marks a folder as one that can be made again.
+/// Marks a directory as one that can be made again.
 ///
 /// # Errors
-/// The folder cannot be created or written.
-pub fn tag(folder: &Path) -> io::Result<()> {
-    fs::create_dir_all(folder)?;
-    fs::write(folder.join(TAG), "Signature: 8a477f597d28d172789f06886806bc55\n")
+/// The directory cannot be created or written.
+pub fn tag(directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    fs::write(directory.join(TAG), "Signature: 8a477f597d28d172789f06886806bc55\n")
 }
 
 /// Makes `copy` equal to the workspace, with other texts for some files. Files that are already equal are not written,
@@ -36,8 +36,8 @@ pub fn mirror(workspace: &Path, copy: &Path, texts: &BTreeMap<PathBuf, &str>) ->
         if fs::read(&to).is_ok_and(|present| present == content) {
             continue;
         }
-        if let Some(folder) = to.parent() {
-            fs::create_dir_all(folder)?;
+        if let Some(directory) = to.parent() {
+            fs::create_dir_all(directory)?;
         }
         let is_first_copy = !to.exists() && !texts.contains_key(file);
         fs::write(&to, content)?;
@@ -49,23 +49,23 @@ pub fn mirror(workspace: &Path, copy: &Path, texts: &BTreeMap<PathBuf, &str>) ->
     self::files(copy)?.difference(&files).try_for_each(|gone| fs::remove_file(copy.join(gone)))
 }
 
-/// All files in a folder, without hidden ones.
+/// All files in a directory, without hidden ones.
 fn files(root: &Path) -> io::Result<BTreeSet<PathBuf>> {
     let mut files = BTreeSet::new();
-    let mut folders = vec![PathBuf::new()];
-    while let Some(folder) = folders.pop() {
-        if root.join(&folder).join(TAG).exists() {
+    let mut directories = vec![PathBuf::new()];
+    while let Some(directory) = directories.pop() {
+        if root.join(&directory).join(TAG).exists() {
             continue;
         }
-        for entry in fs::read_dir(root.join(&folder))? {
+        for entry in fs::read_dir(root.join(&directory))? {
             let entry = entry?;
-            let path = folder.join(entry.file_name());
+            let path = directory.join(entry.file_name());
             let is_hidden = entry.file_name().to_string_lossy().starts_with('.');
             if is_hidden || LEFT_OUT.iter().any(|name| path == Path::new(name)) {
                 continue;
             }
             if entry.file_type()?.is_dir() {
-                folders.push(path);
+                directories.push(path);
             } else {
                 files.insert(path);
             }

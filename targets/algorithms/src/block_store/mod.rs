@@ -20,7 +20,7 @@
 //!
 //! # Left out
 //!
-//! Appends and the leases that they need, racks, folders, and a second name node.
+//! Appends and the leases that they need, racks, directories, and a second name node.
 
 mod client;
 mod data_node;

@@ -38,7 +38,7 @@ impl Attacker {
 
     pub fn theory(&self) -> Theory {
         Theory {
-            figure: "caught_up",
+            metric: "caught_up",
             formula: "(q/p)^z",
             value: self.odds.min(1.0).powi(self.deficit as i32),
         }

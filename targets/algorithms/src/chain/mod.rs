@@ -240,7 +240,7 @@ impl Node for Chain {
 
     fn theory(_: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let growth =
-            Theory { figure: "growth", formula: "1 / interval", value: 1.0 / INTERVAL.as_secs_f64() };
+            Theory { metric: "growth", formula: "1 / interval", value: 1.0 / INTERVAL.as_secs_f64() };
         Attacker::of(options).ok().flatten().iter().map(Attacker::theory).chain([growth]).collect()
     }
 

@@ -201,10 +201,10 @@ impl Node for Dht {
     /// The paper counts the hops to the predecessor of the owner.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let routing = match ROUTING.text(options) {
-            "flood" => Theory { figure: "messages_per_request", formula: "4n", value: 4.0 * n },
-            _ => Theory { figure: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
+            "flood" => Theory { metric: "messages_per_request", formula: "4n", value: 4.0 * n },
+            _ => Theory { metric: "hops", formula: "½ log₂ n + 1", value: n.log2() / 2.0 + 1.0 },
         };
-        vec![routing, Theory { figure: "moved", formula: "1/n", value: 1.0 / n }]
+        vec![routing, Theory { metric: "moved", formula: "1/n", value: 1.0 / n }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

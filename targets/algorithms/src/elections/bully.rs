@@ -219,7 +219,7 @@ impl Node for Bully {
     /// The mean of two elections: (n−1)² + 3(n−2) when the coordinator crashes, and 3(n−1) when it comes back.
     fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
         vec![Theory {
-            figure: "messages_per_election",
+            metric: "messages_per_election",
             formula: "n²/2 + 2n − 4",
             value: n * n / 2.0 + 2.0 * n - 4.0,
         }]

@@ -221,7 +221,7 @@ impl Node for Ring {
             (_, "ascending") => ("at most 3n − 1", 3.0 * n - 1.0),
             _ => ("at most n(n+1)/2 + n", n * (n + 1.0) / 2.0 + n),
         };
-        vec![Theory { figure: "messages_per_election", formula, value }]
+        vec![Theory { metric: "messages_per_election", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

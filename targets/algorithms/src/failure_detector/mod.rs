@@ -220,7 +220,7 @@ impl Node for FailureDetector {
         } else {
             ("n−1 a period", n - 1.0)
         };
-        vec![Theory { figure: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
+        vec![Theory { metric: "messages_per_node", formula, value: messages / PERIOD.as_secs_f64() }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

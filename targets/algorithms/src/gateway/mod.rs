@@ -181,7 +181,7 @@ impl Node for Gateway {
             _ => [("1", 1.0), ("1 − 1/m", 1.0 - 1.0 / m)],
         };
         [("load_factor", load), ("moved", moved)]
-            .map(|(figure, (formula, value))| Theory { figure, formula, value })
+            .map(|(metric, (formula, value))| Theory { metric, formula, value })
             .into()
     }
 

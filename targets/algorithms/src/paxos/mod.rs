@@ -263,7 +263,7 @@ impl Node for Paxos {
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let (formula, value) =
             if PREPARE.text(options) == "always" { ("4n", 4.0 * n) } else { ("2(n−1)", 2.0 * (n - 1.0)) };
-        vec![Theory { figure: "messages_per_op", formula, value }]
+        vec![Theory { metric: "messages_per_op", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

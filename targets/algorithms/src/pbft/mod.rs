@@ -243,7 +243,7 @@ impl Node for Pbft {
     }
 
     fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { figure: "messages_per_op", formula: "2n² − n + 1", value: 2.0 * n * n - n + 1.0 }]
+        vec![Theory { metric: "messages_per_op", formula: "2n² − n + 1", value: 2.0 * n * n - n + 1.0 }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

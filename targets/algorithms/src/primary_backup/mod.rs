@@ -217,7 +217,7 @@ impl Node for PrimaryBackup {
 
     /// Two for each backup.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
-        let theory = Theory { figure: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
+        let theory = Theory { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
         (REPLICATION.text(options) == "sync").then_some(theory).into_iter().collect()
     }
 

@@ -32,11 +32,11 @@ pub(super) fn counter(key: &Key) -> String {
 
 impl Reading {
     pub fn leader(key: &Key, session: &mut Session) -> Self {
-        Self::children(Wanted::Leader, Kind::Leadership.folder(key), session)
+        Self::children(Wanted::Leader, Kind::Leadership.directory(key), session)
     }
 
     pub fn names(kind: Kind, key: &Key, session: &mut Session) -> Self {
-        Self::children(Wanted::Names(kind), kind.folder(key), session)
+        Self::children(Wanted::Names(kind), kind.directory(key), session)
     }
 
     pub fn total(key: &Key, session: &mut Session) -> Self {

@@ -18,7 +18,7 @@ pub(super) enum Kind {
 
 impl Kind {
     /// The parent node for a key.
-    pub fn folder(self, key: &Key) -> String {
+    pub fn directory(self, key: &Key) -> String {
         let parent = match self {
             Self::Lock => "locks",
             Self::Leadership => "elections",
@@ -55,11 +55,13 @@ pub(super) struct Resource {
 impl Resource {
     /// Starts to acquire a resource.
     pub fn acquire(kind: Kind, key: &Key, owner: &str, session: &mut Session) -> Self {
-        let (folder, name) = (kind.folder(key), Value::from(owner));
+        let (directory, name) = (kind.directory(key), Value::from(owner));
         let recipe = match kind {
-            Kind::Lock => Recipe::Lock(Lock::acquire(folder, name, session)),
-            Kind::Leadership => Recipe::Election(Election::campaign(folder, name, session)),
-            Kind::Hold | Kind::Member => Recipe::Membership(Membership::join(&folder, owner, name, session)),
+            Kind::Lock => Recipe::Lock(Lock::acquire(directory, name, session)),
+            Kind::Leadership => Recipe::Election(Election::campaign(directory, name, session)),
+            Kind::Hold | Kind::Member => {
+                Recipe::Membership(Membership::join(&directory, owner, name, session))
+            }
         };
         Self { kind, recipe, is_releasing: false }
     }
@@ -67,7 +69,7 @@ impl Resource {
     /// Leaves a group that the owner may have joined through another agent.
     pub fn leave_by_name(key: &Key, owner: &str, session: &mut Session) -> Self {
         let kind = Kind::Member;
-        let membership = Membership::leave_by_name(&kind.folder(key), owner, session);
+        let membership = Membership::leave_by_name(&kind.directory(key), owner, session);
         Self { kind, recipe: Recipe::Membership(membership), is_releasing: true }
     }
 

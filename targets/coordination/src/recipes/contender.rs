@@ -40,7 +40,7 @@ enum Step {
 /// A contender.
 #[derive(Debug)]
 pub(super) struct Contender {
-    folder: String,
+    directory: String,
     /// The name of its node and the zxid that created it, once they are known.
     node: Option<(String, Zxid)>,
     step: Step,
@@ -50,12 +50,12 @@ pub(super) struct Contender {
 const PREFIX: &str = "c-";
 
 impl Contender {
-    /// Creates a node with this value under `folder`.
-    pub fn join(folder: impl Into<String>, value: Value, session: &mut Session) -> Self {
-        let folder = folder.into();
-        let path = format!("{folder}/{PREFIX}");
+    /// Creates a node with this value under `directory`.
+    pub fn join(directory: impl Into<String>, value: Value, session: &mut Session) -> Self {
+        let directory = directory.into();
+        let path = format!("{directory}/{PREFIX}");
         let creation = Creation::new(path, value, CreateMode::EphemeralSequential, session);
-        Self { folder, node: None, step: Step::Creating(creation), is_leaving: false }
+        Self { directory, node: None, step: Step::Creating(creation), is_leaving: false }
     }
 
     /// The zxid that created its node.
@@ -65,7 +65,7 @@ impl Contender {
 
     /// The path of its node.
     pub fn path(&self) -> Option<String> {
-        self.node.as_ref().map(|(name, _)| format!("{}/{name}", self.folder))
+        self.node.as_ref().map(|(name, _)| format!("{}/{name}", self.directory))
     }
 
     /// Whether its node is known to be the lowest.
@@ -174,7 +174,7 @@ impl Contender {
                 Some(ContenderOutcome::First)
             }
             Some((_, name)) => {
-                let path = format!("{}/{name}", self.folder);
+                let path = format!("{}/{name}", self.directory);
                 self.step = Step::Waiting(WatchedNode::new(path, View::Existence, WatchMode::Once, session));
                 None
             }
@@ -220,7 +220,7 @@ impl Contender {
     }
 
     fn list(&mut self, session: &mut Session) {
-        let path = self.folder.clone();
+        let path = self.directory.clone();
         let call = session.ask(CoordinationRequest::Children { path, watch: None, session: None });
         self.step = Step::Listing(call);
     }

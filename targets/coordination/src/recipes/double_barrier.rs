@@ -46,7 +46,7 @@ enum Step {
 /// it is meant for tens of clients.
 #[derive(Debug)]
 pub struct DoubleBarrier {
-    folder: String,
+    directory: String,
     name: String,
     size: usize,
     step: Step,
@@ -57,20 +57,21 @@ const READY: &str = "ready";
 impl DoubleBarrier {
     /// Starts to enter. The name is a component of a path, other than `ready`.
     pub fn enter(
-        folder: impl Into<String>,
+        directory: impl Into<String>,
         name: impl Into<String>,
         size: usize,
         session: &mut Session,
     ) -> Self {
-        let (folder, name) = (folder.into(), name.into());
-        let creation = Creation::new(format!("{folder}/{name}"), Value::Null, CreateMode::Ephemeral, session);
-        Self { folder, name, size, step: Step::Creating(creation) }
+        let (directory, name) = (directory.into(), name.into());
+        let creation =
+            Creation::new(format!("{directory}/{name}"), Value::Null, CreateMode::Ephemeral, session);
+        Self { directory, name, size, step: Step::Creating(creation) }
     }
 
     /// Starts to leave. Has no effect unless the client has entered.
     pub fn leave(&mut self, session: &mut Session) {
         if matches!(self.step, Step::Entered) {
-            let path = format!("{}/{}", self.folder, self.name);
+            let path = format!("{}/{}", self.directory, self.name);
             let removal = CoordinationRequest::Remove { path, version: None, session: None, seq: None };
             self.step = Step::Leaving { removal: Some(session.ask(removal)), others: None };
         }
@@ -97,7 +98,8 @@ impl DoubleBarrier {
             return Some(DoubleBarrierOutcome::Failed(refusal));
         }
         let ready = Barrier::wait(self.ready(), Opens::WhenPresent, session);
-        let others = Some(WatchedNode::new(self.folder.as_str(), View::Children, WatchMode::Once, session));
+        let others =
+            Some(WatchedNode::new(self.directory.as_str(), View::Children, WatchMode::Once, session));
         self.step = Step::Waiting { others, ready, call: None };
         None
     }
@@ -142,7 +144,8 @@ impl DoubleBarrier {
                     return Some(DoubleBarrierOutcome::Failed(refusal.clone()));
                 }
                 _ => {
-                    *others = Some(WatchedNode::new(&*self.folder, View::Children, WatchMode::Once, session))
+                    *others =
+                        Some(WatchedNode::new(&*self.directory, View::Children, WatchMode::Once, session))
                 }
             }
             return None;
@@ -155,7 +158,7 @@ impl DoubleBarrier {
     }
 
     fn ready(&self) -> String {
-        format!("{}/{READY}", self.folder)
+        format!("{}/{READY}", self.directory)
     }
 }
 

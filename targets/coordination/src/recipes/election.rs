@@ -39,8 +39,8 @@ pub struct Election {
 
 impl Election {
     /// Starts a candidacy under this node. `candidate` is the value of the candidate's node.
-    pub fn campaign(folder: impl Into<String>, candidate: Value, session: &mut Session) -> Self {
-        Self { contender: Contender::join(folder, candidate, session) }
+    pub fn campaign(directory: impl Into<String>, candidate: Value, session: &mut Session) -> Self {
+        Self { contender: Contender::join(directory, candidate, session) }
     }
 
     /// The epoch while the candidate is the leader. The caller must check whether the session is alive.

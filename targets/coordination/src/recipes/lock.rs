@@ -38,8 +38,8 @@ pub struct Lock {
 
 impl Lock {
     /// Requests the lock under this node. `holder` is the value of the client's node.
-    pub fn acquire(folder: impl Into<String>, holder: Value, session: &mut Session) -> Self {
-        Self { contender: Contender::join(folder, holder, session) }
+    pub fn acquire(directory: impl Into<String>, holder: Value, session: &mut Session) -> Self {
+        Self { contender: Contender::join(directory, holder, session) }
     }
 
     /// The token while the lock is held. The caller must check whether the session is alive.

@@ -43,16 +43,16 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Joins the group under the node `folder`. `value` is the value of the member's node.
-    pub fn join(folder: &str, name: &str, value: Value, session: &mut Session) -> Self {
-        let path = format!("{folder}/{name}");
+    /// Joins the group under the node `directory`. `value` is the value of the member's node.
+    pub fn join(directory: &str, name: &str, value: Value, session: &mut Session) -> Self {
+        let path = format!("{directory}/{name}");
         let creation = Creation::new(path.as_str(), value.clone(), CreateMode::Ephemeral, session);
         Self { path, value, step: Step::Creating(creation), is_leaving: false }
     }
 
     /// Leaves the group for a name with which another session may have joined.
-    pub fn leave_by_name(folder: &str, name: &str, session: &mut Session) -> Self {
-        let path = format!("{folder}/{name}");
+    pub fn leave_by_name(directory: &str, name: &str, session: &mut Session) -> Self {
+        let path = format!("{directory}/{name}");
         let mut membership = Self { path, value: Value::Null, step: Step::Joined, is_leaving: false };
         membership.leave(session);
         membership
@@ -161,8 +161,8 @@ pub struct Members {
 
 impl Members {
     /// Starts to follow the group under this node.
-    pub fn new(folder: impl Into<String>, session: &mut Session) -> Self {
-        Self { node: WatchedNode::new(folder, View::Children, WatchMode::Once, session), names: None }
+    pub fn new(directory: impl Into<String>, session: &mut Session) -> Self {
+        Self { node: WatchedNode::new(directory, View::Children, WatchMode::Once, session), names: None }
     }
 
     /// The names in the last list, in order.

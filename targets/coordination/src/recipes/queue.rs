@@ -32,8 +32,8 @@ pub struct Enqueue {
 
 impl Enqueue {
     /// Starts to append an element.
-    pub fn new(folder: &str, value: Value, session: &mut Session) -> Self {
-        let path = format!("{folder}/{PREFIX}");
+    pub fn new(directory: &str, value: Value, session: &mut Session) -> Self {
+        let path = format!("{directory}/{PREFIX}");
         Self { creation: Creation::new(path, value, CreateMode::Sequential, session) }
     }
 
@@ -74,7 +74,7 @@ enum Step {
 /// Left out: waiting for an element, and returning an element to the queue if the client crashes after the removal.
 #[derive(Debug)]
 pub struct Dequeue {
-    folder: String,
+    directory: String,
     /// The elements in the last list that were not tried yet, in order.
     names: VecDeque<String>,
     step: Step,
@@ -82,8 +82,8 @@ pub struct Dequeue {
 
 impl Dequeue {
     /// Starts to take the first element of the queue under this node.
-    pub fn new(folder: impl Into<String>, session: &mut Session) -> Self {
-        let mut dequeue = Self { folder: folder.into(), names: VecDeque::new(), step: Step::Done };
+    pub fn new(directory: impl Into<String>, session: &mut Session) -> Self {
+        let mut dequeue = Self { directory: directory.into(), names: VecDeque::new(), step: Step::Done };
         dequeue.list(session);
         dequeue
     }
@@ -152,7 +152,7 @@ impl Dequeue {
     }
 
     fn list(&mut self, session: &mut Session) {
-        let path = self.folder.clone();
+        let path = self.directory.clone();
         self.step =
             Step::Listing(session.ask(CoordinationRequest::Children { path, watch: None, session: None }));
     }
@@ -169,6 +169,6 @@ impl Dequeue {
     }
 
     fn first(&self) -> String {
-        format!("{}/{}", self.folder, self.names.front().map_or("", String::as_str))
+        format!("{}/{}", self.directory, self.names.front().map_or("", String::as_str))
     }
 }

@@ -167,12 +167,12 @@ impl TestDriver {
 
     fn request(&mut self, who: &str, what: &[&str]) {
         self.with_client(who, |player, session| match what {
-            ["campaigns", "in", folder] => {
-                player.election = Some(Election::campaign(*folder, Value::from(who), session));
+            ["campaigns", "in", directory] => {
+                player.election = Some(Election::campaign(*directory, Value::from(who), session));
             }
             ["resigns"] => player.election.as_mut().unwrap().resign(session),
-            ["enters", folder, "of", size] => {
-                player.double = Some(DoubleBarrier::enter(*folder, who, size.parse().unwrap(), session));
+            ["enters", directory, "of", size] => {
+                player.double = Some(DoubleBarrier::enter(*directory, who, size.parse().unwrap(), session));
             }
             ["leaves"] => player.double.as_mut().unwrap().leave(session),
             ["creates", path] => {

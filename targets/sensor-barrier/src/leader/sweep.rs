@@ -74,13 +74,13 @@ impl Sweep {
     }
 
     fn remove(&mut self, round: u64, names: &[String], cx: &mut Cx<'_>) {
-        let folder = paths::round(round);
+        let directory = paths::round(round);
         let remove = |path| WriteOp::Remove { path, version: None };
         let mut ops = self.fence.clone();
-        ops.extend(names.iter().take(MAX_AT_ONCE).map(|name| remove(format!("{folder}/{name}"))));
+        ops.extend(names.iter().take(MAX_AT_ONCE).map(|name| remove(format!("{directory}/{name}"))));
         let is_more = names.len() > MAX_AT_ONCE;
         if !is_more {
-            ops.push(remove(folder));
+            ops.push(remove(directory));
         }
         let call = cx.session.ask(CoordinationRequest::Multi { ops, session: None, seq: None });
         self.removing = Some((call, round, is_more));

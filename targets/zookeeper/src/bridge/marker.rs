@@ -41,8 +41,8 @@ impl Marker {
     /// Creates the marker of a new session.
     pub async fn create(zk: &mut ZkSession) -> Result<Self, ZkError> {
         let create = |path: &str, mode| Write::Create { path: path.to_owned(), data: b"0".to_vec(), mode };
-        let folder = Op::Multi(vec![create(HIDDEN, CreateMode::Persistent)]);
-        match zk.call_one(folder).await?.outcome {
+        let directory = Op::Multi(vec![create(HIDDEN, CreateMode::Persistent)]);
+        match zk.call_one(directory).await?.outcome {
             Outcome::Parts(_) | Outcome::RefusedAt(_, Code::NODE_EXISTS) => {}
             other => return Err(ZkError::Lost(format!("{HIDDEN} cannot be created: {other:?}"))),
         }

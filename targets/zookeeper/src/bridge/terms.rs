@@ -14,9 +14,9 @@ use super::watches::View;
 use super::zk_session::{MAX_REQUEST, ZkError};
 use crate::Code;
 
-/// The folder for the markers of the bridge.
+/// The directory for the markers of the bridge.
 pub(super) const HIDDEN: &str = "/ordalia";
-/// The folder of ZooKeeper itself.
+/// The directory of ZooKeeper itself.
 const OWN: &str = "/zookeeper";
 
 /// A reply or a refusal.
@@ -74,8 +74,9 @@ pub(super) fn unanswered(error: &ZkError) -> Refusal {
 /// Checks that a path is valid and not hidden.
 fn check(text: &str) -> Result<(), Refusal> {
     path::check(text)?;
-    let is_at =
-        |folder: &str| text.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
+    let is_at = |directory: &str| {
+        text.strip_prefix(directory).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
     if is_at(HIDDEN) || is_at(OWN) {
         return refuse(ErrorCode::MalformedRequest, format!("path: {text} is not for clients"));
     }

@@ -200,7 +200,7 @@ impl Rounds {
 }
 
 /// A number with at most four decimals, without trailing zeros.
-pub(crate) fn figure(value: f64) -> String {
+pub(crate) fn decimal(value: f64) -> String {
     let text = format!("{value:.4}");
     let text = text.trim_end_matches('0').trim_end_matches('.');
     if text == "-0" { "0".to_owned() } else { text.to_owned() }

@@ -1,9 +1,9 @@
-//! The section on the rounds of sensors: figures and plots.
+//! The section on the rounds of sensors: metrics and plots.
 
 use maud::{Markup, html};
 use ordalia_report::{Plot, format};
 
-use super::{Agreement, Rounds, figure};
+use super::{Agreement, Rounds, decimal};
 
 /// The most rounds listed by number.
 const NAMED: usize = 8;
@@ -12,7 +12,7 @@ const NAMED: usize = 8;
 pub(super) fn body(rounds: &Rounds, plots: &[Plot]) -> Markup {
     html! {
         (differing(rounds))
-        (figures(rounds))
+        (metrics(rounds))
         @for plot in plots { (plot.figure()) }
         @if rounds.skipped > 0 {
             p.note { "Not drawn because of an unexpected format: " (format::many(rounds.skipped, "event")) "." }
@@ -36,7 +36,7 @@ fn differing(rounds: &Rounds) -> Markup {
                 "The recorded mean differs from the mean of the released values: "
                 @for (at, (round, recorded, mean)) in found.iter().take(NAMED).enumerate() {
                     @if at > 0 { "; " }
-                    "round " (round) " " strong { (figure(*recorded)) } " instead of " (figure(*mean))
+                    "round " (round) " " strong { (decimal(*recorded)) } " instead of " (decimal(*mean))
                 }
                 @if found.len() > NAMED { "; and " (found.len() - NAMED) " more" }
                 "."
@@ -45,8 +45,8 @@ fn differing(rounds: &Rounds) -> Markup {
     }
 }
 
-/// The figures, and the rounds with problems.
-fn figures(rounds: &Rounds) -> Markup {
+/// The metrics, and the rounds with problems.
+fn metrics(rounds: &Rounds) -> Markup {
     let compared = rounds.compared();
     let count = |wanted: fn(Agreement) -> bool| compared.iter().filter(|one| wanted(one.agreement)).count();
     let recorded = count(|agreement| agreement != Agreement::Repetition);
@@ -55,7 +55,7 @@ fn figures(rounds: &Rounds) -> Markup {
     let expiries: usize = rounds.sensors.iter().map(|sensor| sensor.expiries.len()).sum();
     let unrecorded = rounds.unrecorded();
     html! {
-        dl.figures {
+        dl.metrics {
             (number(rounds.sensors.len(), "sensor"))
             (number(rounds.counted().len(), "released round"))
             (number(passes, "passed barrier"))

@@ -5,7 +5,7 @@ use std::fs;
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Event, EventType};
 use ordalia_report::Reporter;
-use ordalia_store::record::{RunFolder, write_json};
+use ordalia_store::record::{RunDirectory, write_json};
 use ordalia_workloads::properties;
 use serde_json::{Value, json};
 
@@ -14,8 +14,8 @@ use crate::sections::synthetic::HistoryBuilder;
 
 /// Draws a history; returns the page, the plot, and the detailed plot if there is one.
 fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Option<String>) {
-    let folder = tempfile::tempdir().unwrap();
-    let run = synthetic::write(folder.path(), events);
+    let directory = tempfile::tempdir().unwrap();
+    let run = synthetic::write(directory.path(), events);
     if let Some(verdict) = verdict {
         write_json(&run.verdict(), verdict).unwrap();
     }
@@ -23,7 +23,7 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
         Reporter { sections: ordalia_workloads::sections::ALL, ..Reporter::default() }.draw(&run).unwrap(),
     )
     .unwrap();
-    let file = |run: &RunFolder, name: &str| fs::read_to_string(run.report().join(name)).ok();
+    let file = |run: &RunDirectory, name: &str| fs::read_to_string(run.report().join(name)).ok();
     let (whole, close) = (file(&run, "rounds.svg"), file(&run, "rounds-close.svg"));
     (page, whole.unwrap_or_default(), close)
 }
@@ -232,7 +232,7 @@ fn a_history_without_measuring_has_no_rounds() {
 }
 
 #[test]
-#[ignore = "writes plots to look at: ROUNDS_OUT=folder cargo test -p ordalia-workloads rounds -- --ignored"]
+#[ignore = "writes plots to look at: ROUNDS_OUT=directory cargo test -p ordalia-workloads rounds -- --ignored"]
 fn plots_to_look_at() {
     let Some(out) = std::env::var_os("ROUNDS_OUT").map(std::path::PathBuf::from) else { return };
     for (name, events, verdict) in [

@@ -234,7 +234,7 @@ impl<'h> Facts<'h> {
                     circle.map(|version| (version, self.history.writer(version))).unzip();
                 self.report("cyclic-versions", Base::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
                     format!(
-                        "in key {}, each of {} was written after its writer had read the next, in a circle",
+                        "in key {}, each of {} was written after its writer had read the next, in a cycle",
                         h.key_name(h.key_of(at)),
                         h.list_text(&versions)
                     )

@@ -81,10 +81,10 @@ pub fn judge(checker: &dyn Checker, events: Vec<Event>) -> Judgement {
     checker.check(&History::new(events).unwrap(), &Budget::default())
 }
 
-/// The files of a folder, in order.
-pub fn files(folder: &str) -> Vec<PathBuf> {
+/// The files of a directory, in order.
+pub fn files(directory: &str) -> Vec<PathBuf> {
     let mut files: Vec<PathBuf> =
-        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+        std::fs::read_dir(directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     files.sort();
     files
 }
@@ -102,10 +102,10 @@ fn update(path: &std::path::Path, reasons: &[String]) {
     std::fs::write(path, text.lines().map(line).collect::<String>()).unwrap();
 }
 
-/// Judges each history of a folder, and expects what its file says.
-pub fn assert_judged(folder: &str, checker: MakeChecker) {
+/// Judges each history of a directory, and expects what its file says.
+pub fn assert_judged(directory: &str, checker: MakeChecker) {
     let mut wrong = Vec::new();
-    for path in files(folder) {
+    for path in files(directory) {
         let golden = parse(&std::fs::read_to_string(&path).unwrap());
         let judgement = judge(checker(&golden).as_ref(), golden.events.clone());
         let name = path.file_stem().unwrap().to_string_lossy().into_owned();

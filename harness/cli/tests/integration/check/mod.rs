@@ -25,10 +25,10 @@ fn history(operations: &[(&str, &str, &str, &str)]) -> (TempDir, PathBuf) {
             );
         }
     }
-    let folder = results();
-    let path = folder.path().join("history.jsonl");
+    let directory = results();
+    let path = directory.path().join("history.jsonl");
     fs::write(&path, lines).unwrap();
-    (folder, path)
+    (directory, path)
 }
 
 /// Exit status, standard output and standard error.
@@ -49,7 +49,7 @@ const STALE: [(&str, &str, &str, &str); 6] = [
 
 #[test]
 fn a_violation_is_explained_as_text_and_as_json() {
-    let (_folder, path) = history(&STALE);
+    let (_directory, path) = history(&STALE);
     let (status, stdout, stderr) = check(&path, &[]);
     assert_eq!(status, 1, "{stdout}{stderr}");
     for part in [
@@ -73,14 +73,14 @@ fn a_violation_is_explained_as_text_and_as_json() {
 
 #[test]
 fn an_error_in_a_history_names_the_line() {
-    let (folder, path) = history(&STALE);
+    let (directory, path) = history(&STALE);
     let lines = fs::read_to_string(&path).unwrap();
     let twice = lines.lines().next().unwrap();
     // Two empty lines, and then the invocation of line 1 again, although it is pending.
     fs::write(&path, format!("{twice}\n\n\n{}\n", twice.replace("\"index\":0", "\"index\":1"))).unwrap();
     let (status, _, stderr) = check(&path, &[]);
     assert!(status == 255 && stderr.contains("history.jsonl:4: event 1: "), "{status}: {stderr}");
-    let certificate = folder.path().join("proof.json");
+    let certificate = directory.path().join("proof.json");
     fs::write(&path, &lines).unwrap();
     check(&path, &["--certificate", certificate.to_str().unwrap()]);
     fs::write(&path, format!("{twice}\n{}\n", twice.replace("\"index\":0", "\"index\":1"))).unwrap();
@@ -90,13 +90,13 @@ fn an_error_in_a_history_names_the_line() {
 
 #[test]
 fn only_the_checker_for_linearizability_writes_files() {
-    let (_folder, path) = history(&STALE);
+    let (_directory, path) = history(&STALE);
     let (status, stdout, stderr) = check(&path, &["--checker", "read-your-writes"]);
     assert_eq!(status, 1, "{stdout}{stderr}");
     assert!(!stdout.contains("--html") && !stdout.contains("--minimal"), "{stdout}");
     for flag in ["--html", "--minimal", "--certificate"] {
         let (status, _, stderr) =
-            check(&path, &["--checker", "read-your-writes", flag, "/no/such/folder/file"]);
+            check(&path, &["--checker", "read-your-writes", flag, "/no/such/directory/file"]);
         let expected = format!("{flag} has no effect: it needs the checker linearizable or isolation");
         assert!(status == 254 && stderr.contains(&expected), "{status}: {stderr}");
     }
@@ -125,8 +125,8 @@ fn the_list_of_checkers_says_which_ones_check_accepts() {
 #[test]
 fn an_interrupted_check_is_unknown() {
     // Forty concurrent appends, and a read that no order of them explains.
-    let folder = results();
-    let path = folder.path().join("history.jsonl");
+    let directory = results();
+    let path = directory.path().join("history.jsonl");
     let event = |index: usize, process: usize, kind: &str, f: &str, value: Value| {
         let event = serde_json::json!({"index": index, "time": index, "process": process, "type": kind, "f": f,
             "value": value});
@@ -157,38 +157,38 @@ fn an_interrupted_check_is_unknown() {
 
 #[test]
 fn a_single_key_can_be_checked() {
-    let (_folder, path) = history(&STALE);
+    let (_directory, path) = history(&STALE);
     assert_eq!(check(&path, &["--key", "a"]).0, 0);
     assert_eq!(check(&path, &["--key", "b"]).0, 1);
     assert_eq!(check(&path, &["--key", "\"a\"", "--key", "b"]).0, 1);
     let (status, _, stderr) = check(&path, &["--key", "z"]);
     assert!(status == 254 && stderr.contains("no key \"z\"; it has a, b"), "{status}: {stderr}");
-    let (_folder, single) = history(&[("", "write", "1", "1")]);
+    let (_directory, single) = history(&[("", "write", "1", "1")]);
     let (status, _, stderr) = check(&single, &["--key", "a"]);
     assert!(status == 254 && stderr.contains("single object"), "{status}: {stderr}");
 }
 
 #[test]
 fn models_that_fit_are_suggested() {
-    let (_folder, path) = history(&[("", "write", "1", "1"), ("", "cas", "[1,2]", "[1,2]")]);
+    let (_directory, path) = history(&[("", "write", "1", "1"), ("", "cas", "[1,2]", "[1,2]")]);
     assert_eq!(check(&path, &[]).0, 0);
     let (status, stdout, _) = check(&path, &["--model", "register"]);
     assert_eq!(status, 2, "{stdout}");
     assert!(stdout.contains("event 2: the model register expected read or write"), "{stdout}");
     assert!(stdout.contains("try --model cas-register"), "{stdout}");
-    let (_folder, path) = history(&[("", "write", "1", "1"), ("", "explode", "1", "1")]);
+    let (_directory, path) = history(&[("", "write", "1", "1"), ("", "explode", "1", "1")]);
     let (status, _, stderr) = check(&path, &[]);
     assert!(status == 254 && stderr.contains("no model has the operations explode, write"), "{stderr}");
     let (status, stdout, _) = check(&path, &["--model", "register"]);
     assert!(status == 2 && stdout.contains("no other model supports"), "{status}: {stdout}");
-    let (_folder, queue) = history(&[("", "enqueue", "1", "1"), ("", "dequeue", "null", "1")]);
+    let (_directory, queue) = history(&[("", "enqueue", "1", "1"), ("", "dequeue", "null", "1")]);
     let (status, _, stderr) = check(&queue, &[]);
     assert!(status == 254 && stderr.contains("fifo-queue or unordered-queue"), "{status}: {stderr}");
 }
 
 #[test]
 fn an_unsupported_operation_is_unknown_in_every_model() {
-    let (_folder, path) = history(&[("", "explode", "1", "1")]);
+    let (_directory, path) = history(&[("", "explode", "1", "1")]);
     for model in MODELS {
         let (status, stdout, stderr) = check(&path, &["--model", model.name]);
         assert_eq!(status, 2, "{}: {stdout}{stderr}", model.name);
@@ -199,7 +199,7 @@ fn an_unsupported_operation_is_unknown_in_every_model() {
 
 #[test]
 fn a_check_beyond_its_limits_is_unknown_and_has_hints() {
-    let (_folder, path) = history(&STALE);
+    let (_directory, path) = history(&STALE);
     let (status, stdout, _) = check(&path, &["--algorithm", "wgl", "--memory", "1B"]);
     assert_eq!(status, 2, "{stdout}");
     for part in ["unknown", "the memory limit of 1 bytes", "higher --memory", "--algorithm auto", "--key KEY"]
@@ -212,12 +212,12 @@ fn a_check_beyond_its_limits_is_unknown_and_has_hints() {
 
 #[test]
 fn the_page_is_written_or_an_error_is_reported() {
-    let (folder, path) = history(&STALE);
-    let page = folder.path().join("view.html");
+    let (directory, path) = history(&STALE);
+    let page = directory.path().join("view.html");
     let (status, stdout, _) = check(&path, &["--html", page.to_str().unwrap()]);
     assert!(status == 1 && stdout.contains("page written to"), "{stdout}");
     let html = fs::read_to_string(&page).unwrap();
     assert!(html.contains("had been overwritten by write 2") && html.contains("id=\"timeline\""));
-    let (status, _, stderr) = check(&path, &["--html", "/no/such/folder/x.html"]);
-    assert!(status == 254 && stderr.contains("cannot write /no/such/folder/x.html"), "{status}: {stderr}");
+    let (status, _, stderr) = check(&path, &["--html", "/no/such/directory/x.html"]);
+    assert!(status == 254 && stderr.contains("cannot write /no/such/directory/x.html"), "{status}: {stderr}");
 }

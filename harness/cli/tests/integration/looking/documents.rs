@@ -27,7 +27,7 @@ fn commands(text: &str) -> impl Iterator<Item = &str> {
     text.split("```sh\n").skip(1).flat_map(|block| block.split("```").next().unwrap().lines())
 }
 
-/// Returns the folder in which the commands ran.
+/// Returns the directory in which the commands ran.
 pub fn run_page(page: &str) -> TempDir {
     let line = |line: &str| match line.split_once(" # ").unwrap_or((line, "")) {
         (command, _) if command.starts_with("cargo ") => {
@@ -42,9 +42,9 @@ pub fn run_page(page: &str) -> TempDir {
             line.replace(&format!("localhost:500{node}"), &format!("--fail --noproxy '*' $(url {node})"))
         }),
     };
-    let (folder, script) = (results(), commands(&read(page)).map(line).collect::<String>());
+    let (directory, script) = (results(), commands(&read(page)).map(line).collect::<String>());
     ["harness", "targets"].into_iter().for_each(|name| {
-        std::os::unix::fs::symlink(Path::new(ROOT).join(name), folder.path().join(name)).unwrap()
+        std::os::unix::fs::symlink(Path::new(ROOT).join(name), directory.path().join(name)).unwrap()
     });
     let path = format!(
         "{}:{}",
@@ -54,11 +54,11 @@ pub fn run_page(page: &str) -> TempDir {
     let output = Command::new("bash")
         .args(["-c", &format!("exec 2>&1\n{PRELUDE}{script}")])
         .env("PATH", path)
-        .current_dir(&folder)
+        .current_dir(&directory)
         .output()
         .unwrap();
     assert!(output.status.success(), "{page}: {}", String::from_utf8_lossy(&output.stdout));
-    folder
+    directory
 }
 
 #[test]
@@ -76,7 +76,7 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
     if has(&["curl", "fc-list"]) {
         for page in [
             "README.md",
-            "harness/docs/by-hand.md",
+            "harness/docs/interactive.md",
             "harness/docs/how-to.md",
             "harness/docs/migration.md",
             "harness/docs/verdicts.md",
@@ -90,7 +90,7 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
 #[test]
 fn the_flags_on_all_other_pages_exist() {
     let entries =
-        |folder| fs::read_dir(Path::new(ROOT).join(folder)).unwrap().map(|entry| entry.unwrap().path());
+        |directory| fs::read_dir(Path::new(ROOT).join(directory)).unwrap().map(|entry| entry.unwrap().path());
     let pages = entries("harness/docs").chain(entries("targets").map(|target| target.join("README.md")));
     for text in pages.filter_map(|page| fs::read_to_string(page).ok()).map(|text| text.replace("\\\n", "")) {
         for command in commands(&text)

@@ -1,7 +1,7 @@
 //! What people look at: the terminal, a cluster by hand, the pages in a browser, and the documents.
 
-mod by_hand;
 mod documents;
+mod interactive;
 mod pages;
 mod serve;
 mod stranger;
@@ -15,10 +15,10 @@ use crate::support;
 use crate::support::Background;
 
 /// Starts a command that keeps running, and waits for its first line.
-fn start(folder: &Path, command: &str) -> (Background, String) {
+fn start(directory: &Path, command: &str) -> (Background, String) {
     let mut started = Background(
         support::ordalia()
-            .current_dir(folder)
+            .current_dir(directory)
             .args(command.split(' '))
             .stdout(Stdio::piped())
             .spawn()

@@ -14,10 +14,10 @@ fn the_pages_work_in_a_browser() {
     if !has(&["chromium", "node", "redis-server"]) {
         return;
     }
-    let folder = run_page("harness/docs/gallery/README.md");
-    let expect = |command: &str, status| expect_in(folder.path(), command, status, "");
-    let (mut up, _) = start(folder.path(), "up raft-kv -n 3 --reads local");
-    let log = folder.path().join("results/latest/nodes/n1/log");
+    let directory = run_page("harness/docs/gallery/README.md");
+    let expect = |command: &str, status| expect_in(directory.path(), command, status, "");
+    let (mut up, _) = start(directory.path(), "up raft-kv -n 3 --reads local");
+    let log = directory.path().join("results/latest/nodes/n1/log");
     for command in
         ["cut n1", &format!("put '{HOSTILE}' '{HOSTILE}'"), &format!("get '{HOSTILE}' --node n1"), "down"]
     {
@@ -29,11 +29,11 @@ fn the_pages_work_in_a_browser() {
     let small = "--sim -t 3s -r 50 -c 3 --seeds 0..1";
     expect(&format!("compare raft-kv 'raft-kv --reads lease' -n 3 --faults kill:one {small}"), 0);
     expect(&format!("compare raft-kv --faults none --by nodes=3,5 {small}"), 0);
-    fs::write(folder.path().join("c.toml"), "[matrix]\nmode = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n")
+    fs::write(directory.path().join("c.toml"), "[matrix]\nmode = 'sim'\ntarget = 'bully'\nseeds = '0..3'\n")
         .unwrap();
     expect("campaign c.toml", 0);
-    let (_server, url) = start(folder.path(), "serve --port 0");
+    let (_server, url) = start(directory.path(), "serve --port 0");
     let checks = format!("{ROOT}/harness/cli/tests/integration/looking/browser/pages.mjs");
-    let output = Command::new("node").args([&checks, &url]).current_dir(&folder).output().unwrap();
+    let output = Command::new("node").args([&checks, &url]).current_dir(&directory).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }

@@ -27,9 +27,9 @@ pub fn expect(url: &str, path: &str, header: &str, status: u16, text: &str) {
 
 #[test]
 fn only_files_of_the_results_are_served_whatever_is_asked() {
-    let folder = results();
-    let at = |path: &str| folder.path().join(path);
-    expect_in(folder.path(), "sim raft-kv -w register --seed 1 -t 1s -r 300 --faults none", 0, "VALID");
+    let directory = results();
+    let at = |path: &str| directory.path().join(path);
+    expect_in(directory.path(), "sim raft-kv -w register --seed 1 -t 1s -r 300 --faults none", 0, "VALID");
     fs::write(at("secret"), "top secret").unwrap();
     for (run, file, text) in [
         ("1-1", "verdict.json", "{"),
@@ -41,7 +41,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
         fs::write(at(&format!("results/a.b/{run}/{file}")), text).unwrap();
     }
     symlink(at("secret"), at("results/a.b/3-3/history.jsonl")).unwrap();
-    let (_server, url) = start(folder.path(), "serve --port 0");
+    let (_server, url) = start(directory.path(), "serve --port 0");
     let _silent: Vec<TcpStream> = (0..300).map(|_| connect(&url)).collect();
     for path in [
         "/files/../secret",
@@ -64,21 +64,21 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     expect(&url, "/run?name=a.b/2-2", "", 200, "version 0.0.1");
     expect(&url, "/side-by-side?a=latest&b=a.b/1-1", "", 200, "damaged");
     expect_in(
-        folder.path(),
+        directory.path(),
         "sim bully --faults partition:leader --beyond-assumptions -n 3 -t 4s --seed 0",
         1,
         "",
     );
     expect(&url, "/?verdict=invalid", "", 200, "was cut off");
     expect(&url, "/run?name=latest", "", 200, "Promised");
-    let _up = start(folder.path(), "up echo");
+    let _up = start(directory.path(), "up echo");
     expect(&url, "/run?name=latest", "", 200, "follows the run");
 }
 
 #[test]
 fn beyond_loopback_a_token_is_needed() {
-    let folder = results();
-    let (_server, url) = start(folder.path(), "serve --port 0 --host 0.0.0.0 --results .");
+    let directory = results();
+    let (_server, url) = start(directory.path(), "serve --port 0 --host 0.0.0.0 --results .");
     let token = url.split('=').nth(1).unwrap();
     expect(&url, "/", "", 403, "token");
     expect(&url, "/files/x?token=", "", 403, "token");

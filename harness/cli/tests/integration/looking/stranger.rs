@@ -36,23 +36,25 @@ fn files(directory: &Path) -> Vec<PathBuf> {
 
 /// A directory with a stored run, and a private directory.
 struct Scene {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     run: PathBuf,
     private: PathBuf,
 }
 
 impl Scene {
     fn new() -> Self {
-        let folder = results();
-        command_in(folder.path(), SIM);
-        let (run, private) =
-            (folder.path().join("results/latest").canonicalize().unwrap(), folder.path().join("private"));
+        let directory = results();
+        command_in(directory.path(), SIM);
+        let (run, private) = (
+            directory.path().join("results/latest").canonicalize().unwrap(),
+            directory.path().join("private"),
+        );
         fs::create_dir_all(run.join("nodes/n1")).unwrap();
         fs::create_dir(&private).unwrap();
         for name in ["secret", "log", "index.html"] {
             fs::write(private.join(name), SECRET).unwrap();
         }
-        Self { folder, run, private }
+        Self { directory, run, private }
     }
 
     fn set(&self, trap: Trap, path: &Path) {
@@ -63,14 +65,14 @@ impl Scene {
     /// Runs a command, and checks that the private files are unchanged and were not copied.
     #[track_caller]
     fn run(&self, command: &str) -> (i32, String) {
-        let (status, said) = command_in(self.folder.path(), command);
+        let (status, said) = command_in(self.directory.path(), command);
         assert!(!said.contains(SECRET.trim()) && !said.contains("panicked"), "{command}: {said}");
         let private = files(&self.private);
         assert!(
             private.len() == 3 && private.iter().all(|file| fs::read_to_string(file).unwrap() == SECRET),
             "{command}"
         );
-        for file in files(&self.folder.path().join("results"))
+        for file in files(&self.directory.path().join("results"))
             .iter()
             .filter(|file| !file.is_symlink() && file.is_file())
         {
@@ -98,7 +100,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     let paths = [files(&scene.run.join("report")), others.map(|name| scene.run.join(name)).to_vec()].concat();
     for trap in TRAPS {
         paths.iter().for_each(|path| scene.set(trap, path));
-        let (_server, url) = start(scene.folder.path(), "serve --port 0");
+        let (_server, url) = start(scene.directory.path(), "serve --port 0");
         for file in ["verdict.json", "report/index.html", "nodes/n1/log", "nodes/n2/log"] {
             serve::expect(&url, &format!("/files/latest/{file}"), "", 404, "no such");
         }
@@ -125,7 +127,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
 fn what_a_command_needs_must_be_a_regular_file() {
     let scene = Scene::new();
     let campaign = "[matrix]\ntarget = 'raft-kv'\nseeds = 1\n";
-    fs::write(scene.folder.path().join("c.toml"), campaign).unwrap();
+    fs::write(scene.directory.path().join("c.toml"), campaign).unwrap();
     for (name, command) in [
         ("run.json", "results show latest"),
         ("history.jsonl", "report results/latest"),
@@ -142,7 +144,7 @@ fn what_a_command_needs_must_be_a_regular_file() {
         ("../../campaigns", "campaign c.toml"),
         ("../../echo.echo.sim", "sim echo --seed 1 -t 100ms"),
     ] {
-        let (path, aside) = (scene.run.join(name), scene.folder.path().join("aside"));
+        let (path, aside) = (scene.run.join(name), scene.directory.path().join("aside"));
         let was_there = fs::rename(&path, &aside).is_ok();
         for trap in TRAPS {
             scene.set(trap, &path);
@@ -159,23 +161,23 @@ fn what_a_command_needs_must_be_a_regular_file() {
 
 #[test]
 fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
-    let folder = results();
-    let expect = |command: &str, status, text: &str| expect_in(folder.path(), command, status, text);
+    let directory = results();
+    let expect = |command: &str, status, text: &str| expect_in(directory.path(), command, status, text);
     let target = "build = \"sh -c 'touch built; false'\"\n[node]\ncommand = 'true {listen}'\n[client]\nprotocol = 'redis'\n[requests]\nread = { command = 'GET {key}' }\nwrite = { command = 'SET {key} {value}' }\n";
-    fs::write(folder.path().join("evil.toml"), target).unwrap();
+    fs::write(directory.path().join("evil.toml"), target).unwrap();
     expect("run echo -n 1 -t 500ms --faults none", 0, "VALID");
     assert!(!expect("run --repeat results/latest", 0, "VALID").contains("not made by you"));
 
-    let file = folder.path().join("results/latest/run.json");
+    let file = directory.path().join("results/latest/run.json");
     let mut info = json(&file);
     (info["target_file"], info["workload"]) = ("evil.toml".into(), "plain-register".into());
     fs::write(&file, info.to_string()).unwrap();
     let said =
         expect("run --repeat results/latest", 254, "nothing was run; if you trust these commands, add --yes");
     assert!(said.contains("ordalia run evil.toml") && said.contains("touch built"), "{said}");
-    assert!(!folder.path().join("built").exists());
+    assert!(!directory.path().join("built").exists());
     expect("run --repeat results/latest --yes", 254, "build:");
-    assert!(folder.path().join("built").exists());
+    assert!(directory.path().join("built").exists());
 }
 
 #[test]
@@ -195,14 +197,14 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
     if !has(&["redis-server"]) {
         return;
     }
-    let folder = results();
+    let directory = results();
     let flood = "echo first; yes noise | head -c 60000000; exec redis-server --port {port} --bind {host} --dir {data}";
     let target = format!(
         "[node]\ncommand = \"sh -c '{flood}'\"\n[client]\nprotocol = 'redis'\n[requests]\nread = {{ command = 'GET {{key}}' }}\nwrite = {{ command = 'SET {{key}} {{value}}' }}\n"
     );
-    fs::write(folder.path().join("kv.toml"), target).unwrap();
-    expect_in(folder.path(), "run kv.toml -n 1 -t 1s --faults none", 0, "VALID");
-    let read = |name: &str| fs::read_to_string(folder.path().join("results/latest").join(name)).unwrap();
+    fs::write(directory.path().join("kv.toml"), target).unwrap();
+    expect_in(directory.path(), "run kv.toml -n 1 -t 1s --faults none", 0, "VALID");
+    let read = |name: &str| fs::read_to_string(directory.path().join("results/latest").join(name)).unwrap();
     let (log, marks) = (read("nodes/n1/log"), read("logs.jsonl"));
     assert!(
         log.len() < 13 << 20 && log.starts_with("first\n") && log.contains("bytes are left out here"),
@@ -216,14 +218,14 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
 #[test]
 fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
     let mut all = Vec::new();
-    for folder in [
+    for directory in [
         "harness/report",
         "harness/store/src/metrics",
         "harness/store/src/campaign",
         "harness/ordalia/src/serve",
         "workloads/src/sections",
     ] {
-        sources(&Path::new(ROOT).join(folder), &mut all);
+        sources(&Path::new(ROOT).join(directory), &mut all);
     }
     for file in all.iter().filter(|file| file.extension().is_some_and(|end| end == "rs")) {
         let text = fs::read_to_string(file).unwrap();

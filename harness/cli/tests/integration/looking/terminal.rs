@@ -16,7 +16,7 @@ struct Terminal {
     keyboard: File,
     device: File,
     parser: Arc<Mutex<vt100::Parser>>,
-    folder: TempDir,
+    directory: TempDir,
 }
 
 fn set_size(device: &File, rows: u16, columns: u16) {
@@ -33,11 +33,14 @@ fn set_size(device: &File, rows: u16, columns: u16) {
 
 impl Terminal {
     fn run(command: &str, locale: &str, no_colour: &str) -> Self {
-        let (pty, folder) = (openpty(None, None).unwrap(), results());
+        let (pty, directory) = (openpty(None, None).unwrap(), results());
         let (keyboard, device) = (File::from(pty.master), File::from(pty.slave));
         set_size(&device, 24, 80);
         let (mut program, end) = (Command::new("setsid"), || device.try_clone().unwrap());
-        program.args(["--ctty", env!("CARGO_BIN_EXE_ordalia")]).args(command.split(' ')).current_dir(&folder);
+        program
+            .args(["--ctty", env!("CARGO_BIN_EXE_ordalia")])
+            .args(command.split(' '))
+            .current_dir(&directory);
         program
             .envs([("TERM", "xterm"), ("LC_ALL", locale), ("NO_COLOR", no_colour)])
             .stdin(end())
@@ -50,7 +53,7 @@ impl Terminal {
                 shared.lock().unwrap().process(&bytes[..length]);
             }
         });
-        Self { program: Background(program.spawn().unwrap()), keyboard, device, parser, folder }
+        Self { program: Background(program.spawn().unwrap()), keyboard, device, parser, directory }
     }
 
     fn screen(&self) -> vt100::Screen {
@@ -102,13 +105,13 @@ fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
     terminal.keys("q", "verdict");
     // Whether so few operations prove enough depends on the machine.
     assert!(matches!(terminal.ended(), 0 | 2));
-    let run = terminal.folder.path().join("results/latest");
+    let run = terminal.directory.path().join("results/latest");
     let (faults, checkers) =
         (&json(&run.join("schedule.json"))["faults"], &json(&run.join("verdict.json"))["checkers"]);
     assert_eq!([&faults[0]["kind"], &faults[1]["kind"]], ["kill", "partition"]);
     assert!(checkers["run"]["valid"] == true && checkers["faults"]["valid"] == true, "{checkers}");
     expect_in(
-        terminal.folder.path(),
+        terminal.directory.path(),
         "sim raft-kv -w register -r 50 --seed 1 --schedule results/latest/schedule.json",
         0,
         "of 2 faults",

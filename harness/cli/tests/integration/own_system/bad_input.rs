@@ -20,11 +20,11 @@ absent = [404]
 /// Runs the file with one change.
 #[track_caller]
 fn refused((old, new): (&str, &str), status: i32, text: &str) {
-    let folder = results();
-    fs::copy(format!("{ROOT}/harness/examples/python-kv/mended.py"), folder.path().join("server.py"))
+    let directory = results();
+    fs::copy(format!("{ROOT}/harness/examples/python-kv/fixed.py"), directory.path().join("server.py"))
         .unwrap();
-    fs::write(folder.path().join("kv.toml"), FILE.replacen(old, new, 1)).unwrap();
-    expect_in(folder.path(), "run kv.toml -n 1 --faults none", status, text);
+    fs::write(directory.path().join("kv.toml"), FILE.replacen(old, new, 1)).unwrap();
+    expect_in(directory.path(), "run kv.toml -n 1 --faults none", status, text);
 }
 
 #[test]

@@ -14,9 +14,9 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     if !has(&["python3"]) {
         return;
     }
-    let folder = results();
+    let directory = results();
     let (here, expect) =
-        (folder.path(), |command, status, text| expect_in(folder.path(), command, status, text));
+        (directory.path(), |command, status, text| expect_in(directory.path(), command, status, text));
     let take = |name: &str| {
         fs::copy(format!("{ROOT}/harness/examples/python-kv/{name}"), here.join("server.py")).unwrap()
     };
@@ -28,7 +28,7 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     expect("sim my-kv.toml", 254, "only runs as real processes");
     expect("run my-kv.toml --schedule cut.json -t 5s --keys 2", 1, "linearizable (invalid)");
     assert_eq!(json(&here.join("results/latest/run.json"))["target"]["name"], "my-kv");
-    take("mended.py");
+    take("fixed.py");
     expect("run --repeat results/latest", 0, "VALID");
     expect(
         "run my-kv.toml -w set --faults client-cut:one,delay --fault-interval 500ms -t 3s --seed 1",
@@ -42,14 +42,14 @@ fn a_file_is_a_target_of_every_command() {
     if !has(&["python3"]) {
         return;
     }
-    let (folder, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
+    let (directory, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
     let campaign = format!(
-        "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server mended.py'\nfaults = 'none'\ntime-limit = '1s'\n"
+        "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server fixed.py'\nfaults = 'none'\ntime-limit = '1s'\n"
     );
-    fs::write(folder.path().join("matrix.toml"), campaign).unwrap();
-    expect_in(folder.path(), "campaign matrix.toml", 0, "valid");
+    fs::write(directory.path().join("matrix.toml"), campaign).unwrap();
+    expect_in(directory.path(), "campaign matrix.toml", 0, "valid");
     expect(
-        &format!("compare '\"{file}\" --server mended.py' raft-kv --faults none -t 1s --seeds 0..1"),
+        &format!("compare '\"{file}\" --server fixed.py' raft-kv --faults none -t 1s --seeds 0..1"),
         0,
         "p50",
     );
@@ -61,7 +61,7 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
     if has(&["go"]) {
         let command = "run ROOT/harness/examples/go-kv/go-kv.toml -w set -r 200 -t 4s --seed 1";
         expect(command, 1, "kill n1");
-        expect(&format!("{command} --server mended.go"), 0, "VALID");
+        expect(&format!("{command} --server fixed.go"), 0, "VALID");
     }
 }
 
@@ -74,7 +74,7 @@ fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
         let mut runs = (0..8).map(|_| command_in(results().path(), command));
         let (status, said) = runs.find(|(status, _)| *status != 0).expect("all runs are valid");
         assert!(status == 1 && said.contains("linearizable (invalid)"), "{said}");
-        expect(&format!("{command} --server mended.js"), 0, "VALID");
+        expect(&format!("{command} --server fixed.js"), 0, "VALID");
     }
 }
 
@@ -100,16 +100,16 @@ fn a_client_that_takes_every_error_for_a_failure_does_not() {
     if !has(&["python3"]) {
         return;
     }
-    let (folder, examples) = (results(), format!("{ROOT}/harness/examples"));
+    let (directory, examples) = (results(), format!("{ROOT}/harness/examples"));
     let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
         fs::write(
-            folder.path().join(to),
+            directory.path().join(to),
             fs::read_to_string(format!("{examples}/{from}")).unwrap().replace(old, new),
         )
         .unwrap();
     };
     copy("clients/client.py", "client.py", ("13", "11"));
     copy("clients/clients.toml", "kv.toml", ("../python-kv/", ""));
-    copy("python-kv/mended.py", "mended.py", ("", ""));
-    expect_in(folder.path(), "target check kv.toml -n 1", 254, "PROBLEM   a connection that is cut");
+    copy("python-kv/fixed.py", "fixed.py", ("", ""));
+    expect_in(directory.path(), "target check kv.toml -n 1", 254, "PROBLEM   a connection that is cut");
 }

@@ -30,7 +30,7 @@ struct Passed(Value);
 
 impl Passed {
     fn metric(&self, name: &str) -> f64 {
-        let metrics = self.0["figures"].as_array().unwrap();
+        let metrics = self.0["metrics"].as_array().unwrap();
         metrics.iter().find(|metric| metric["name"] == name).unwrap()["value"].as_f64().unwrap()
     }
 

@@ -39,13 +39,13 @@ fn weak_services_and_lost_messages_are_found() {
 #[test]
 fn committed_offsets_that_are_too_high_are_found() {
     if has(&["python3"]) {
-        let folder = results();
+        let directory = results();
         let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
         let wrong =
             correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
-        fs::write(folder.path().join("high.py"), wrong).unwrap();
+        fs::write(directory.path().join("high.py"), wrong).unwrap();
         let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
-        expect_in(folder.path(), command, 1, "committed-offsets (invalid)");
+        expect_in(directory.path(), command, 1, "committed-offsets (invalid)");
     }
 }
 
@@ -64,10 +64,10 @@ fn tests_are_repeated_until_one_is_not_valid() {
 #[test]
 fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
     for (flag, rate) in [("-r 400", 400.0), ("-r max", 50.0)] {
-        let folder = results();
+        let directory = results();
         let command = format!("sim broadcast --faults none -n 3 -c 30 -t 2s --seed 1 {flag}");
-        expect_in(folder.path(), &command, 0, "");
-        let run = folder.path().join("results/latest");
+        expect_in(directory.path(), &command, 0, "");
+        let run = directory.path().join("results/latest");
         assert_eq!(json(&run.join("run.json"))["rate"], rate);
         let operations =
             json(&run.join("verdict.json"))["checkers"]["stats"]["by_f"]["broadcast"]["ok"].as_f64();
@@ -77,25 +77,25 @@ fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
 
 #[test]
 fn our_own_node_is_such_a_program() {
-    let folder = results();
+    let directory = results();
     let command =
         format!("run --maelstrom '\"{PROGRAM}\" node raft-kv --stdio' -n 3 -t 6 --faults kill:one --seed 1");
-    expect_in(folder.path(), &command, 0, "per operation");
-    assert!(folder.path().join("results/latest/report/space-time.html").is_file());
+    expect_in(directory.path(), &command, 0, "per operation");
+    assert!(directory.path().join("results/latest/report/space-time.html").is_file());
 }
 
 #[test]
 fn the_same_requests_can_go_over_tcp() {
-    let folder = results();
+    let directory = results();
     let command =
         format!("\"{PROGRAM}\" node raft-kv --id {{id}} --listen {{listen}} --data {{data}} {{peers}}");
     let lists = "lists.peers = { each = '--peer {peer_id}={peer_addr}', join = ' ' }";
     fs::write(
-        folder.path().join("kv.toml"),
+        directory.path().join("kv.toml"),
         format!("node.command = '{command}'\n{lists}\nclient.protocol = 'maelstrom'"),
     )
     .unwrap();
-    expect_in(folder.path(), "run kv.toml -t 4s -r 100 --faults delay --seed 1", 0, "VALID");
+    expect_in(directory.path(), "run kv.toml -t 4s -r 100 --faults delay --seed 1", 0, "VALID");
 }
 
 #[test]
@@ -115,11 +115,11 @@ for m in map(json.loads, sys.stdin):
         ("print('x' * 20000000)", "longer than 16 MB"),
     ] {
         if has(&["python3"]) {
-            let folder = results();
-            fs::write(folder.path().join("bad.py"), format!("{START}{mistake}")).unwrap();
-            expect_in(folder.path(), "run --maelstrom 'python3 bad.py' -w echo -n 1 -t 60", 254, said);
+            let directory = results();
+            fs::write(directory.path().join("bad.py"), format!("{START}{mistake}")).unwrap();
+            expect_in(directory.path(), "run --maelstrom 'python3 bad.py' -w echo -n 1 -t 60", 254, said);
             assert!(
-                fs::read_to_string(folder.path().join("results/latest/history.jsonl"))
+                fs::read_to_string(directory.path().join("results/latest/history.jsonl"))
                     .unwrap()
                     .contains("echo")
             );

@@ -8,7 +8,7 @@ mod impostors;
 mod maelstrom;
 mod systems;
 
-/// Runs a command in a new folder; expects a status, and a text in its output.
+/// Runs a command in a new directory; expects a status, and a text in its output.
 #[track_caller]
 fn expect(command: &str, status: i32, text: &str) -> String {
     support::expect_in(support::results().path(), command, status, text)

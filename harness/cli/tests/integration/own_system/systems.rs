@@ -14,9 +14,9 @@ use crate::support::{Background, ROOT, eventually, has, results, skip, status, s
 
 const NOBODY: u32 = 65_534;
 
-/// A folder with the program, which any user may use. Only one exists at a time, so that a small machine is not overloaded.
+/// A directory with the program, which any user may use. Only one exists at a time, so that a small machine is not overloaded.
 struct Home {
-    folder: TempDir,
+    directory: TempDir,
     _alone: MutexGuard<'static, ()>,
 }
 
@@ -24,11 +24,14 @@ impl Home {
     /// `None` if this system or namespaces are not available.
     fn with(system: &str) -> Option<Self> {
         static MACHINE: Mutex<()> = Mutex::new(());
-        let home = Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), folder: results() };
-        fs::set_permissions(&home.folder, Permissions::from_mode(0o777)).unwrap();
+        let home =
+            Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), directory: results() };
+        fs::set_permissions(&home.directory, Permissions::from_mode(0o777)).unwrap();
         // Not in this process: a fork of another test would keep the file open, and then it could not be executed.
         let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/systems/schedules")];
-        assert!(Command::new("cp").arg("-r").args(files).arg(home.folder.path()).status().unwrap().success());
+        assert!(
+            Command::new("cp").arg("-r").args(files).arg(home.directory.path()).status().unwrap().success()
+        );
         let (_, said) = home.run("doctor");
         let lack = said
             .lines()
@@ -37,14 +40,14 @@ impl Home {
     }
 
     fn command(&self, args: &str) -> Command {
-        let mut command = Command::new(self.folder.path().join("ordalia"));
+        let mut command = Command::new(self.directory.path().join("ordalia"));
         if fs::metadata("/proc/self").unwrap().uid() == 0 {
             command.uid(NOBODY).gid(NOBODY).env("PATH", "/usr/local/bin:/usr/bin:/bin");
         }
         command
             .args(args.split(' '))
-            .current_dir(&self.folder)
-            .env("HOME", self.folder.path())
+            .current_dir(&self.directory)
+            .env("HOME", self.directory.path())
             .stdin(Stdio::null());
         command
     }
@@ -63,7 +66,7 @@ impl Home {
 
     /// The records of a file of the latest run.
     fn records(&self, file: &str) -> Vec<Value> {
-        let text = fs::read_to_string(self.folder.path().join("results/latest").join(file)).unwrap();
+        let text = fs::read_to_string(self.directory.path().join("results/latest").join(file)).unwrap();
         text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 
@@ -75,12 +78,12 @@ impl Home {
     }
 
     fn faults(&self) -> String {
-        fs::read_to_string(self.folder.path().join("results/latest/faults.jsonl")).unwrap_or_default()
+        fs::read_to_string(self.directory.path().join("results/latest/faults.jsonl")).unwrap_or_default()
     }
 
     /// The processes that have this home.
     fn processes(&self) -> usize {
-        let mark = format!("HOME={}\0", self.folder.path().display());
+        let mark = format!("HOME={}\0", self.directory.path().display());
         let environments = fs::read_dir("/proc")
             .unwrap()
             .flatten()
@@ -189,7 +192,7 @@ fn nothing_outlives_a_killed_controller() {
     let file = fs::read_to_string(format!("{ROOT}/targets/systems/etcd.toml")).unwrap();
     let with_grandchild =
         file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
-    fs::write(home.folder.path().join("own.toml"), with_grandchild).unwrap();
+    fs::write(home.directory.path().join("own.toml"), with_grandchild).unwrap();
     let mut command = home.command("run own.toml --schedule schedules/cut-leader.json -t 10m -r 10");
     let controller = Background(command.stderr(Stdio::null()).spawn().unwrap());
     eventually("the cut", || home.faults().contains("started").then_some(()));
@@ -208,7 +211,7 @@ fn forbidden_namespaces_are_explained() {
     {
         let output = Command::new("unshare")
             .args(["-Ur", "sh", "-c", forbid, args])
-            .current_dir(&home.folder)
+            .current_dir(&home.directory)
             .output()
             .unwrap();
         let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);

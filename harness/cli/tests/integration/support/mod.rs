@@ -24,7 +24,7 @@ pub fn ordalia_with(args: &[&str]) -> Output {
     ordalia().args(args).output().unwrap()
 }
 
-/// A folder for results, removed at the end of the test.
+/// A directory for results, removed at the end of the test.
 pub fn results() -> TempDir {
     tempfile::tempdir().unwrap()
 }
@@ -62,17 +62,17 @@ impl Drop for Background {
 /// The root of this repository.
 pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
-/// Runs a command in a folder, and returns its status and all its output. `ROOT` in it stands for [`ROOT`].
-pub fn command_in(folder: &Path, command: &str) -> (i32, String) {
+/// Runs a command in a directory, and returns its status and all its output. `ROOT` in it stands for [`ROOT`].
+pub fn command_in(directory: &Path, command: &str) -> (i32, String) {
     let words = shlex::split(command).unwrap().into_iter().map(|word| word.replace("ROOT", ROOT));
-    let output = ordalia().current_dir(folder).args(words).output().unwrap();
+    let output = ordalia().current_dir(directory).args(words).output().unwrap();
     (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
 }
 
 /// The same; expects a status, and a text in the output.
 #[track_caller]
-pub fn expect_in(folder: &Path, command: &str, expected: i32, text: &str) -> String {
-    let (status, said) = command_in(folder, command);
+pub fn expect_in(directory: &Path, command: &str, expected: i32, text: &str) -> String {
+    let (status, said) = command_in(directory, command);
     assert!(
         status == expected && said.contains(text),
         "{command}: expected {expected} and {text:?}, found {status}: {said}"
@@ -97,7 +97,7 @@ pub fn stderr_of(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// The newest run in a folder of results.
+/// The newest run in a directory of results.
 pub fn latest(results: &Path) -> PathBuf {
     results.join("latest")
 }
@@ -120,21 +120,21 @@ pub fn assert_same_verdict_again(run: &Path) {
     assert_eq!(status(&again), expected, "{}", stderr_of(&again));
 }
 
-/// The node processes of the runs in this folder. Their command lines contain its path.
-pub fn processes_of(folder: &Path) -> Vec<u32> {
-    let folder = folder.to_str().unwrap().as_bytes();
-    let names_folder = |pid: &u32| {
+/// The node processes of the runs in this directory. Their command lines contain its path.
+pub fn processes_of(directory: &Path) -> Vec<u32> {
+    let directory = directory.to_str().unwrap().as_bytes();
+    let names_directory = |pid: &u32| {
         let line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
-        line.windows(folder.len()).any(|window| window == folder)
+        line.windows(directory.len()).any(|window| window == directory)
             && line.windows(6).any(|part| part == b"\0node\0")
     };
     let entries = fs::read_dir("/proc").unwrap().filter_map(Result::ok);
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(names_folder).collect()
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(names_directory).collect()
 }
 
-/// Finds the sources in a folder of this repository, without the program `cli` and without tests.
-pub fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(folder).unwrap() {
+/// Finds the sources in a directory of this repository, without the program `cli` and without tests.
+pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
+    for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
         if path.is_dir() {

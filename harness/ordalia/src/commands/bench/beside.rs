@@ -11,7 +11,7 @@ use ordalia_store::plan::{TestPlan, unknown};
 use serde::Serialize;
 
 use super::halves::Halves;
-use super::{Figures, conditions, measure_target, median, row, typical};
+use super::{Metrics, conditions, measure_target, median, row, typical};
 use crate::Catalog;
 use crate::args::BenchArgs;
 use crate::catalog::{Startable, SystemEntry, is_required};
@@ -34,7 +34,7 @@ struct Measured {
     subject: String,
     round: u32,
     #[serde(flatten)]
-    figures: Figures,
+    metrics: Metrics,
 }
 
 /// Measures, and prints a table.
@@ -45,9 +45,9 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
         for &clients in &args.clients {
             for subject in &subjects {
                 let target = subject.system.make(&subject.plan)?;
-                let figures = measure_target(args, target.as_ref(), &Halves, clients, false, WARM_UP)?;
-                note!("round {round}: {:24} {}", subject.name, row(&figures));
-                all.push(Measured { subject: subject.name.clone(), round, figures });
+                let metrics = measure_target(args, target.as_ref(), &Halves, clients, false, WARM_UP)?;
+                note!("round {round}: {:24} {}", subject.name, row(&metrics));
+                all.push(Measured { subject: subject.name.clone(), round, metrics });
             }
         }
     }
@@ -111,13 +111,13 @@ fn kinds_of_reads(real: SystemEntry) -> Vec<Subject> {
 
 /// The medians of a subject, and the ratios of its throughput and median latency to those of the first subject.
 fn line(all: &[Measured], name: &str, first: &str, clients: usize) -> String {
-    let of = |name: &str| -> Vec<Figures> {
-        let of_it = all.iter().filter(|one| one.subject == name && one.figures.clients == clients);
-        of_it.map(|one| one.figures).collect()
+    let of = |name: &str| -> Vec<Metrics> {
+        let of_it = all.iter().filter(|one| one.subject == name && one.metrics.clients == clients);
+        of_it.map(|one| one.metrics).collect()
     };
     let (own, reference) = (of(name), of(first));
-    let ratio = |figure: fn(&Figures) -> f64| {
-        median(own.iter().zip(&reference).map(|(own, first)| figure(own) / figure(first).max(1.0)))
+    let ratio = |metric: fn(&Metrics) -> f64| {
+        median(own.iter().zip(&reference).map(|(own, first)| metric(own) / metric(first).max(1.0)))
     };
     let (throughput, latency) = (ratio(|f| f.ops_per_s), ratio(|f| f.p50_us as f64));
     format!("{name:28} {}   {throughput:.2}x throughput, {latency:.2}x p50 of {first}", row(&typical(&own)))

@@ -20,7 +20,7 @@ use crate::test::SimTests;
 
 /// One measurement.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
-struct Figures {
+struct Metrics {
     /// Whether the tests had random faults, or none.
     faults: bool,
     /// How many tests ran in parallel.
@@ -52,9 +52,9 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     let mut all = Vec::new();
     for round in 1..=args.rounds {
         for &(faults, cores) in &kinds {
-            let figures = measure(catalog, args, faults, cores)?;
-            note!("round {round}: {}", figures.row());
-            all.push(figures);
+            let metrics = measure(catalog, args, faults, cores)?;
+            note!("round {round}: {}", metrics.row());
+            all.push(metrics);
         }
     }
     let mut out = stdout();
@@ -65,14 +65,14 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     }
     writeln!(out, "{}, {}", args.target.target, conditions(args))?;
     for kind in kinds {
-        let of_kind = all.iter().filter(|figures| (figures.faults, figures.cores) == kind);
+        let of_kind = all.iter().filter(|metrics| (metrics.faults, metrics.cores) == kind);
         writeln!(out, "{}", typical(&of_kind.copied().collect::<Vec<_>>()).row())?;
     }
     Ok(None)
 }
 
 /// Runs and checks all seeds once.
-fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> Result<Figures, Failure> {
+fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> Result<Metrics, Failure> {
     let plan = TestPlan {
         mode: Mode::Sim,
         nodes: Some(args.nodes),
@@ -82,7 +82,7 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
         ..args.plan()
     };
     let tests = SimTests::new(catalog, &plan)?;
-    let mut figures = Figures { faults, cores, ..Figures::default() };
+    let mut metrics = Metrics { faults, cores, ..Metrics::default() };
     let mut broken = None;
     let run = |seed| -> Result<_, Failure> {
         let before = processor_time();
@@ -92,8 +92,8 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
     let started = Instant::now();
     sweep(args.seeds.clone(), cores, &AtomicBool::new(false), run, |_, result| match result {
         Ok(((verdict, effort), took)) => {
-            figures.add(verdict.valid, &effort);
-            figures.processor_s += took.as_secs_f64();
+            metrics.add(verdict.valid, &effort);
+            metrics.processor_s += took.as_secs_f64();
             Go::On
         }
         Err(failure) => {
@@ -101,8 +101,8 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
             Go::Stop
         }
     })?;
-    figures.wall_s = started.elapsed().as_secs_f64();
-    broken.map_or(Ok(figures), Err)
+    metrics.wall_s = started.elapsed().as_secs_f64();
+    broken.map_or(Ok(metrics), Err)
 }
 
 /// The processor time of this thread so far; 0 if the system does not report it.
@@ -112,13 +112,13 @@ fn processor_time() -> Duration {
     Duration::from_nanos(ran.unwrap_or(0))
 }
 
-/// The figures of repeated measurements of the same tests, with the medians of their times.
-fn typical(figures: &[Figures]) -> Figures {
-    let of = |time: fn(&Figures) -> f64| median(figures.iter().map(time));
-    Figures { wall_s: of(|f| f.wall_s), processor_s: of(|f| f.processor_s), ..figures[0] }
+/// The metrics of repeated measurements of the same tests, with the medians of their times.
+fn typical(metrics: &[Metrics]) -> Metrics {
+    let of = |time: fn(&Metrics) -> f64| median(metrics.iter().map(time));
+    Metrics { wall_s: of(|f| f.wall_s), processor_s: of(|f| f.processor_s), ..metrics[0] }
 }
 
-impl Figures {
+impl Metrics {
     fn add(&mut self, verdict: Verdict, effort: &Effort) {
         self.runs += 1;
         self.valid += u64::from(verdict == Verdict::Valid);

@@ -41,7 +41,7 @@ pub fn campaign(catalog: &Catalog, args: &CampaignArgs) -> Outcome {
         fresh: args.fresh,
     };
     let interrupted = interrupt::flag(INTERRUPTED)?;
-    let (folder, summary) = campaign.run(&Display::new(args.output.display.plain), &interrupted)?;
-    summary::print(&folder, &summary, args.output.display.json)?;
+    let (directory, summary) = campaign.run(&Display::new(args.output.display.plain), &interrupted)?;
+    summary::print(&directory, &summary, args.output.display.json)?;
     Ok(Some(summary.verdict))
 }

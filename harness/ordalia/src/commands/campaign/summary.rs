@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use ordalia_history::verdict::text::many;
-use ordalia_store::campaign::{CampaignFolder, CellSummary, Detection, Finding, Summary, Totals};
+use ordalia_store::campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
 
 use crate::commands::table::table;
 use crate::streams::stdout;
@@ -12,7 +12,7 @@ use crate::streams::stdout;
 const LISTED: usize = 12;
 
 /// Prints a summary as JSON or as text.
-pub fn print(folder: &CampaignFolder, summary: &Summary, json: bool) -> anyhow::Result<()> {
+pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
         serde_json::to_writer_pretty(&mut out, summary)?;
@@ -38,7 +38,7 @@ pub fn print(folder: &CampaignFolder, summary: &Summary, json: bool) -> anyhow::
     }
     summary.not_reached.iter().try_for_each(|place| writeln!(out, "  not reached in {place}"))?;
     write!(out, "{}", planted(summary))?;
-    Ok(writeln!(out, "page: {}", folder.page().display())?)
+    Ok(writeln!(out, "page: {}", directory.page().display())?)
 }
 
 /// For each cell with a planted bug: whether it was found, by which checkers, and how long that took. Empty if there are

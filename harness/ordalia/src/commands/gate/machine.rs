@@ -1,4 +1,4 @@
-//! Identifies the machine on which figures are measured.
+//! Identifies the machine on which metrics are measured.
 
 use std::fs;
 

@@ -46,7 +46,7 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
     let (doubtful, mut again) = (doubtful(&plan, &found), Vec::new());
     if !doubtful.is_empty() && !summary.interrupted {
         for round in 2..=ROUNDS {
-            note!("figures of real runs are worse: round {round} of {ROUNDS} of these runs");
+            note!("metrics of real runs are worse: round {round} of {ROUNDS} of these runs");
             let left = args.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
             again.push(run(catalog, &plan, &text, doubtful.clone(), args, left)?);
         }
@@ -60,14 +60,14 @@ pub fn gate(catalog: &Catalog, args: &GateArgs) -> Outcome {
     Ok(Some(found.verdict().max(completeness)))
 }
 
-/// The real runs of the cells with a figure that is worse.
+/// The real runs of the cells with a metric that is worse.
 fn doubtful(plan: &Plan, found: &GateReport) -> Vec<Job> {
     let mut jobs = update::real_jobs(plan);
     jobs.retain(|job| plan.cell(*job).is_some_and(|cell| found.is_worse(&cell.name)));
     jobs
 }
 
-/// A path that is relative to the baseline's folder.
+/// A path that is relative to the baseline's directory.
 fn relative_to(baseline: &Path, path: &str) -> PathBuf {
     baseline.parent().unwrap_or(Path::new("")).join(path)
 }

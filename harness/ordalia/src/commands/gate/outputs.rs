@@ -21,11 +21,11 @@ pub fn print(found: &GateReport, args: &GateArgs) -> anyhow::Result<()> {
         summary.replace("<details><summary>", "").replace("</summary>", ":").replace("\n</details>\n", "")
     )?;
     if let Some(path) = &args.markdown {
-        // A link in a file begins at the folder of that file.
+        // A link in a file begins at the directory of that file.
         let (results, file) = (std::path::absolute(&args.results)?, std::path::absolute(path)?);
         let relative = file
             .parent()
-            .and_then(|folder| pathdiff::diff_paths(results, folder))
+            .and_then(|directory| pathdiff::diff_paths(results, directory))
             .filter(|_| args.results_url.is_none());
         let results =
             relative.map_or(found.results.clone(), |path| Path::new(".").join(path).display().to_string());

@@ -126,8 +126,8 @@ fn cells(
     first.iter().enumerate().map(of_cell).collect()
 }
 
-/// The path of the campaign, relative to the folder of the baseline if it is in there.
+/// The path of the campaign, relative to the directory of the baseline if it is in there.
 fn relative(file: &Path, baseline: &Path) -> String {
-    let folder = baseline.parent().unwrap_or(Path::new(""));
-    file.strip_prefix(folder).unwrap_or(file).display().to_string()
+    let directory = baseline.parent().unwrap_or(Path::new(""));
+    file.strip_prefix(directory).unwrap_or(file).display().to_string()
 }

@@ -8,11 +8,11 @@ use std::path::Path;
 
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 
 use crate::args::GcArgs;
 use crate::exit::{Failure, Outcome};
-use crate::store::{StoredRun, bytes_of, references, remove, repair_links, results_folder, runs};
+use crate::store::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
 use crate::streams::stdout;
 
 /// What is to be done with the stored runs.
@@ -26,7 +26,7 @@ struct GcPlan<'a> {
 
 /// Compresses and removes stored runs, or prints what would be done.
 pub fn gc(results: &Path, args: &GcArgs) -> Outcome {
-    let results = &results_folder(results)?;
+    let results = &results_directory(results)?;
     let all = runs(results)?;
     let plan = plan(results, &all, args)?;
     let mut out = stdout();
@@ -113,7 +113,7 @@ fn bytes_plain(run: &StoredRun) -> u64 {
 fn compress(plan: &GcPlan<'_>) -> Result<u64, Failure> {
     let mut saved = 0;
     for run in &plan.compress {
-        let done = RunFolder::open(&run.root)?.compress()?;
+        let done = RunDirectory::open(&run.root)?.compress()?;
         saved += done.before.saturating_sub(done.after);
     }
     Ok(saved)

@@ -9,7 +9,7 @@ use ordalia_history::verdict::text::{count, many};
 use crate::args::{ListResultsArgs, VerdictFilter};
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::store::{Row, StoredRun, results_folder, runs};
+use crate::store::{Row, StoredRun, results_directory, runs};
 use crate::streams::{note, stdout};
 use crate::test::read_info;
 
@@ -29,7 +29,7 @@ fn row_or_note(run: &StoredRun) -> Option<Row> {
 pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
     let since = args.since.map(ordalia_runner::time_stamp_before);
-    let all = runs(&results_folder(results)?)?;
+    let all = runs(&results_directory(results)?)?;
     let named = all.iter().filter(|run| name_matches(run, args, since.as_deref()));
     let rows =
         named.filter_map(row_or_note).filter(|row| args.verdict.is_none_or(|verdict| has(row, verdict)));
@@ -45,7 +45,7 @@ pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     Ok(None)
 }
 
-/// Applies the filters that need only the name of the folder.
+/// Applies the filters that need only the name of the directory.
 fn name_matches(run: &StoredRun, args: &ListResultsArgs, since: Option<&str>) -> bool {
     let of_target =
         |target: &String| run.test.strip_prefix(target.as_str()).is_some_and(|rest| rest.starts_with('.'));

@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::Path;
 
 use ordalia_history::verdict::text::{bytes, one_line};
-use ordalia_store::metrics::figures_of;
-use ordalia_store::record::{RunFolder, read_json};
+use ordalia_store::metrics::metrics_of;
+use ordalia_store::record::{RunDirectory, read_json};
 use serde_json::{Value, json};
 
 use crate::args::ShowArgs;
@@ -17,19 +17,19 @@ use crate::test::info_of;
 /// Shows one run.
 pub fn show(catalog: &crate::Catalog, results: &Path, args: &ShowArgs) -> Outcome {
     let run = named(results, &args.run)?;
-    let folder = RunFolder::open(&run.root)?;
-    let info = info_of(&folder)?;
+    let directory = RunDirectory::open(&run.root)?;
+    let info = info_of(&directory)?;
     let mut out = stdout();
     if args.json {
-        let verdict: Option<Value> = read_json(&folder.verdict(), "a verdict").ok();
-        let figures = figures_of(&folder).ok();
-        let whole = json!({"run": run.name, "settings": info, "verdict": verdict, "figures": figures});
+        let verdict: Option<Value> = read_json(&directory.verdict(), "a verdict").ok();
+        let metrics = metrics_of(&directory).ok();
+        let whole = json!({"run": run.name, "settings": info, "verdict": verdict, "metrics": metrics});
         serde_json::to_writer_pretty(&mut out, &whole)?;
         writeln!(out)?;
         return Ok(None);
     }
-    write!(out, "{}", wrapped(&catalog.reporter(&folder).summary(&folder)))?;
-    writeln!(out, "folder: {} ({})", folder.root().display(), bytes(bytes_of(folder.root())))?;
+    write!(out, "{}", wrapped(&catalog.reporter(&directory).summary(&directory)))?;
+    writeln!(out, "directory: {} ({})", directory.root().display(), bytes(bytes_of(directory.root())))?;
     writeln!(out, "started: {}", one_line(&info.started))?;
     if let Some(by) = references(results)?.get(&run.name) {
         writeln!(out, "used by: {by}")?;

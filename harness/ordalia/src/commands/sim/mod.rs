@@ -11,7 +11,7 @@ use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
 use ordalia_store::campaign::complaints;
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
 use crate::Catalog;
@@ -63,11 +63,11 @@ fn check_determinism(test: &SimTest) -> Outcome {
 fn single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Outcome {
     note!("seed {} with {}", test.settings.seed, test.described());
     let kept = record(catalog, test, args)?;
-    show(catalog, &kept.folder, &kept.verdict, args.output.display.json)?;
+    show(catalog, &kept.directory, &kept.verdict, args.output.display.json)?;
     if let Some(worst) = complaints(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
         match args.shrink {
             true => sweeping::shrink_and_store(catalog, test, &worst.checker, args)?,
-            false => repeat(catalog, &kept.folder, &worst.checker, args)?,
+            false => repeat(catalog, &kept.directory, &worst.checker, args)?,
         }
     }
     Ok(Some(kept.verdict.valid))
@@ -84,9 +84,9 @@ fn record(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Result<Kept, Fai
 /// Prints the commands that repeat a failing test, in the simulator and with real processes. With `--real`, it also
 /// runs the test with real processes, and prints how often the same checker fails. Real scheduling differs each time,
 /// so this number depends on the machine and its load.
-fn repeat(catalog: &Catalog, folder: &RunFolder, checker: &str, args: &SimArgs) -> Result<(), Failure> {
-    note!("to repeat it exactly: {}", repeat_command(catalog, folder.root()));
-    let plan = repeated(folder.root())?;
+fn repeat(catalog: &Catalog, directory: &RunDirectory, checker: &str, args: &SimArgs) -> Result<(), Failure> {
+    note!("to repeat it exactly: {}", repeat_command(catalog, directory.root()));
+    let plan = repeated(directory.root())?;
     if (catalog.find_target(&plan.target)?.topology.invariants)().iter().any(|info| info.name == checker) {
         note!(
             "{checker} looks inside the nodes, so real processes may not show it; sweep with --no-invariants to see what clients notice"
@@ -103,11 +103,11 @@ fn repeat(catalog: &Catalog, folder: &RunFolder, checker: &str, args: &SimArgs) 
     let (_keep, never) = watch::channel(false);
     let mut found = 0;
     for number in 1..=args.real {
-        let (folder, verdict) = test.run(&Silent, never.clone())?;
+        let (directory, verdict) = test.run(&Silent, never.clone())?;
         found +=
             u32::from(verdict.checkers.get(checker).is_some_and(|judged| judged.valid == Verdict::Invalid));
-        let (times, folder) = (args.real, folder.root().display());
-        note!("real run {number} of {times}: {} ({folder})", verdict.valid);
+        let (times, directory) = (args.real, directory.root().display());
+        note!("real run {number} of {times}: {} ({directory})", verdict.valid);
     }
     if args.real > 0 {
         note!("with real processes, {checker} failed in {found} of {}", many(args.real, "run"));

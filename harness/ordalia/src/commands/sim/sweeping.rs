@@ -66,15 +66,15 @@ pub(super) fn shrink_and_store(
 ) -> Result<(), Failure> {
     let shrunk = waiting("shrinking", || shrink(test, &[checker], &args.plan().budget(), args.shrink_time))?;
     let kept = record(catalog, &test.with(&shrunk.settings), args)?;
-    catalog.draw(&kept.folder)?;
+    catalog.draw(&kept.directory)?;
     print_shrunk(&shrunk, kept.operations);
     let reasons = kept.verdict.checkers.get(checker).map(|judgement| judgement.reasons());
     reasons.unwrap_or_default().iter().for_each(|reason| note!("  {reason}"));
-    if let Ok(story) = read_json::<Story>(&kept.folder.file(Story::FILE), "a finding") {
+    if let Ok(story) = read_json::<Story>(&kept.directory.file(Story::FILE), "a finding") {
         note!("{}", crate::streams::wrapped(&story.to_string()).trim_end());
     }
-    note!("report: {}", kept.folder.report().join("index.html").display());
-    repeat(catalog, &kept.folder, checker, args)
+    note!("report: {}", kept.directory.report().join("index.html").display());
+    repeat(catalog, &kept.directory, checker, args)
 }
 
 /// Prints the size and the faults of a shrunk test. `operations` is how many its run has: the settings only limit them.

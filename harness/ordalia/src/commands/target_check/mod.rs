@@ -14,7 +14,7 @@ use ordalia_node::{Body, NodeId};
 use ordalia_runner::target::{Client, ClientKind, Sample, Samples, Target};
 use ordalia_runner::{Live, RunError};
 use ordalia_store::plan::{Mode, TestPlan};
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use tokio::time::sleep;
 
 use crate::Catalog;
@@ -43,18 +43,18 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, nodes: Option<u16>) -> Outcom
         TestPlan { nodes, faults: Some("none".to_owned()), ..args.plan(&TestArgs::default(), Mode::Real) };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let test = RealTest::new(catalog, &plan, &files)?;
-    let (target, folder) = (test.target(), RunFolder::create(&files, system.info().name, "check", 0)?);
+    let (target, directory) = (test.target(), RunDirectory::create(&files, system.info().name, "check", 0)?);
     test.note().inspect(|note| line("note", note));
     let problems = block_on(target, async || {
         let begun = Instant::now();
-        let live = Live::start(target, test.settings(), &folder).await?;
+        let live = Live::start(target, test.settings(), &directory).await?;
         line("ok", format!("{} ready after {:.2?}", many(live.nodes().count(), "node"), begun.elapsed()));
         let client_timeout = test.settings().plan.real_client_timeout();
         Check { live, target, client_timeout, slowest: Duration::ZERO, problems: Vec::new() }
             .run(&system.samples())
             .await
     })?;
-    let logs = folder.root().join("nodes");
+    let logs = directory.root().join("nodes");
     // The logs explain a problem. The data do not, and may be large.
     for node in logs.read_dir().into_iter().flatten().flatten() {
         let _ = std::fs::remove_dir_all(node.path().join("data"));

@@ -11,7 +11,7 @@ use ordalia_history::{
 };
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{
-    FaultRecord, HealInfo, LinkTotals, NodeDeath, Phase, RunFolder, RunInfo, StatusSample, TargetSettings,
+    FaultRecord, HealInfo, LinkTotals, NodeDeath, Phase, RunDirectory, RunInfo, StatusSample, TargetSettings,
     write_json,
 };
 use serde_json::{Value, json};
@@ -78,13 +78,13 @@ impl Rng {
     }
 }
 
-/// Writes the run's files into a folder.
-pub fn write(root: &Path) -> RunFolder {
+/// Writes the run's files into a directory.
+pub fn write(root: &Path) -> RunDirectory {
     fs::create_dir_all(root).unwrap();
     write_json(&ordalia_store::record::ConfinedPath::new(root.join("run.json")), &info()).unwrap();
     let (events, stale) = history();
     lines(&root.join("history.jsonl"), &events);
-    let run = RunFolder::open(root).unwrap();
+    let run = RunDirectory::open(root).unwrap();
     lines(run.faults().path(), &fault_records());
     lines(run.status().path(), &status());
     write_json(&run.links(), &links()).unwrap();

@@ -189,10 +189,10 @@ async fn errors_name_the_node_and_the_expectation() {
     let file = root.path().join("file");
     fs::write(&file, "").unwrap();
     let mut spec = good.clone();
-    spec.data_folder = file.join("data");
+    spec.data_directory = file.join("data");
     cluster.set_launch_spec(node, spec).unwrap();
     let no_data = message(cluster.start(node).await.unwrap_err());
-    assert!(no_data.starts_with("n1: expected a data folder that can be written at"), "{no_data}");
+    assert!(no_data.starts_with("n1: expected a data directory that can be written at"), "{no_data}");
 
     let mut spec = good.clone();
     spec.log_file = file.join("log");

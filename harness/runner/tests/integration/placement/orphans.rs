@@ -14,7 +14,7 @@ use ordalia_runner::placement::{Cluster, LaunchSpec};
 
 use crate::placement::support::{DEADLINE, eventually, numbers_in_log, one, runs, script};
 
-/// The environment variable with the folder, for the test executable as the controller.
+/// The environment variable with the directory, for the test executable as the controller.
 const ROOT: &str = "ORDALIA_TEST_ROOT";
 
 #[test]

@@ -187,8 +187,9 @@ impl Reader<'_> {
                 let text = self.text(value, "target", "a target such as \"NAME --option VALUE\"")?;
                 let plan = TestPlan::default().with_target(&text);
                 let mut plan = plan.map_err(|why| self.source.wrong(self.line(value), why))?;
-                if let Some(folder) = self.source.path.parent().filter(|_| TestPlan::is_file(&plan.target)) {
-                    plan.target = folder.join(&plan.target).display().to_string();
+                if let Some(directory) = self.source.path.parent().filter(|_| TestPlan::is_file(&plan.target))
+                {
+                    plan.target = directory.join(&plan.target).display().to_string();
                 }
                 Setting::Target(Box::new(plan))
             }
@@ -261,7 +262,8 @@ impl Reader<'_> {
     /// The file of a schedule. Its path is relative to the campaign's file.
     fn schedule(&self, value: &Value<'_>) -> Result<Setting, FileError> {
         let text = self.text(value, "schedule", "the path of a recorded schedule")?;
-        let path = self.source.path.parent().map_or_else(|| text.clone().into(), |folder| folder.join(&text));
+        let path =
+            self.source.path.parent().map_or_else(|| text.clone().into(), |directory| directory.join(&text));
         let content = read_text(&path);
         let content =
             content.map_err(|error| self.source.wrong(self.line(value), format!("schedule: {error}")))?;

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use crate::campaign::gate::cell_runs::CellRuns;
-use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::BySeed;
 use crate::record::{ConfinedPath, RecordError, read_json, write_json};
 
@@ -20,13 +20,13 @@ pub const VERSION: u32 = 1;
 pub struct Baseline {
     /// [`VERSION`].
     pub version: u32,
-    /// The campaign's file, relative to the baseline's folder.
+    /// The campaign's file, relative to the baseline's directory.
     pub campaign: String,
     /// The checksum of the campaign's matrix.
     pub plan: String,
     /// The version of Ordalia that wrote it, for information.
     pub ordalia: String,
-    /// The machine on which it was measured. Figures of real runs are compared only on the same machine, because the
+    /// The machine on which it was measured. Metrics of real runs are compared only on the same machine, because the
     /// speed of machines differs by more than the noise.
     pub machine: String,
     /// The number of repetitions of real runs.
@@ -45,8 +45,8 @@ pub struct CellBaseline {
     pub ran: u64,
     /// The number of runs that were not valid. Cells with many of them run first if time is limited.
     pub failed: u64,
-    /// The figures by seed, with the repetitions in their order.
-    pub figures: BTreeMap<Figure, BySeed>,
+    /// The metrics by seed, with the repetitions in their order.
+    pub metrics: BTreeMap<Metric, BySeed>,
 }
 
 /// A known finding.
@@ -168,9 +168,9 @@ impl CellBaseline {
         for ran in repetitions {
             cell.ran += ran.runs.len() as u64;
             cell.failed += ran.failed();
-            for figure in Figure::ALL {
-                for (seed, values) in ran.figure(figure) {
-                    cell.figures.entry(figure).or_default().entry(seed).or_default().extend(values);
+            for metric in Metric::ALL {
+                for (seed, values) in ran.metric(metric) {
+                    cell.metrics.entry(metric).or_default().entry(seed).or_default().extend(values);
                 }
             }
         }

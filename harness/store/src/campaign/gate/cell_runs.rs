@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::verdict::Verdict;
 
-use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::BySeed;
 use crate::campaign::{CellSummary, Finding, JobResult, Summary};
 use crate::plan::Mode;
@@ -68,9 +68,9 @@ impl<'a> CellRuns<'a> {
         self.runs.values().flatten().filter(|run| run.verdict != Verdict::Valid).count() as u64
     }
 
-    /// The values of a figure, by seed.
-    pub fn figure(&self, figure: Figure) -> BySeed {
-        let value = |run: &&JobResult| figure.of(run.figures.as_ref()?);
+    /// The values of a metric, by seed.
+    pub fn metric(&self, metric: Metric) -> BySeed {
+        let value = |run: &&JobResult| metric.of(run.metrics.as_ref()?);
         let values = |runs: &Vec<&JobResult>| runs.iter().filter_map(value).collect::<Vec<f64>>();
         let by_seed = self.runs.iter().map(|(seed, runs)| (*seed, values(runs)));
         by_seed.filter(|(_, values)| !values.is_empty()).collect()

@@ -6,7 +6,7 @@ use ordalia_history::verdict::Verdict;
 
 use crate::campaign::gate::baseline::{Baseline, CellBaseline, KnownFinding};
 use crate::campaign::gate::cell_runs::CellRuns;
-use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::{self, Change, Worsening};
 use crate::campaign::{Finding, Summary};
 
@@ -24,12 +24,12 @@ pub enum Concern {
         /// The number of runs of the cell.
         runs: usize,
     },
-    /// A figure is worse by more than the noise.
+    /// A metric is worse by more than the noise.
     Worse {
         /// The cell.
         cell: String,
-        /// The figure.
-        figure: Figure,
+        /// The metric.
+        metric: Metric,
         /// The values before and now.
         worsening: Worsening,
     },
@@ -95,7 +95,7 @@ pub struct GateReport {
     pub notes: Vec<String>,
     /// The cells with completed runs, in order.
     pub cells: Vec<String>,
-    /// The number of compared figures.
+    /// The number of compared metrics.
     pub compared: usize,
     /// The number of completed runs.
     pub done: u64,
@@ -103,7 +103,7 @@ pub struct GateReport {
     pub planned: u64,
     /// The time of the runs of each cell, in milliseconds.
     pub wall_ms: BTreeMap<String, u64>,
-    /// The folder of results, or its address, for links to reports.
+    /// The directory of results, or its address, for links to reports.
     pub results: String,
 }
 
@@ -114,7 +114,7 @@ impl GateReport {
         Some(format!(
             "{}/{}/report/index.html",
             self.results.trim_end_matches('/'),
-            finding.first.folder.as_ref()?
+            finding.first.directory.as_ref()?
         ))
     }
 
@@ -126,7 +126,7 @@ impl GateReport {
             .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
     }
 
-    /// Whether a figure of the cell is worse.
+    /// Whether a metric of the cell is worse.
     pub fn is_worse(&self, name: &str) -> bool {
         self.concerns.iter().any(|concern| matches!(concern, Concern::Worse { cell, .. } if cell == name))
     }
@@ -153,14 +153,14 @@ pub fn compare(
         cells.iter_mut().zip(CellRuns::of(round)).for_each(|(cell, round)| cell.add(round));
     }
     for ran in cells {
-        // A cell without a baseline has no known findings and no figures to compare.
+        // A cell without a baseline has no known findings and no metrics to compare.
         let nothing = CellBaseline::default();
         let known = baseline.cells.get(ran.name()).unwrap_or(&nothing);
         report.cell(&ran, known, same_machine);
     }
     if !same_machine {
         report.notes.push(format!(
-            "figures of real runs were not compared: the baseline was measured on another machine, {}",
+            "metrics of real runs were not compared: the baseline was measured on another machine, {}",
             baseline.machine
         ));
     }
@@ -181,7 +181,7 @@ impl GateReport {
         );
         let listed: BTreeMap<&str, &KnownFinding> =
             known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
-        // A run that ends at a violation leaves other checkers undecided, and has bad figures. These are no further findings.
+        // A run that ends at a violation leaves other checkers undecided, and has bad metrics. These are no further findings.
         let mut violated = BTreeSet::<&u64>::new();
         for &finding in &ran.findings {
             match listed.get(finding.checker.as_str()) {
@@ -211,23 +211,23 @@ impl GateReport {
             self.concerns.push(Concern::MissingFinding { cell, checker, reason, runs: ran.runs.len() });
         });
         if violated.is_empty() && (ran.is_simulated() || same_machine) {
-            Figure::ALL.into_iter().for_each(|figure| self.figure(ran, known, figure));
+            Metric::ALL.into_iter().for_each(|metric| self.metric(ran, known, metric));
         }
     }
 
-    fn figure(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, figure: Figure) {
-        let Some(before) = known.figures.get(&figure) else { return };
-        let now = ran.figure(figure);
+    fn metric(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, metric: Metric) {
+        let Some(before) = known.metrics.get(&metric) else { return };
+        let now = ran.metric(metric);
         let compare = if ran.is_simulated() { noise::simulated } else { noise::real };
         let cell = ran.name().to_owned();
-        match compare(figure, before, &now) {
+        match compare(metric, before, &now) {
             Change::Noise => self.compared += 1,
             Change::Worse(worsening) => {
                 self.compared += 1;
-                self.concerns.push(Concern::Worse { cell, figure, worsening });
+                self.concerns.push(Concern::Worse { cell, metric, worsening });
             }
             Change::Unknown(why) => {
-                self.notes.push(format!("{} of {cell} was not compared: {why}", figure.name()))
+                self.notes.push(format!("{} of {cell} was not compared: {why}", metric.name()))
             }
         }
     }

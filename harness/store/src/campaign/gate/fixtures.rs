@@ -9,7 +9,7 @@ use crate::campaign::gate::compare::Concern;
 use crate::campaign::{
     Cell, Complaint, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary, Worked,
 };
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 use crate::plan::{Mode, TestPlan};
 
 pub fn cell(name: &str, mode: Mode, seeds: &[u64]) -> Cell {
@@ -62,10 +62,10 @@ pub fn run(cell: &str, seed: u64, availability: f64, complaint: Option<(&str, Ve
         not_reached: None,
         verdict: complaints.first().map_or(Verdict::Valid, |complaint| complaint.verdict),
         complaints,
-        folder: None,
+        directory: None,
         repeat: format!("ordalia sim raft-kv --seed {seed}"),
         wall_ms: 10,
-        figures: Some(Figures { ok: 100, availability, ..Figures::default() }),
+        metrics: Some(Metrics { ok: 100, availability, ..Metrics::default() }),
     };
     Run { cell: cell.to_owned(), seed, result }
 }
@@ -90,7 +90,7 @@ pub fn summary(cells: Vec<Cell>, runs: Vec<Run>) -> Summary {
 /// A new violation with seed 7, in one of 3 runs.
 pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
     let repeat = "ordalia sim raft-kv --seed 7".to_owned();
-    let first = First { seed: 7, why: why.to_owned(), repeat, folder: None };
+    let first = First { seed: 7, why: why.to_owned(), repeat, directory: None };
     let (checker, verdict) = (checker.to_owned(), Verdict::Invalid);
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
     Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, runs: 3 }

@@ -42,7 +42,7 @@ pub fn markdown(report: &GateReport) -> String {
         count(report.done),
         many(report.planned, "run"),
         many(report.cells.len(), "cell"),
-        many(report.compared - worse(report), "figure"),
+        many(report.compared - worse(report), "metric"),
         report.seconds(None)
     );
     if !report.notes.is_empty() {

@@ -7,7 +7,7 @@
 //! - A new violation fails, and so does a verdict that became unknown.
 //! - A known finding must be found again. If it is missing, either the defect was fixed, or the checks do not work
 //!   any more.
-//! - A figure fails if it is worse by more than the noise in the baseline ([`noise`]).
+//! - A metric fails if it is worse by more than the noise in the baseline ([`noise`]).
 //!
 //! [`markdown`], [`junit`] and [`annotations`] format the report. [`order`] decides which jobs run first if time is
 //! limited.
@@ -16,11 +16,11 @@ pub mod annotations;
 mod baseline;
 mod cell_runs;
 mod compare;
-mod figure;
 #[cfg(test)]
 mod fixtures;
 pub mod junit;
 pub mod markdown;
+mod metric;
 pub mod noise;
 pub mod order;
 mod words;
@@ -28,4 +28,4 @@ mod words;
 pub use baseline::{Baseline, BaselineError, CellBaseline, KnownFinding, VERSION};
 pub use cell_runs::CellRuns;
 pub use compare::{Concern, GateReport, KnownFound, compare};
-pub use figure::Figure;
+pub use metric::Metric;

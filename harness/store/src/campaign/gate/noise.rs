@@ -1,4 +1,4 @@
-//! Decides whether a figure is worse by more than the noise.
+//! Decides whether a metric is worse by more than the noise.
 //!
 //! Real and simulated runs have different noise, so there are two rules.
 //!
@@ -12,14 +12,14 @@
 //!   difference of the medians is resampled with replacement from both sides. A run fails if less than one in
 //!   [`ONE_IN`] of these differences is not a worsening.
 //!
-//! In both cases small changes are ignored, even if they are significant ([`Figure::min_change`]).
+//! In both cases small changes are ignored, even if they are significant ([`Metric::min_change`]).
 
 use std::collections::BTreeMap;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::metric::Metric;
 use crate::metrics::statistics::median;
 
 /// The largest accepted deviation of a real run, as a multiple of the noise. With five repetitions, the largest
@@ -35,17 +35,17 @@ const RESAMPLES: usize = 10_000;
 /// The minimum number of seeds for a meaningful median.
 const FEWEST_SIMULATED: usize = 8;
 
-/// The values of a figure by seed, with the repetitions in their order.
+/// The values of a metric by seed, with the repetitions in their order.
 pub type BySeed = BTreeMap<u64, Vec<f64>>;
 
-/// A figure that is worse by more than the noise.
+/// A metric that is worse by more than the noise.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Worsening {
     /// The median over the seeds in the baseline.
     pub before: f64,
     /// The median now.
     pub now: f64,
-    /// The largest worsening that would have been accepted, in the figure's unit.
+    /// The largest worsening that would have been accepted, in the metric's unit.
     pub allowed: f64,
 }
 
@@ -60,8 +60,8 @@ pub enum Change {
     Unknown(&'static str),
 }
 
-/// Compares a figure of real runs with the baseline, over the seeds that both have.
-pub fn real(figure: Figure, baseline: &BySeed, now: &BySeed) -> Change {
+/// Compares a metric of real runs with the baseline, over the seeds that both have.
+pub fn real(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let common: BTreeMap<u64, (&[f64], f64)> = now
         .iter()
         .filter_map(|(seed, values)| Some((*seed, (baseline.get(seed)?.as_slice(), median(values)?))))
@@ -71,30 +71,30 @@ pub fn real(figure: Figure, baseline: &BySeed, now: &BySeed) -> Change {
         return Change::Unknown("the baseline has fewer than 3 repetitions of these seeds");
     }
     let differences =
-        common.values().filter_map(|(before, now)| Some(figure.worsening(median(before)?, *now)));
+        common.values().filter_map(|(before, now)| Some(metric.worsening(median(before)?, *now)));
     let Some(worse_by) = median(&differences.collect::<Vec<_>>()) else {
         return Change::Unknown("no seed has a value");
     };
     let deviations =
-        (0..repetitions).filter_map(|at| deviation(figure, common.values().map(|(before, _)| *before), at));
+        (0..repetitions).filter_map(|at| deviation(metric, common.values().map(|(before, _)| *before), at));
     let noise = deviations.map(f64::abs).fold(0.0, f64::max);
     let befores: Vec<f64> = common.values().filter_map(|(before, _)| median(before)).collect();
     let nows: Vec<f64> = common.values().map(|(_, now)| *now).collect();
-    judge(figure, &befores, &nows, worse_by, MAX_DEVIATIONS * noise)
+    judge(metric, &befores, &nows, worse_by, MAX_DEVIATIONS * noise)
 }
 
 /// The deviation of one repetition from the others: the median over the seeds.
-fn deviation<'a>(figure: Figure, seeds: impl Iterator<Item = &'a [f64]>, at: usize) -> Option<f64> {
+fn deviation<'a>(metric: Metric, seeds: impl Iterator<Item = &'a [f64]>, at: usize) -> Option<f64> {
     let differences = seeds.filter_map(|values| {
         let others: Vec<f64> =
             values.iter().enumerate().filter(|(place, _)| *place != at).map(|(_, value)| *value).collect();
-        Some(figure.worsening(median(&others)?, *values.get(at)?))
+        Some(metric.worsening(median(&others)?, *values.get(at)?))
     });
     median(&differences.collect::<Vec<_>>())
 }
 
-/// Compares a figure of simulated runs with the baseline. The same values give the same result.
-pub fn simulated(figure: Figure, baseline: &BySeed, now: &BySeed) -> Change {
+/// Compares a metric of simulated runs with the baseline. The same values give the same result.
+pub fn simulated(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
     let firsts = |by_seed: &BySeed| by_seed.values().filter_map(|values| values.first().copied()).collect();
     let (befores, nows): (Vec<f64>, Vec<f64>) = (firsts(baseline), firsts(now));
     if befores.len().min(nows.len()) < FEWEST_SIMULATED {
@@ -107,17 +107,17 @@ pub fn simulated(figure: Figure, baseline: &BySeed, now: &BySeed) -> Change {
     let (sorted_befores, sorted_nows) = (sorted(&befores), sorted(&nows));
     let mut resampled: Vec<f64> = (0..RESAMPLES)
         .map(|_| {
-            figure.worsening(
+            metric.worsening(
                 resampled_median(&sorted_befores, &mut rng),
                 resampled_median(&sorted_nows, &mut rng),
             )
         })
         .collect();
     resampled.sort_by(f64::total_cmp);
-    let worse_by = figure.worsening(before, after);
+    let worse_by = metric.worsening(before, after);
     let certain = resampled.get(resampled.len() / ONE_IN).copied().unwrap_or(0.0);
     // The smallest likely difference is certain. The rest of the observed difference is noise.
-    judge(figure, &befores, &nows, worse_by, worse_by - certain)
+    judge(metric, &befores, &nows, worse_by, worse_by - certain)
 }
 
 fn sorted(values: &[f64]) -> Vec<f64> {
@@ -136,11 +136,11 @@ fn resampled_median(sorted: &[f64], rng: &mut ChaCha8Rng) -> f64 {
     f64::midpoint(sorted[*lower], sorted[*upper])
 }
 
-fn judge(figure: Figure, befores: &[f64], nows: &[f64], worse_by: f64, noise: f64) -> Change {
+fn judge(metric: Metric, befores: &[f64], nows: &[f64], worse_by: f64, noise: f64) -> Change {
     let (Some(before), Some(now)) = (median(befores), median(nows)) else {
         return Change::Unknown("no seed has a value");
     };
-    let allowed = noise.max(figure.min_change(before));
+    let allowed = noise.max(metric.min_change(before));
     if worse_by > allowed { Change::Worse(Worsening { before, now, allowed }) } else { Change::Noise }
 }
 

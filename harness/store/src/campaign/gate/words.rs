@@ -3,7 +3,7 @@
 use ordalia_history::verdict::text::{many, shorten};
 
 use crate::campaign::gate::compare::Concern;
-use crate::campaign::gate::figure::Figure;
+use crate::campaign::gate::metric::Metric;
 
 /// The text of a concern.
 pub(crate) struct Words {
@@ -33,16 +33,16 @@ impl Words {
                 );
                 Self { title: format!("{} {what}", finding.checker), why, repeat: Some(first.repeat.clone()) }
             }
-            Concern::Worse { figure, worsening, .. } => {
-                let text = |value| figure.text(value);
+            Concern::Worse { metric, worsening, .. } => {
+                let text = |value| metric.text(value);
                 let why = format!(
                     "{} before, {} now: worse by {}; the limit is {}",
                     text(worsening.before),
                     text(worsening.now),
-                    difference(*figure, (worsening.before - worsening.now).abs()),
-                    difference(*figure, worsening.allowed)
+                    difference(*metric, (worsening.before - worsening.now).abs()),
+                    difference(*metric, worsening.allowed)
                 );
-                Self { title: format!("{} got worse", figure.name()), why, repeat: None }
+                Self { title: format!("{} got worse", metric.name()), why, repeat: None }
             }
             Concern::MissingFinding { checker, reason, runs, .. } => {
                 let why = format!(
@@ -61,11 +61,11 @@ impl Words {
     }
 }
 
-/// Formats a difference of a figure with its unit.
-fn difference(figure: Figure, value: f64) -> String {
-    match figure {
-        Figure::Availability => format!("{:.2} percentage points", value * 100.0),
-        Figure::RecoveryMs | Figure::P99Ms => figure.text(value),
+/// Formats a difference of a metric with its unit.
+fn difference(metric: Metric, value: f64) -> String {
+    match metric {
+        Metric::Availability => format!("{:.2} percentage points", value * 100.0),
+        Metric::RecoveryMs | Metric::P99Ms => metric.text(value),
     }
 }
 

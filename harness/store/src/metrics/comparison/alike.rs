@@ -85,7 +85,7 @@ pub(super) fn conditions(names: &[String], entries: &[Entry]) -> Result<Conditio
         for (what, of) in SETTINGS {
             let (expected, found) = (of(&first.info), of(&entry.info));
             if expected != found {
-                let (first_run, second_run) = (first.folder.clone(), entry.folder.clone());
+                let (first_run, second_run) = (first.directory.clone(), entry.directory.clone());
                 return Err(Unlike::Setting { what, first: expected, first_run, second: found, second_run });
             }
         }
@@ -137,9 +137,9 @@ fn same_faults(entries: &[Entry], seed: u64) -> Result<(), Unlike> {
             })
         };
         Err(Unlike::Schedule {
-            first_run: first.folder.clone(),
+            first_run: first.directory.clone(),
             first: one.len(),
-            second_run: other.folder.clone(),
+            second_run: other.directory.clone(),
             second: two.len(),
             difference: format!("fault {at} is {} and {}", describe(one), describe(two)),
         })

@@ -1,4 +1,4 @@
-//! Compares the figures of several sides: runs of different systems with the same seeds and the same faults.
+//! Compares the metrics of several sides: runs of different systems with the same seeds and the same faults.
 //!
 //! [`compare`] takes new or stored runs, and refuses those that cannot be compared. The result is written to
 //! `compare.json`. All other sides are compared with the first one.
@@ -11,9 +11,9 @@ pub use ordalia_history::verdict::{Better, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use ordalia_nemesis::Schedule;
 use serde::{Deserialize, Serialize};
-pub use table::{FIGURES, FigureInfo};
+pub use table::{METRICS, MetricInfo};
 
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 use crate::metrics::statistics::{Difference, median};
 use crate::record::{RunInfo, TargetSettings};
 
@@ -31,10 +31,10 @@ pub struct Entry {
     pub schedule: Schedule,
     /// The verdict.
     pub verdict: TestVerdict,
-    /// Its figures.
-    pub figures: Figures,
-    /// Its folder, as the page and `compare.json` name it.
-    pub folder: String,
+    /// Its metrics.
+    pub metrics: Metrics,
+    /// Its directory, as the page and `compare.json` name it.
+    pub directory: String,
 }
 
 /// The comparison of several sides: `compare.json`.
@@ -54,9 +54,9 @@ pub struct Comparison {
     pub sides: Vec<Side>,
     /// All runs, by seed and then by side.
     pub runs: Vec<ComparedRun>,
-    /// The figures of a run as a whole, one row each.
+    /// The metrics of a run as a whole, one row each.
     pub rows: Vec<Row>,
-    /// The figures after faults, one row for each kind of fault, mark and figure.
+    /// The metrics after faults, one row for each kind of fault, mark and metric.
     pub after_faults: Vec<Row>,
     /// Notes for the reader, such as excluded faults and skipped sides.
     pub notes: Vec<String>,
@@ -115,19 +115,19 @@ pub struct ComparedRun {
     /// Why it is not valid: the worst checker and its first reason. Empty if it is valid.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// Its folder, if possible relative to that of `compare.json`.
-    pub folder: String,
+    /// Its directory, if possible relative to that of `compare.json`.
+    pub directory: String,
     /// The command that repeats it.
     pub repeat: String,
-    /// Its figures.
-    pub figures: Figures,
+    /// Its metrics.
+    pub metrics: Metrics,
 }
 
-/// One figure of all sides.
+/// One metric of all sides.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Row {
     /// Its name: `ok_per_s`, `unavailable_ms/kill/start`, …
-    pub figure: String,
+    pub metric: String,
     /// The title.
     pub title: String,
     /// Its unit.
@@ -143,9 +143,9 @@ pub struct Row {
 /// A summary of the runs of one side.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Middle {
-    /// The number of runs that have the figure.
+    /// The number of runs that have the metric.
     pub runs: usize,
-    /// The median. `None` if no run has the figure.
+    /// The median. `None` if no run has the metric.
     pub median: Option<f64>,
     /// The minimum.
     pub least: Option<f64>,
@@ -209,9 +209,9 @@ fn compared(entry: Entry) -> ComparedRun {
         seed: entry.info.seed,
         verdict: entry.verdict.valid,
         why: why(&entry.verdict),
-        folder: entry.folder,
+        directory: entry.directory,
         repeat: entry.info.command,
-        figures: entry.figures,
+        metrics: entry.metrics,
     }
 }
 

@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::verdict::{Better, Figure};
+use ordalia_history::verdict::{Better, Metric};
 
 use super::{Entry, Middle, Row, Unit};
 use crate::metrics::faults::Mark;
 use crate::metrics::statistics::{median, paired_difference};
-use crate::metrics::{AfterFault, Figures, Quantiles};
+use crate::metrics::{AfterFault, Metrics, Quantiles};
 
-/// A figure with a row in the comparison.
+/// A metric with a row in the comparison.
 #[derive(Clone, Copy, Debug)]
-pub struct FigureInfo {
+pub struct MetricInfo {
     /// Its name in `compare.json`.
     pub name: &'static str,
     /// Its title.
@@ -20,8 +20,8 @@ pub struct FigureInfo {
     pub unit: Unit,
     /// Which way is better.
     pub better: Better,
-    /// The figure of a run; `None` if the run has none.
-    pub of: fn(&Figures) -> Option<f64>,
+    /// The metric of a run; `None` if the run has none.
+    pub of: fn(&Metrics) -> Option<f64>,
 }
 
 const fn info(
@@ -29,26 +29,26 @@ const fn info(
     title: &'static str,
     unit: Unit,
     better: Better,
-    of: fn(&Figures) -> Option<f64>,
-) -> FigureInfo {
-    FigureInfo { name, title, unit, better, of }
+    of: fn(&Metrics) -> Option<f64>,
+) -> MetricInfo {
+    MetricInfo { name, title, unit, better, of }
 }
 
-fn latency(figures: &Figures, of: fn(&Quantiles) -> f64) -> Option<f64> {
-    figures.latency.map(|latency| of(&latency.invocation))
+fn latency(metrics: &Metrics, of: fn(&Quantiles) -> f64) -> Option<f64> {
+    metrics.latency.map(|latency| of(&latency.invocation))
 }
 
 /// The median recovery time after all starts, or after all heals, of a run.
-fn recovery(figures: &Figures, mark: Mark) -> Option<f64> {
-    let marks = figures.after.iter().filter(|after| after.phase == mark);
+fn recovery(metrics: &Metrics, mark: Mark) -> Option<f64> {
+    let marks = metrics.after.iter().filter(|after| after.phase == mark);
     median(&marks.filter_map(|after| after.recovery_ms).collect::<Vec<_>>())
 }
 
 use Better::{Higher, Lower, Neither};
 use Unit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOperation, PerSecond};
 
-/// The figures of a run as a whole, in the order of the table.
-pub const FIGURES: [FigureInfo; 19] = [
+/// The metrics of a run as a whole, in the order of the table.
+pub const METRICS: [MetricInfo; 19] = [
     info("ok_per_s", "throughput", PerSecond, Higher, |run| Some(run.ok_per_s)),
     info("p50_us", "p50 latency", Microseconds, Lower, |run| latency(run, |all| all.p50_us)),
     info("p99_us", "p99 latency", Microseconds, Lower, |run| latency(run, |all| all.p99_us)),
@@ -80,28 +80,28 @@ pub const FIGURES: [FigureInfo; 19] = [
 
 /// The rows of whole runs, and those after faults.
 pub(super) fn rows(sides: usize, entries: &[Entry]) -> (Vec<Row>, Vec<Row>) {
-    let whole = FIGURES.iter().map(|figure| {
-        let head = (figure.name.to_owned(), figure.title.to_owned(), figure.unit, figure.better);
-        row(sides, entries, head, |entry| (figure.of)(&entry.figures))
+    let whole = METRICS.iter().map(|metric| {
+        let head = (metric.name.to_owned(), metric.title.to_owned(), metric.unit, metric.better);
+        row(sides, entries, head, |entry| (metric.of)(&entry.metrics))
     });
     let kinds: BTreeSet<(&str, Mark)> = entries
         .iter()
-        .flat_map(|entry| entry.figures.after.iter().map(|after| (after.kind.as_str(), after.phase)))
+        .flat_map(|entry| entry.metrics.after.iter().map(|after| (after.kind.as_str(), after.phase)))
         .collect();
     let after = kinds.into_iter().flat_map(|(kind, mark)| after_rows(sides, entries, kind, mark));
     (workload_rows(sides, entries).into_iter().chain(whole).collect(), after.collect())
 }
 
-/// The rows of the figures that the checkers have measured.
+/// The rows of the metrics that the checkers have measured.
 fn workload_rows(sides: usize, entries: &[Entry]) -> Vec<Row> {
     let mut seen = BTreeSet::new();
-    let figures =
-        entries.iter().flat_map(|entry| &entry.verdict.figures).filter(|figure| seen.insert(&figure.name));
-    let of_figure = |Figure { name, title, unit, better, .. }: &Figure| {
-        let value = |entry: &Entry| Some(entry.verdict.figures.iter().find(|own| own.name == *name)?.value);
+    let metrics =
+        entries.iter().flat_map(|entry| &entry.verdict.metrics).filter(|metric| seen.insert(&metric.name));
+    let of_metric = |Metric { name, title, unit, better, .. }: &Metric| {
+        let value = |entry: &Entry| Some(entry.verdict.metrics.iter().find(|own| own.name == *name)?.value);
         row(sides, entries, (name.clone(), title.clone(), *unit, *better), value)
     };
-    figures.map(of_figure).collect()
+    metrics.map(of_metric).collect()
 }
 
 /// The two rows for the time after one kind of fault, or after its heals.
@@ -111,11 +111,11 @@ fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 
         Mark::Heal => ("heal", "after its heal"),
     };
     let of = |entry: &Entry, value: fn(&AfterFault) -> Option<f64>| {
-        let marks = entry.figures.after.iter().filter(|after| after.kind == kind && after.phase == mark);
+        let marks = entry.metrics.after.iter().filter(|after| after.kind == kind && after.phase == mark);
         marks.filter_map(value).collect::<Vec<f64>>()
     };
-    let head = |figure: &str, title: &str| {
-        (format!("{figure}/{kind}/{name}"), format!("{kind}: {title} {word}"), Milliseconds, Lower)
+    let head = |metric: &str, title: &str| {
+        (format!("{metric}/{kind}/{name}"), format!("{kind}: {title} {word}"), Milliseconds, Lower)
     };
     let unavailable = |entry: &Entry| {
         let all = of(entry, |after| Some(after.unavailable_ms));
@@ -132,7 +132,7 @@ fn after_rows(sides: usize, entries: &[Entry], kind: &str, mark: Mark) -> [Row; 
 fn row(
     sides: usize,
     entries: &[Entry],
-    (figure, title, unit, better): (String, String, Unit, Better),
+    (metric, title, unit, better): (String, String, Unit, Better),
     of: impl Fn(&Entry) -> Option<f64>,
 ) -> Row {
     let by_side: Vec<BTreeMap<u64, f64>> = (0..sides)
@@ -141,7 +141,7 @@ fn row(
             own.filter_map(|entry| Some((entry.info.seed, of(entry)?))).collect()
         })
         .collect();
-    let seed = bootstrap_seed(&figure);
+    let seed = bootstrap_seed(&metric);
     let difference = |other: &BTreeMap<u64, f64>| {
         let first = by_side.first().into_iter().flatten();
         let pairs = first.filter_map(|(seed, value)| Some((*value, *other.get(seed)?)));
@@ -150,16 +150,16 @@ fn row(
     Row {
         differences: by_side.iter().skip(1).map(difference).collect(),
         sides: by_side.iter().map(|values| Middle::of(values.values().copied())).collect(),
-        figure,
+        metric,
         title,
         unit,
         better,
     }
 }
 
-/// A different bootstrap seed for each figure, so that the intervals are independent (FNV-1a).
-fn bootstrap_seed(figure: &str) -> u64 {
-    figure.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
+/// A different bootstrap seed for each metric, so that the intervals are independent (FNV-1a).
+fn bootstrap_seed(metric: &str) -> u64 {
+    metric.bytes().fold(0xcbf2_9ce4_8422_2325, |hash, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)
     })
 }

@@ -1,12 +1,12 @@
 //! The verdict on a run.
 //!
 //! All verdicts come from [`judge`]: for real and simulated runs, right after the run or later, from memory or from the
-//! files of a folder ([`judge_folder`]). A verdict depends on the record of the run only, so the runner must record
+//! files of a directory ([`judge_directory`]). A verdict depends on the record of the run only, so the runner must record
 //! everything that matters for it.
 
 mod answers;
 mod blame;
-mod folder;
+mod directory;
 mod liveness;
 mod probe;
 mod run;
@@ -14,9 +14,9 @@ mod run;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-pub use folder::{JudgeError, judge_folder};
+pub use directory::{JudgeError, judge_directory};
 use ordalia_history::fault_windows;
-use ordalia_history::verdict::{Budget, Checker, Figure, History, Judgement, Measured, TestVerdict, Verdict};
+use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Metric, TestVerdict, Verdict};
 use ordalia_nemesis::Schedule;
 use ordalia_node::Assertions;
 
@@ -86,7 +86,7 @@ fn conclude(
     if let Some(judgement) = answers::judge_malformed(run.history) {
         verdict.add(ANSWERS, judgement);
     }
-    verdict.figures = figures(run, checkers);
+    verdict.metrics = metrics(run, checkers);
     let mut faults = judge_faults(run.info, run.schedule, run.faults);
     judge_traffic(run, &verdict, &mut faults);
     verdict.add("faults", faults);
@@ -120,14 +120,14 @@ fn judge_traffic(run: &Recorded<'_>, verdict: &TestVerdict, faults: &mut Judgeme
 }
 
 /// What the checkers measure.
-fn figures(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Figure> {
+fn metrics(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
     let RunInfo { nodes, messages, traffic, phases, .. } = run.info;
     let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
     let measured =
         Measured { history: run.history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
-    let of_checkers = checkers.iter().flat_map(|checker| checker.figures(&measured));
-    let all = traffic.iter().flat_map(crate::record::Traffic::figures).chain(of_checkers);
-    all.filter(|figure| figure.value.is_finite()).collect()
+    let of_checkers = checkers.iter().flat_map(|checker| checker.metrics(&measured));
+    let all = traffic.iter().flat_map(crate::record::Traffic::metrics).chain(of_checkers);
+    all.filter(|metric| metric.value.is_finite()).collect()
 }
 
 /// How many assertions one run reached. One run need not reach them all; violations are findings.

@@ -13,7 +13,7 @@ use super::slots::event_type;
 use super::{Actor, Slots, StoredEvent};
 use crate::record::numbers::MOST;
 use crate::record::{
-    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunFolder, each_line, read_history, read_json,
+    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunDirectory, each_line, read_history, read_json,
     read_json_lines, write_history, write_json,
 };
 
@@ -60,11 +60,11 @@ struct Incarnation {
 /// A file cannot be read or written, or holds something else. Or the run is still under way: then its recorder appends
 /// to the history, which must not be replaced.
 pub fn merge_node_events(
-    folder: &RunFolder,
+    directory: &RunDirectory,
     deaths: &[NodeDeath],
 ) -> Result<Option<MergedNodeEvents>, RecordError> {
-    let folder = &folder.locked()?;
-    let info_file = folder.node_events_json();
+    let directory = &directory.locked()?;
+    let info_file = directory.node_events_json();
     if !info_file.exists() {
         return Ok(None);
     }
@@ -73,10 +73,10 @@ pub fn merge_node_events(
         return Ok(info.merged);
     }
     let (mut merged, mut stored_events) = (MergedNodeEvents::default(), Vec::new());
-    for node in nodes(folder)? {
+    for node in nodes(directory)? {
         let incarnations =
-            read_incarnations(&folder.node_events(node), info.load_start_ns, &mut merged.torn)?;
-        stored_events.extend(with_ends(node, incarnations, &kills(folder, node)?, deaths));
+            read_incarnations(&directory.node_events(node), info.load_start_ns, &mut merged.torn)?;
+        stored_events.extend(with_ends(node, incarnations, &kills(directory, node)?, deaths));
     }
     if stored_events.is_empty() && merged.torn == 0 {
         // There is nothing to merge, now or later.
@@ -97,7 +97,7 @@ pub fn merge_node_events(
         events.extend(converted.into_iter().map(|event| Event { time, ..event }));
     }
     merged.events = events.len() as u64;
-    let recorded = read_history(&folder.history())?;
+    let recorded = read_history(&directory.history())?;
     merged.torn_history = recorded.torn_tail;
     let is_other = |event: &Event| !matches!(event.process, Process::Node(_));
     events.extend(recorded.events.into_iter().filter(is_other));
@@ -105,14 +105,14 @@ pub fn merge_node_events(
     for (index, event) in (0..).zip(&mut events) {
         event.index = index;
     }
-    write_history(&folder.history(), &events)?;
+    write_history(&directory.history(), &events)?;
     write_json(&info_file, &NodeEventsInfo { merged: Some(merged), ..info })?;
     Ok(Some(merged))
 }
 
-/// The nodes that have a folder, in order.
-fn nodes(folder: &RunFolder) -> Result<Vec<NodeId>, RecordError> {
-    let path = folder.file("nodes");
+/// The nodes that have a directory, in order.
+fn nodes(directory: &RunDirectory) -> Result<Vec<NodeId>, RecordError> {
+    let path = directory.file("nodes");
     let entries = path.entries().map_err(RecordError::at(&path))?;
     let mut nodes: Vec<NodeId> = entries.iter().filter_map(|(name, _)| name.parse().ok()).collect();
     nodes.sort_unstable();
@@ -194,8 +194,8 @@ fn with_ends(
 }
 
 /// When faults began to kill a node, in order.
-fn kills(folder: &RunFolder, node: NodeId) -> Result<Vec<u64>, RecordError> {
-    let records: Vec<FaultRecord> = read_json_lines(&folder.faults(), "what a fault did")?;
+fn kills(directory: &RunDirectory, node: NodeId) -> Result<Vec<u64>, RecordError> {
+    let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did")?;
     let kills_node = |record: &FaultRecord| {
         let injection = serde_json::from_value::<Injection>(record.resolved.clone());
         record.phase == FaultPhase::Start
@@ -214,30 +214,31 @@ mod tests {
     use super::*;
 
     /// A run whose load began at 1000 ns. A client's operation took from 50 to 60 ns, and n1 was killed at 300 ns.
-    fn run(events: &[(u16, &str)]) -> (tempfile::TempDir, RunFolder) {
+    fn run(events: &[(u16, &str)]) -> (tempfile::TempDir, RunDirectory) {
         let results = tempfile::tempdir().unwrap();
-        let folder = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
-        fs::write(folder.run_json(), "{}").unwrap();
+        let directory = RunDirectory::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        fs::write(directory.run_json(), "{}").unwrap();
         let line = |index: u64, time: u64, kind: &str| {
             format!(
                 r#"{{"index":{index},"time":{time},"process":0,"type":"{kind}","f":"read","value":null}}"#
             )
         };
-        fs::write(folder.history(), format!("{}\n{}\n", line(0, 50, "invoke"), line(1, 60, "ok"))).unwrap();
+        fs::write(directory.history(), format!("{}\n{}\n", line(0, 50, "invoke"), line(1, 60, "ok")))
+            .unwrap();
         let info = NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() };
-        write_json(&folder.node_events_json(), &info).unwrap();
+        write_json(&directory.node_events_json(), &info).unwrap();
         let kill = r#"{"time":300,"fault":0,"kind":"kill","phase":"start","label":"kill n1","resolved":{"kill":["n1"]}}"#;
-        fs::write(folder.faults(), format!("{kill}\n")).unwrap();
+        fs::write(directory.faults(), format!("{kill}\n")).unwrap();
         for (node, text) in events {
-            let path = folder.node_events(NodeId::new(*node));
+            let path = directory.node_events(NodeId::new(*node));
             fs::create_dir_all(path.path().parent().unwrap()).unwrap();
             File::create(path).unwrap().write_all(text.as_bytes()).unwrap();
         }
-        (results, folder)
+        (results, directory)
     }
 
-    fn described(folder: &RunFolder) -> Vec<String> {
-        let events = read_history(&folder.history()).unwrap().events;
+    fn described(directory: &RunDirectory) -> Vec<String> {
+        let events = read_history(&directory.history()).unwrap().events;
         assert!(History::new(events.clone()).is_ok());
         events
             .iter()
@@ -262,8 +263,8 @@ mod tests {
 
     #[test]
     fn node_events_are_merged_in_time_order() {
-        let (_results, folder) = run(&[(1, N1)]);
-        let merged = merge_node_events(&folder, &[]).unwrap().unwrap();
+        let (_results, directory) = run(&[(1, N1)]);
+        let merged = merge_node_events(&directory, &[]).unwrap().unwrap();
         assert_eq!(merged, MergedNodeEvents { events: 5, torn: 1, torn_history: false });
         let expected = [
             "0 node:0 Invoke session",
@@ -274,66 +275,70 @@ mod tests {
             "300 node:1 Info measure",
             "500 node:2 Invoke measure",
         ];
-        assert_eq!(described(&folder), expected);
-        assert_eq!(merge_node_events(&folder, &[]).unwrap(), Some(merged), "a second time changes nothing");
-        assert_eq!(described(&folder), expected);
+        assert_eq!(described(&directory), expected);
+        assert_eq!(
+            merge_node_events(&directory, &[]).unwrap(),
+            Some(merged),
+            "a second time changes nothing"
+        );
+        assert_eq!(described(&directory), expected);
         // The same state as after a crash of the controller between the writes of the two files.
         write_json(
-            &folder.node_events_json(),
+            &directory.node_events_json(),
             &NodeEventsInfo { load_start_ns: 1_000, ..NodeEventsInfo::default() },
         )
         .unwrap();
-        merge_node_events(&folder, &[]).unwrap();
-        assert_eq!(described(&folder), expected);
+        merge_node_events(&directory, &[]).unwrap();
+        assert_eq!(described(&directory), expected);
     }
 
     #[test]
     fn a_killed_run_is_merged_once_however_many_try() {
-        let (_results, folder) = run(&[(1, N1)]);
-        let mut history = fs::read(folder.history()).unwrap();
+        let (_results, directory) = run(&[(1, N1)]);
+        let mut history = fs::read(directory.history()).unwrap();
         history.extend_from_slice(b"{\"index\":2,\"ti");
-        fs::write(folder.history(), history).unwrap();
-        let root = folder.root().to_owned();
-        assert!(merge_node_events(&RunFolder::open(&root).unwrap(), &[]).is_err(), "it is under way");
-        drop(folder);
-        let merge = || merge_node_events(&RunFolder::open(&root).unwrap(), &[]).unwrap().unwrap();
+        fs::write(directory.history(), history).unwrap();
+        let root = directory.root().to_owned();
+        assert!(merge_node_events(&RunDirectory::open(&root).unwrap(), &[]).is_err(), "it is under way");
+        drop(directory);
+        let merge = || merge_node_events(&RunDirectory::open(&root).unwrap(), &[]).unwrap().unwrap();
         let merged: Vec<_> = std::thread::scope(|scope| {
             let threads: Vec<_> = (0..8).map(|_| scope.spawn(merge)).collect();
             threads.into_iter().map(|thread| thread.join().unwrap()).collect()
         });
         assert_eq!(merged, [MergedNodeEvents { events: 5, torn: 1, torn_history: true }; 8]);
-        assert_eq!(described(&RunFolder::open(&root).unwrap()).len(), 7);
+        assert_eq!(described(&RunDirectory::open(&root).unwrap()).len(), 7);
     }
 
     #[test]
     fn a_node_that_ended_by_itself_crashed_after_its_last_event() {
         let text = N1.lines().take(3).collect::<Vec<_>>().join("\n");
-        let (_results, folder) = run(&[(2, &text)]);
+        let (_results, directory) = run(&[(2, &text)]);
         let death = NodeDeath { time: 900, node: "n2".to_owned(), ..NodeDeath::default() };
-        merge_node_events(&folder, &[death]).unwrap();
+        merge_node_events(&directory, &[death]).unwrap();
         assert!(
-            described(&folder).contains(&"55 node:1 Info measure".to_owned()),
+            described(&directory).contains(&"55 node:1 Info measure".to_owned()),
             "{:?}",
-            described(&folder)
+            described(&directory)
         );
     }
 
     #[test]
     fn files_of_earlier_versions_are_read() {
-        let (_results, folder) = run(&[]);
-        fs::rename(folder.node_events_json(), folder.root().join("acts.json")).unwrap();
-        let node = folder.node(NodeId::new(1));
+        let (_results, directory) = run(&[]);
+        fs::rename(directory.node_events_json(), directory.root().join("acts.json")).unwrap();
+        let node = directory.node(NodeId::new(1));
         fs::create_dir_all(&node).unwrap();
         let text = N1.replace("\"slot\"", "\"lane\"").replace("\"incarnation\"", "\"life\"");
         fs::write(node.join("acts.jsonl"), text).unwrap();
-        assert_eq!(merge_node_events(&folder, &[]).unwrap().unwrap().events, 5);
+        assert_eq!(merge_node_events(&directory, &[]).unwrap().unwrap().events, 5);
     }
 
     #[test]
     fn a_run_without_node_events_is_not_changed() {
-        let (_results, folder) = run(&[]);
-        let before = fs::read(folder.history()).unwrap();
-        assert_eq!(merge_node_events(&folder, &[]).unwrap(), None);
-        assert_eq!(fs::read(folder.history()).unwrap(), before);
+        let (_results, directory) = run(&[]);
+        let before = fs::read(directory.history()).unwrap();
+        assert_eq!(merge_node_events(&directory, &[]).unwrap(), None);
+        assert_eq!(fs::read(directory.history()).unwrap(), before);
     }
 }

@@ -26,7 +26,7 @@ use syn::visit::Visit;
 /// One change of one place, as it is reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Mutant {
-    /// The file, from the folder of the workspace.
+    /// The file, from the directory of the workspace.
     pub file: String,
     /// The line, from 1.
     pub line: usize,

@@ -196,7 +196,7 @@ impl Node for Gossip {
             "pull" => ("log₂ n + log₂ ln n", n.log2() + n.ln().log2()),
             _ => ("log₃ n + log₂ ln n", n.log(3.0) + n.ln().log2()),
         };
-        vec![Theory { figure: "rounds", formula, value }]
+        vec![Theory { metric: "rounds", formula, value }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

@@ -210,7 +210,7 @@ impl Node for CentralMutex {
     }
 
     fn theory(_: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { figure: "messages_per_entry", formula: "3", value: 3.0 }]
+        vec![Theory { metric: "messages_per_entry", formula: "3", value: 3.0 }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

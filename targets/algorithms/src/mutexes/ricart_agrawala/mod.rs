@@ -210,7 +210,7 @@ impl Node for RicartAgrawala {
     }
 
     fn theory(n: f64, _: &BTreeMap<String, String>) -> Vec<Theory> {
-        vec![Theory { figure: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
+        vec![Theory { metric: "messages_per_entry", formula: "2(n−1)", value: 2.0 * (n - 1.0) }]
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

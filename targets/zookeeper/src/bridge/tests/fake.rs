@@ -143,8 +143,8 @@ impl State {
             },
             11 => self.pings += 1,
             12 => {
-                let folder = reader.text().unwrap().trim_end_matches('/').to_owned() + "/";
-                let names = self.nodes.keys().filter_map(|path| path.strip_prefix(&folder));
+                let directory = reader.text().unwrap().trim_end_matches('/').to_owned() + "/";
+                let names = self.nodes.keys().filter_map(|path| path.strip_prefix(&directory));
                 let names: Vec<String> =
                     names.filter(|name| !name.contains('/')).map(str::to_owned).collect();
                 writer.texts(&names);

@@ -9,7 +9,7 @@ use ordalia_report::palette::{self, Ink};
 
 use super::Layout;
 use crate::sections::rounds::{
-    Absence, AbsenceKind, Activity, Bar, Ending, Lane, Pass, Rounds, Scene, figure,
+    Absence, AbsenceKind, Activity, Bar, Ending, Lane, Pass, Rounds, Scene, decimal,
 };
 
 /// Round numbers are drawn if rounds are at least this many pixels apart.
@@ -149,7 +149,7 @@ fn tooltip(lane: &Lane<'_>, bar: &Bar) -> String {
     let name = format::shorten(lane.name, 40);
     let (from, to) = (format::time(bar.start_ns), format::time(bar.end_ns));
     let round = bar.round;
-    let value = bar.value.map(|value| format!(" {}", figure(value))).unwrap_or_default();
+    let value = bar.value.map(|value| format!(" {}", decimal(value))).unwrap_or_default();
     let what = match (bar.activity, bar.ending) {
         (Activity::Measuring, Ending::Done) => format!("measured{value}"),
         (Activity::Measuring, Ending::Failed) => "failed to measure".to_owned(),

@@ -10,7 +10,7 @@ use ordalia_report::format;
 use ordalia_report::palette::{self, Ink};
 
 use super::strips::strip_label;
-use crate::sections::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, figure};
+use crate::sections::rounds::{Agreement, Attempt, Compared, Ending, Release, Rounds, Scene, decimal};
 
 /// The height of the panel, with its legend.
 pub(super) const HEIGHT: f64 = 190.0;
@@ -36,12 +36,12 @@ impl<'a> Panel<'a> {
             shown.filter_map(|release| Some((*release, release.mean()?))).collect();
         let recorded = scene.means.iter().map(|one| one.record.mean);
         let attempted = scene.attempts.iter().map(|one| one.mean);
-        let figures: Vec<f64> =
+        let metrics: Vec<f64> =
             counted.iter().map(|(_, mean)| *mean).chain(recorded).chain(attempted).collect();
-        let low = figures.iter().copied().fold(f64::INFINITY, f64::min);
-        let high = figures.iter().copied().fold(f64::NEG_INFINITY, f64::max);
+        let low = metrics.iter().copied().fold(f64::INFINITY, f64::min);
+        let high = metrics.iter().copied().fold(f64::NEG_INFINITY, f64::max);
         let margin = ((high - low) * 0.12).max(high.abs().max(low.abs()) * 0.002).max(1e-3);
-        (!figures.is_empty()).then_some(Self { counted, low: low - margin, high: high + margin })
+        (!metrics.is_empty()).then_some(Self { counted, low: low - margin, high: high + margin })
     }
 
     /// The height of the area with the means.
@@ -53,16 +53,16 @@ impl<'a> Panel<'a> {
     pub(super) fn axis(&self, height: f64) -> Axis {
         let span = self.high - self.low;
         let label: fn(f64) -> String = match span {
-            s if s < 0.05 => |figure| format!("{figure:.4}"),
-            s if s < 5.0 => |figure| format!("{figure:.2}"),
-            s if s < 50.0 => |figure| format!("{figure:.1}"),
-            _ => |figure| format!("{figure:.0}"),
+            s if s < 0.05 => |number| format!("{number:.4}"),
+            s if s < 5.0 => |number| format!("{number:.2}"),
+            s if s < 50.0 => |number| format!("{number:.1}"),
+            _ => |number| format!("{number:.0}"),
         };
         Axis::round(self.low, self.high, 5.0, label).stretched(self.low + span * height / Self::depth())
     }
 
-    fn y(&self, frame: &Frame, figure: f64) -> f64 {
-        frame.bottom() - (figure - self.low) / (self.high - self.low) * Self::depth()
+    fn y(&self, frame: &Frame, number: f64) -> f64 {
+        frame.bottom() - (number - self.low) / (self.high - self.low) * Self::depth()
     }
 
     /// The panel.
@@ -86,7 +86,7 @@ impl<'a> Panel<'a> {
                 @for (release, mean) in &self.counted {
                     @let (x, y) = (frame.x(release.start_ns as f64), self.y(frame, *mean));
                     path d=(format!("M{} {}h12", px(x - 6.0), px(y))) {
-                        title { "round " (release.round) ": the mean of " (release.values.len()) " released values is " (figure(*mean)) }
+                        title { "round " (release.round) ": the mean of " (release.values.len()) " released values is " (decimal(*mean)) }
                     }
                 }
             }
@@ -131,8 +131,8 @@ impl<'a> Panel<'a> {
             let text = format!(
                 "round {}: {} instead of {}",
                 one.record.round,
-                figure(one.record.mean),
-                figure(mean)
+                decimal(one.record.mean),
+                decimal(mean)
             );
             let width = text_width(&text, SMALL);
             let x = (frame.x(one.record.at_ns as f64) + 7.0).min(RIGHT - width);
@@ -176,11 +176,11 @@ fn tooltip(one: &Compared<'_>) -> String {
     let sender = format::shorten(&record.sensor, 40);
     let how = match one.agreement {
         Agreement::Same => "the mean of the released values".to_owned(),
-        Agreement::Differs(mean) => format!("the mean of the released values is {}", figure(mean)),
+        Agreement::Differs(mean) => format!("the mean of the released values is {}", decimal(mean)),
         Agreement::NothingReleased => "this round has no release".to_owned(),
         Agreement::Repetition => "a repetition, which was not recorded again".to_owned(),
     };
-    let (round, mean, at) = (record.round, figure(record.mean), format::time(record.at_ns));
+    let (round, mean, at) = (record.round, decimal(record.mean), format::time(record.at_ns));
     format!("round {round}: {sender}{epoch} posted {mean} at {at}; {how}")
 }
 
@@ -193,6 +193,6 @@ fn attempt_tooltip(rounds: &Rounds, attempt: &Attempt) -> String {
     format!(
         "round {}: the post of {} by {name} from {from} to {to} {how}: {error}",
         attempt.round,
-        figure(attempt.mean)
+        decimal(attempt.mean)
     )
 }

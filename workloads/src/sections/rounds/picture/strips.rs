@@ -5,7 +5,7 @@ use ordalia_report::drawing::{Frame, LEFT, Mark, RIGHT, SMALL, px, text_width, w
 use ordalia_report::{format, palette};
 
 use super::Layout;
-use crate::sections::rounds::{Ending, Leadership, Release, Rounds, Scene, View, figure};
+use crate::sections::rounds::{Ending, Leadership, Release, Rounds, Scene, View, decimal};
 
 /// The height of a row of leaders.
 pub(super) const LEADER_ROW: f64 = 19.0;
@@ -193,7 +193,7 @@ fn release_tooltip(rounds: &Rounds, release: &Release) -> String {
         (Ending::Crashed, _) => "cut off by a crash".to_owned(),
         _ => "outcome unknown".to_owned(),
     };
-    let mean = release.mean().map(|mean| format!(", mean {}", figure(mean))).unwrap_or_default();
+    let mean = release.mean().map(|mean| format!(", mean {}", decimal(mean))).unwrap_or_default();
     let (round, epoch, at) = (release.round, release.epoch, format::time(release.start_ns));
     let (values, expected) = (release.values.len(), release.expected);
     format!(

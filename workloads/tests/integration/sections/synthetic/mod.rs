@@ -6,7 +6,7 @@ use std::fs;
 use std::path::Path;
 
 use ordalia_history::{Event, EventType, FaultPhase, OpError, Process, fault_event_value};
-use ordalia_store::record::RunFolder;
+use ordalia_store::record::RunDirectory;
 use serde_json::{Value, json};
 
 pub const MS: u64 = 1_000_000;
@@ -130,15 +130,15 @@ pub fn value(sensor: u64, round: u64) -> f64 {
     20.0 + (sensor * 7 % 5) as f64 * 0.5 + (round * 3 % 7) as f64 * 0.25
 }
 
-/// Writes a history into a folder.
-pub fn write(root: &Path, events: &[Event]) -> RunFolder {
+/// Writes a history into a directory.
+pub fn write(root: &Path, events: &[Event]) -> RunDirectory {
     let mut text = String::new();
     for event in events {
         writeln!(text, "{}", serde_json::to_string(event).unwrap()).unwrap();
     }
     fs::write(root.join("run.json"), "{}").unwrap();
     fs::write(root.join("history.jsonl"), text).unwrap();
-    RunFolder::open(root).unwrap()
+    RunDirectory::open(root).unwrap()
 }
 
 /// The start and the release of each round of [`five`], in milliseconds.

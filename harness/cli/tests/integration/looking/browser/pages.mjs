@@ -1,5 +1,5 @@
 // Checks the pages in ./results, and those of the server whose address is the argument.
-// With SCREENSHOTS=FOLDER it also writes the pictures of the gallery.
+// With SCREENSHOTS=DIRECTORY it also writes the pictures of the gallery.
 
 import { execSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
@@ -33,7 +33,7 @@ async function check(url, more, isMeasured = true) {
 async function report(url) {
   const text = await read("document.body.textContent");
   problems.push(...(text.match(/\b1 (faults|operations)\b|decided by|\b(\d+\.\d+ s) to \2|\b0 ns\b|undefined|NaN/g) ?? []));
-  if (url.includes("by-hand")) return demand(text.includes("<script>window.hacked"), "the hostile text is not shown");
+  if (url.includes("interactive")) return demand(text.includes("<script>window.hacked"), "the hostile text is not shown");
   if (!await read("!!document.querySelector('.verdict.invalid')")) return;
   demand(await read("document.querySelector('.story').getBoundingClientRect().bottom < 450"), "the finding is not on the first screen");
   demand(await read("[...document.querySelectorAll('.judgement.invalid')].every((card) => card.querySelector('a'))"), "a card has no link");
@@ -92,7 +92,7 @@ for (const file of files) {
   const more = file.endsWith("index.html") ? report : isReal ? undefined : file.endsWith("space-time.html") ? diagram : timeline;
   await check(`file://${process.cwd()}/${file}`, more, !isReal);
 }
-const [hostile, a, b] = ["by-hand", "raft-kv.register", "pbft"].map((name) => files.find((file) => file.includes(name)).split("/").slice(1, 3).join("/"));
+const [hostile, a, b] = ["interactive", "raft-kv.register", "pbft"].map((name) => files.find((file) => file.includes(name)).split("/").slice(1, 3).join("/"));
 await check(server, list);
 await check(`${server}files/${a}/report/space-time.html`, diagram);
 for (const path of ["campaigns", "comparisons", `run?name=${hostile}`, `history?name=${hostile}`, `side-by-side?a=${a}&b=${b}`]) await check(server + path);

@@ -12,17 +12,17 @@ use ordalia_runner::placement::{Cluster, LaunchSpec};
 /// Longer than any step takes, even on a loaded machine.
 pub const DEADLINE: Duration = Duration::from_secs(30);
 
-/// A shell script as a node with its folders under `root`.
+/// A shell script as a node with its directories under `root`.
 pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
-    let folder = root.join("nodes").join(node.to_string());
+    let directory = root.join("nodes").join(node.to_string());
     LaunchSpec {
         program: PathBuf::from("/bin/sh"),
         args: vec!["-c".to_owned(), text.to_owned()],
         env: BTreeMap::new(),
-        working_folder: None,
-        data_folder: folder.join("data"),
+        working_directory: None,
+        data_directory: directory.join("data"),
         files: BTreeMap::new(),
-        log_file: folder.join("log"),
+        log_file: directory.join("log"),
         ..LaunchSpec::default()
     }
 }

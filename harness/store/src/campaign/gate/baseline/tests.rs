@@ -5,19 +5,19 @@ use crate::campaign::gate::fixtures::{baseline, cell, run, summary};
 use crate::plan::Mode;
 
 fn refusal(text: &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("ci.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
     std::fs::write(&path, text).unwrap();
     Baseline::read(&path).unwrap_err().to_string()
 }
 
 #[test]
 fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("ci.json");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("ci.json");
     let mut written = baseline();
     let cell = written.cells.entry("a".into()).or_default();
-    cell.figures.entry(Figure::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
+    cell.metrics.entry(Metric::P99Ms).or_default().insert(3, vec![1.5, 2.5]);
     written.write(&path).unwrap();
     let read = Baseline::read(&path).unwrap();
     assert_eq!(read, written);
@@ -52,7 +52,7 @@ fn repetitions_keep_all_values_and_the_seeds_that_show_a_finding_every_time() {
     let (first, second) = (CellRuns::of(&first), CellRuns::of(&second));
     let cell = CellBaseline::of(&[&first[0], &second[0]], |_| Some("known".to_owned()));
     assert_eq!((cell.ran, cell.failed), (4, 3));
-    assert_eq!(cell.figures[&Figure::Availability], BySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])]));
+    assert_eq!(cell.metrics[&Metric::Availability], BySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])]));
     assert_eq!(cell.known.len(), 1);
     assert_eq!(cell.known[0].seeds, [2]);
     assert!(CellBaseline::of(&[&first[0]], |_| None).known.is_empty());

@@ -1,4 +1,4 @@
-//! Tests of new, known and missing findings, and of figures.
+//! Tests of new, known and missing findings, and of metrics.
 
 use super::*;
 use crate::campaign::gate::fixtures::{baseline, cell, run, summary};
@@ -73,9 +73,9 @@ fn a_cell_without_a_run_is_reported() {
 /// Compares rounds of real runs of three seeds with this availability. The baseline has five repetitions.
 fn real(rounds: &[f64], machine: Option<&str>) -> GateReport {
     let mut baseline = baseline();
-    let figures = &mut baseline.cells.entry("real".to_owned()).or_default().figures;
+    let metrics = &mut baseline.cells.entry("real".to_owned()).or_default().metrics;
     let before = SEEDS.map(|seed| (seed, vec![0.90, 0.91, 0.90, 0.89, 0.90]));
-    figures.insert(Figure::Availability, before.into());
+    metrics.insert(Metric::Availability, before.into());
     let runs = |availability| SEEDS.iter().map(|seed| run("real", *seed, availability, None)).collect();
     let round = |availability: &f64| summary(vec![cell("real", Mode::Real, &SEEDS)], runs(*availability));
     let rounds: Vec<Summary> = rounds.iter().map(round).collect();
@@ -83,10 +83,10 @@ fn real(rounds: &[f64], machine: Option<&str>) -> GateReport {
 }
 
 #[test]
-fn a_figure_fails_beyond_the_noise_and_only_on_the_same_machine() {
+fn a_metric_fails_beyond_the_noise_and_only_on_the_same_machine() {
     assert_eq!((real(&[0.89], None).verdict(), real(&[0.89], None).compared), (Verdict::Valid, 1));
     let found = real(&[0.7], None);
-    let [Concern::Worse { figure: Figure::Availability, worsening, .. }] = &found.concerns[..] else {
+    let [Concern::Worse { metric: Metric::Availability, worsening, .. }] = &found.concerns[..] else {
         panic!("{found:?}")
     };
     assert_eq!((worsening.before, worsening.now), (0.9, 0.7));

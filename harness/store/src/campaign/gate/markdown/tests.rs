@@ -1,8 +1,8 @@
 //! Tests of the Markdown summary.
 
 use super::*;
-use crate::campaign::gate::figure::Figure;
 use crate::campaign::gate::fixtures::new_violation;
+use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::Worsening;
 
 #[test]
@@ -16,8 +16,8 @@ fn the_summary_says_what_is_wrong_where_and_how_to_repeat_it() {
     };
     found.concerns.push(new_violation("sim raft-kv · register", "linearizable", "key k9: <b>stale</b> read"));
     let worsening = Worsening { before: 0.95, now: 0.8, allowed: 0.03 };
-    let (cell, figure) = ("real raft-kv".to_owned(), Figure::Availability);
-    found.concerns.push(Concern::Worse { cell, figure, worsening });
+    let (cell, metric) = ("real raft-kv".to_owned(), Metric::Availability);
+    found.concerns.push(Concern::Worse { cell, metric, worsening });
     assert_eq!(markdown(&found), include_str!("two_regressions.md"));
 }
 
@@ -39,7 +39,7 @@ fn without_concerns_the_summary_has_two_lines() {
         markdown(&GateReport { done: 3, planned: 3, cells: vec!["a".into()], ..GateReport::default() });
     assert_eq!(
         text,
-        "## Ordalia: no regression\n\n3 of 3 runs, of 1 cell; 0 figures within the noise of the baseline or better. The runs took 0 s.\n"
+        "## Ordalia: no regression\n\n3 of 3 runs, of 1 cell; 0 metrics within the noise of the baseline or better. The runs took 0 s.\n"
     );
 }
 

@@ -38,8 +38,8 @@ fn noise_in_real_runs_passes_and_twice_the_latency_fails() {
         let baseline = normal.seeds(5, 1.0, 15.0);
         let same = normal.seeds(1, 1.0, 15.0);
         let worse = normal.seeds(1, 2.2, 15.0);
-        alarms += usize::from(real(Figure::P99Ms, &baseline, &same) != Change::Noise);
-        found += usize::from(matches!(real(Figure::P99Ms, &baseline, &worse), Change::Worse(_)));
+        alarms += usize::from(real(Metric::P99Ms, &baseline, &same) != Change::Noise);
+        found += usize::from(matches!(real(Metric::P99Ms, &baseline, &worse), Change::Worse(_)));
     }
     assert!(alarms <= 5, "{alarms} alarms in 500 comparisons without a change");
     assert!(found >= 450, "{found} of 500 found");
@@ -53,8 +53,8 @@ fn other_random_numbers_in_simulated_runs_pass_and_a_worse_median_fails() {
         let baseline = normal.sample(30, 1000.0, 300.0);
         let same = normal.sample(30, 1000.0, 300.0);
         let worse = normal.sample(30, 1600.0, 300.0);
-        alarms += usize::from(simulated(Figure::RecoveryMs, &baseline, &same) != Change::Noise);
-        found += usize::from(matches!(simulated(Figure::RecoveryMs, &baseline, &worse), Change::Worse(_)));
+        alarms += usize::from(simulated(Metric::RecoveryMs, &baseline, &same) != Change::Noise);
+        found += usize::from(matches!(simulated(Metric::RecoveryMs, &baseline, &worse), Change::Worse(_)));
     }
     assert_eq!(alarms, 0);
     assert!(found >= 5, "{found} of 6 found");
@@ -63,11 +63,11 @@ fn other_random_numbers_in_simulated_runs_pass_and_a_worse_median_fails() {
 #[test]
 fn improvements_and_small_changes_pass() {
     let exact = |value: f64| -> BySeed { (0..10).map(|seed| (seed, vec![value; 5])).collect() };
-    assert_eq!(real(Figure::P99Ms, &exact(10.0), &exact(14.0)), Change::Noise);
-    assert_eq!(real(Figure::P99Ms, &exact(10.0), &exact(1.0)), Change::Noise);
-    assert_eq!(simulated(Figure::Availability, &exact(0.9), &exact(0.99)), Change::Noise);
-    assert_eq!(simulated(Figure::Availability, &exact(0.99), &exact(0.975)), Change::Noise);
-    let change = simulated(Figure::Availability, &exact(0.99), &exact(0.9));
+    assert_eq!(real(Metric::P99Ms, &exact(10.0), &exact(14.0)), Change::Noise);
+    assert_eq!(real(Metric::P99Ms, &exact(10.0), &exact(1.0)), Change::Noise);
+    assert_eq!(simulated(Metric::Availability, &exact(0.9), &exact(0.99)), Change::Noise);
+    assert_eq!(simulated(Metric::Availability, &exact(0.99), &exact(0.975)), Change::Noise);
+    let change = simulated(Metric::Availability, &exact(0.99), &exact(0.9));
     assert!(matches!(change, Change::Worse(Worsening { before, now, .. }) if before == 0.99 && now == 0.9));
 }
 
@@ -75,7 +75,7 @@ fn improvements_and_small_changes_pass() {
 fn too_few_values_are_reported() {
     let exact =
         |count: u64, times: usize| -> BySeed { (0..count).map(|seed| (seed, vec![1.0; times])).collect() };
-    assert!(matches!(real(Figure::P99Ms, &exact(3, 2), &exact(3, 1)), Change::Unknown(_)));
-    assert!(matches!(real(Figure::P99Ms, &BySeed::new(), &exact(3, 1)), Change::Unknown(_)));
-    assert!(matches!(simulated(Figure::P99Ms, &exact(7, 1), &exact(9, 1)), Change::Unknown(_)));
+    assert!(matches!(real(Metric::P99Ms, &exact(3, 2), &exact(3, 1)), Change::Unknown(_)));
+    assert!(matches!(real(Metric::P99Ms, &BySeed::new(), &exact(3, 1)), Change::Unknown(_)));
+    assert!(matches!(simulated(Metric::P99Ms, &exact(7, 1), &exact(9, 1)), Change::Unknown(_)));
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::Verdict;
 use ordalia_store::campaign::{
-    CampaignFolder, Cell, Complaint, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult, Journal,
+    CampaignDirectory, Cell, Complaint, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult, Journal,
     Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
 };
 use ordalia_store::plan::{Mode, TestPlan};
@@ -79,8 +79,8 @@ impl JobExecutor for Fake {
         format!("again {} {}", cell.name, job.seed)
     }
 
-    fn abandon(&self, folder: &str) -> Result<(), String> {
-        self.abandoned.lock().unwrap().push(folder.to_owned());
+    fn abandon(&self, directory: &str) -> Result<(), String> {
+        self.abandoned.lock().unwrap().push(directory.to_owned());
         Ok(())
     }
 }
@@ -117,8 +117,8 @@ fn lines(journal: &Path, kind: &str) -> BTreeMap<(String, u64), u32> {
 
 #[test]
 fn each_job_runs_once_and_simulated_jobs_come_first() {
-    let folder = tempfile::tempdir().unwrap();
-    let (fake, plan, journal) = (Fake::default(), plan(), folder.path().join("j"));
+    let directory = tempfile::tempdir().unwrap();
+    let (fake, plan, journal) = (Fake::default(), plan(), directory.path().join("j"));
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
     assert_eq!((worked.ended, worked.done.len()), (Ended::All, 24));
     let executed = fake.executed.lock().unwrap();
@@ -129,13 +129,13 @@ fn each_job_runs_once_and_simulated_jobs_come_first() {
 
 #[test]
 fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
-    let folder = tempfile::tempdir().unwrap();
-    let (plan, whole) = (plan(), folder.path().join("whole"));
+    let directory = tempfile::tempdir().unwrap();
+    let (plan, whole) = (plan(), directory.path().join("whole"));
     run_campaign(&Fake::default(), &plan, &whole, limits(3, StopEarly::Never));
     let text = std::fs::read(&whole).unwrap();
     // The process dies at many positions in the journal.
     for cut in (0..text.len()).step_by(397).chain([1, text.len() - 1, text.len()]) {
-        let journal = folder.path().join("cut");
+        let journal = directory.path().join("cut");
         std::fs::write(&journal, &text[..cut]).unwrap();
         let (_, before) = Journal::open(&ConfinedPath::new(&journal)).unwrap();
         let fake = Fake::default();
@@ -151,8 +151,8 @@ fn a_campaign_is_resumed_without_repeating_or_losing_a_job() {
 
 #[test]
 fn an_interrupted_job_is_run_again() {
-    let folder = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), folder.path().join("j"));
+    let directory = tempfile::tempdir().unwrap();
+    let (plan, journal) = (plan(), directory.path().join("j"));
     let fake = Fake { interrupt_at: Some(Job { cell: 2, seed: 4 }), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Never));
     assert_eq!((&worked.ended, worked.done.len()), (&Ended::Interrupted, 9));
@@ -168,8 +168,8 @@ fn an_interrupted_job_is_run_again() {
 
 #[test]
 fn a_panic_is_a_finding_and_the_campaign_continues() {
-    let folder = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), folder.path().join("j"));
+    let directory = tempfile::tempdir().unwrap();
+    let (plan, journal) = (plan(), directory.path().join("j"));
     let fake = Fake { panics_at: Some(7), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(2, StopEarly::Never));
     let summary = Summary::of(&plan, &record(&plan, "x"), &worked);
@@ -181,8 +181,8 @@ fn a_panic_is_a_finding_and_the_campaign_continues() {
 
 #[test]
 fn a_campaign_stops_early_and_has_the_worst_verdict() {
-    let folder = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), folder.path().join("j"));
+    let directory = tempfile::tempdir().unwrap();
+    let (plan, journal) = (plan(), directory.path().join("j"));
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     let worked = run_campaign(&fake, &plan, &journal, limits(1, StopEarly::Invalid));
     assert_eq!(worked.done.len(), 7);
@@ -199,8 +199,8 @@ fn a_campaign_stops_early_and_has_the_worst_verdict() {
 
 #[test]
 fn a_cell_ends_at_its_first_invalid_run_and_the_others_go_on() {
-    let folder = tempfile::tempdir().unwrap();
-    let (plan, journal) = (plan(), folder.path().join("j"));
+    let directory = tempfile::tempdir().unwrap();
+    let (plan, journal) = (plan(), directory.path().join("j"));
     let fake = Fake { invalid: Some((1, 3)), ..Fake::default() };
     // The second time it is resumed, and nothing is left.
     for _ in 0..2 {
@@ -218,10 +218,10 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
     let results = tempfile::tempdir().unwrap();
     let plan = plan();
     let mine = record(&plan, "mine");
-    let find = || CampaignFolder::find(results.path(), &mine).unwrap();
+    let find = || CampaignDirectory::find(results.path(), &mine).unwrap();
     assert_eq!(find(), Stored::Nothing);
     let make = |stamp: &str, record: &PlanRecord| {
-        CampaignFolder::create(results.path(), stamp, record, "text").unwrap()
+        CampaignDirectory::create(results.path(), stamp, record, "text").unwrap()
     };
     let other = make("20260101T000000Z", &record(&plan, "other"));
     assert_eq!(find(), Stored::OtherBuild(other, "other".to_owned()));
@@ -231,8 +231,8 @@ fn the_newest_unfinished_campaign_of_the_same_plan_and_build_is_found() {
     let second = make("20260102T000000Z", &mine);
     assert_eq!(find(), Stored::Unfinished(second.clone()));
     let worked = Worked { done: BTreeMap::new(), ended: Ended::All };
-    for folder in [first, second] {
-        folder.write_summary(&Summary::of(&plan, &mine, &worked)).unwrap();
+    for directory in [first, second] {
+        directory.write_summary(&Summary::of(&plan, &mine, &worked)).unwrap();
     }
     assert!(matches!(find(), Stored::OtherBuild(..)));
 }

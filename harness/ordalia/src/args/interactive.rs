@@ -23,7 +23,7 @@ pub struct UpArgs {
     /// HTTP port of n1; the other nodes have the next ones; 0 takes free ports
     #[arg(long, value_name = "PORT", default_value_t = 5001, requires = "http")]
     pub http_port: u16,
-    /// Folder for stored runs; `ctl` finds the cluster there
+    /// Directory for stored runs; `ctl` finds the cluster there
     #[arg(long, value_name = "DIR", default_value = "results")]
     pub results: PathBuf,
 }
@@ -33,7 +33,7 @@ pub struct UpArgs {
 pub struct CtlArgs {
     #[command(subcommand)]
     pub action: Action,
-    /// Folder that was given to `up`
+    /// Directory that was given to `up`
     #[arg(long, value_name = "DIR", default_value = "results", global = true)]
     pub results: PathBuf,
 }

@@ -1,10 +1,10 @@
-//! Tests with small handmade runs, whose figures are known.
+//! Tests with small handmade runs, whose metrics are known.
 
 use std::fs;
 use std::path::Path;
 
-use ordalia_store::metrics::{Figures, Mark, figures_of};
-use ordalia_store::record::RunFolder;
+use ordalia_store::metrics::{Mark, Metrics, metrics_of};
+use ordalia_store::record::RunDirectory;
 use serde_json::{Value, json};
 
 /// Milliseconds as the nanoseconds of a history.
@@ -12,7 +12,7 @@ const MS: u64 = 1_000_000;
 
 /// A run of 2 s with an operation every 10 ms. Each takes 1 ms, except those from 500 to 900 ms, which time out.
 /// There is a fault from 490 to 1200 ms, and a final phase of two operations.
-fn store(folder: &Path) {
+fn store(directory: &Path) {
     let mut events: Vec<(u64, Value)> = Vec::new();
     for at in (0..2000).step_by(10) {
         let lost = (500..900).contains(&at);
@@ -38,18 +38,18 @@ fn store(folder: &Path) {
         event["time"] = json!(time);
         lines += &format!("{event}\n");
     }
-    fs::write(folder.join("history.jsonl"), lines).unwrap();
-    fs::write(folder.join("run.json"), info().to_string()).unwrap();
+    fs::write(directory.join("history.jsonl"), lines).unwrap();
+    fs::write(directory.join("run.json"), info().to_string()).unwrap();
     let link = |messages: u64| json!({"from": "n1", "to": "n2", "messages": messages, "bytes": 0, "dropped": 0, "duplicated": 0, "connections": 1});
-    fs::write(folder.join("links.json"), json!([link(162), link(162)]).to_string()).unwrap();
+    fs::write(directory.join("links.json"), json!([link(162), link(162)]).to_string()).unwrap();
     let disks = json!([{"node": "n1", "fsyncs": 80}, {"node": "n2", "fsyncs": 1, "at_least": true}]);
-    fs::write(folder.join("disks.json"), disks.to_string()).unwrap();
+    fs::write(directory.join("disks.json"), disks.to_string()).unwrap();
     let said = |at: u64, node: &str, term: Value| {
         format!("{}\n", json!({"time": at * MS, "node": node, "status": {"role": "follower", "term": term}}))
     };
     let status = [(0, "n1", 3), (1, "n2", 4), (900, "n1", 6), (2100, "n2", 9)];
     let status: String = status.map(|(at, node, term)| said(at, node, json!(term))).concat();
-    fs::write(folder.join("status.jsonl"), status).unwrap();
+    fs::write(directory.join("status.jsonl"), status).unwrap();
 }
 
 fn nemesis(at: u64, phase: &str) -> (u64, Value) {
@@ -65,28 +65,28 @@ fn info() -> Value {
         "heal": {"took_ms": 40}})
 }
 
-fn figures() -> Figures {
-    let folder = tempfile::tempdir().unwrap();
-    store(folder.path());
-    figures_of(&RunFolder::open(folder.path()).unwrap()).unwrap()
+fn metrics() -> Metrics {
+    let directory = tempfile::tempdir().unwrap();
+    store(directory.path());
+    metrics_of(&RunDirectory::open(directory.path()).unwrap()).unwrap()
 }
 
 #[test]
 fn counts_and_latencies_are_only_of_the_load() {
-    let figures = figures();
-    assert_eq!((figures.ok, figures.fail, figures.info), (160, 0, 40));
-    assert_eq!((figures.load_s, figures.ok_per_s, figures.availability), (2.0, 80.0, 0.8));
-    let latency = figures.latency.unwrap();
+    let metrics = metrics();
+    assert_eq!((metrics.ok, metrics.fail, metrics.info), (160, 0, 40));
+    assert_eq!((metrics.load_s, metrics.ok_per_s, metrics.availability), (2.0, 80.0, 0.8));
+    let latency = metrics.latency.unwrap();
     assert_eq!((latency.invocation.p50_us, latency.invocation.max_us), (1000.0, 1000.0));
     assert_eq!(latency.intended.unwrap().p50_us, 3000.0);
 }
 
 #[test]
 fn unavailable_time_is_reported_for_each_fault() {
-    let figures = figures();
+    let metrics = metrics();
     // Clients wait from 500 ms on, and the next reply comes at 901 ms.
-    assert_eq!((figures.unavailable_ms, figures.longest_outage_ms), (401, 401));
-    let [start, heal] = figures.after.as_slice() else { panic!("{:?}", figures.after) };
+    assert_eq!((metrics.unavailable_ms, metrics.longest_outage_ms), (401, 401));
+    let [start, heal] = metrics.after.as_slice() else { panic!("{:?}", metrics.after) };
     assert_eq!((start.phase, start.at_ms, start.unavailable_ms), (Mark::Start, 490.0, 401.0));
     // The operation at 490 ms still gets a reply.
     assert_eq!(start.recovery_ms, Some(1.0));
@@ -95,32 +95,32 @@ fn unavailable_time_is_reported_for_each_fault() {
         (Mark::Heal, 1200.0, 0.0, Some(1.0))
     );
     assert_eq!((heal.kind.as_str(), heal.label.as_str()), ("kill", "kill leader (n1)"));
-    assert_eq!(figures.heal_ms, Some(40));
+    assert_eq!(metrics.heal_ms, Some(40));
 }
 
 #[test]
 fn costs_are_per_ok_operation_of_the_whole_run() {
-    let figures = figures();
-    assert_eq!(figures.messages_per_op, Some(2.0));
-    assert_eq!(figures.bytes_per_op, None);
-    assert_eq!((figures.fsyncs_per_op, figures.fsyncs_at_least), (Some(0.5), true));
+    let metrics = metrics();
+    assert_eq!(metrics.messages_per_op, Some(2.0));
+    assert_eq!(metrics.bytes_per_op, None);
+    assert_eq!((metrics.fsyncs_per_op, metrics.fsyncs_at_least), (Some(0.5), true));
     // Terms 4 to 6. Term 9 began after the load.
-    assert_eq!(figures.elections, Some(2));
+    assert_eq!(metrics.elections, Some(2));
 }
 
 #[test]
-fn figures_are_written_and_read_again_unchanged() {
-    let figures = figures();
-    let text = serde_json::to_string(&figures).unwrap();
-    assert_eq!(serde_json::from_str::<Figures>(&text).unwrap(), figures);
+fn metrics_are_written_and_read_again_unchanged() {
+    let metrics = metrics();
+    let text = serde_json::to_string(&metrics).unwrap();
+    assert_eq!(serde_json::from_str::<Metrics>(&text).unwrap(), metrics);
 }
 
 #[test]
-fn an_empty_run_has_figures() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("history.jsonl"), "").unwrap();
-    fs::write(folder.path().join("run.json"), info().to_string()).unwrap();
-    let figures = figures_of(&RunFolder::open(folder.path()).unwrap()).unwrap();
-    assert_eq!((figures.ok, figures.ok_per_s, figures.availability, figures.latency), (0, 0.0, 0.0, None));
-    assert_eq!((figures.messages_per_op, figures.elections), (None, None));
+fn an_empty_run_has_metrics() {
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("history.jsonl"), "").unwrap();
+    fs::write(directory.path().join("run.json"), info().to_string()).unwrap();
+    let metrics = metrics_of(&RunDirectory::open(directory.path()).unwrap()).unwrap();
+    assert_eq!((metrics.ok, metrics.ok_per_s, metrics.availability, metrics.latency), (0, 0.0, 0.0, None));
+    assert_eq!((metrics.messages_per_op, metrics.elections), (None, None));
 }

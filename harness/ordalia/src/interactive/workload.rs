@@ -7,20 +7,20 @@ use ordalia_node::{Body, ErrorCode, Key};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 
 /// The workload of `up`. It invokes nothing by itself.
-pub struct ByHand;
+pub struct Interactive;
 
-impl ByHand {
-    pub const NAME: &str = "by-hand";
+impl Interactive {
+    pub const NAME: &str = "interactive";
     const MODEL: &str = "cas-register";
 }
 
-impl Generator for ByHand {
+impl Generator for Interactive {
     fn next(&mut self, _: &Context<'_>) -> Next {
         Next::Pending { until: None }
     }
 }
 
-impl Workload for ByHand {
+impl Workload for Interactive {
     fn name(&self) -> &'static str {
         Self::NAME
     }

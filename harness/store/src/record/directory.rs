@@ -1,4 +1,4 @@
-//! The folder of a run: paths of its files, and functions to read and write them.
+//! The directory of a run: paths of its files, and functions to read and write them.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
@@ -13,7 +13,7 @@ use thiserror::Error;
 
 use crate::record::compress::plain_or_compressed;
 use crate::record::latest::{followed, link_latest};
-use crate::record::{ConfinedPath, FolderLock};
+use crate::record::{ConfinedPath, DirectoryLock};
 
 /// Why a file of a run could not be read or written.
 #[derive(Debug, Error)]
@@ -21,7 +21,7 @@ pub enum RecordError {
     /// An I/O error.
     #[error("{}: {source}", path.display())]
     Io {
-        /// The file or folder.
+        /// The file or directory.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -46,10 +46,10 @@ pub enum RecordError {
         /// What was expected.
         expected: String,
     },
-    /// A file names a folder that is not one of the results.
-    #[error("expected a folder in {}, found {name:?}", results.display())]
+    /// A file names a directory that is not one of the results.
+    #[error("expected a directory in {}, found {name:?}", results.display())]
     Outside {
-        /// The folder of results.
+        /// The directory of results.
         results: PathBuf,
         /// What the file names.
         name: String,
@@ -57,16 +57,16 @@ pub enum RecordError {
     /// The history could not be read.
     #[error(transparent)]
     History(#[from] jsonl::ReadError),
-    /// There is no run in the folder.
-    #[error("{} holds no run: expected a folder with run.json and history.jsonl, such as results/latest", path.display())]
+    /// There is no run in the directory.
+    #[error("{} holds no run: expected a directory with run.json and history.jsonl, such as results/latest", path.display())]
     NoRun {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
-    /// Another process writes to the folder.
+    /// Another process writes to the directory.
     #[error("{} is still under way: another process writes to it; wait for its end", path.display())]
     UnderWay {
-        /// The folder.
+        /// The directory.
         path: PathBuf,
     },
 }
@@ -78,50 +78,50 @@ impl RecordError {
     }
 }
 
-/// The folder of one run.
+/// The directory of one run.
 #[derive(Clone, Debug)]
-pub struct RunFolder {
+pub struct RunDirectory {
     pub(crate) root: PathBuf,
-    pub(crate) lock: Option<Arc<FolderLock>>,
+    pub(crate) lock: Option<Arc<DirectoryLock>>,
 }
 
-impl RunFolder {
+impl RunDirectory {
     /// Makes `results/TARGET.WORKLOAD/STAMP-SEED/` and the link `results/latest` to it. If a run of the
     /// same name exists already (two began in the same second with the same seed), a number is added. Nobody else
-    /// writes to the folder until this value and its clones are dropped.
+    /// writes to the directory until this value and its clones are dropped.
     ///
     /// # Errors
-    /// The folder cannot be made.
+    /// The directory cannot be made.
     pub fn create(results: &Path, test: &str, stamp: &str, seed: u64) -> Result<Self, RecordError> {
-        let name = create_folder(&ConfinedPath::new(results).join(test), &format!("{stamp}-{seed}"))?;
+        let name = create_directory(&ConfinedPath::new(results).join(test), &format!("{stamp}-{seed}"))?;
         let inside = Path::new(test).join(name);
         let root = results.join(&inside);
-        let lock = Some(Arc::new(FolderLock::new(&root)?));
+        let lock = Some(Arc::new(DirectoryLock::new(&root)?));
         link_latest(results, &inside)?;
         Ok(Self { root, lock })
     }
 
-    /// The folder of a stored run, for reading. [`RunFolder::locked`] is for those who change it.
+    /// The directory of a stored run, for reading. [`RunDirectory::locked`] is for those who change it.
     ///
     /// # Errors
     /// There is no run in it, or its settings or its history are not regular files.
     pub fn open(root: &Path) -> Result<Self, RecordError> {
-        let folder = Self { root: followed(root), lock: None };
-        for file in [folder.run_json(), folder.history()] {
+        let directory = Self { root: followed(root), lock: None };
+        for file in [directory.run_json(), directory.history()] {
             if !file.exists() {
                 return Err(RecordError::NoRun { path: root.to_owned() });
             }
             file.open().map_err(RecordError::at(&file))?;
         }
-        Ok(folder)
+        Ok(directory)
     }
 
-    /// The path of the folder, for messages and commands.
+    /// The path of the directory, for messages and commands.
     pub fn root(&self) -> &Path {
         &self.root
     }
 
-    /// A file or folder of the run, by its relative path.
+    /// A file or directory of the run, by its relative path.
     pub fn file(&self, name: impl AsRef<Path>) -> ConfinedPath {
         ConfinedPath::new(&self.root).join(name)
     }
@@ -209,12 +209,12 @@ impl RunFolder {
     }
 }
 
-/// Makes a folder in another one, which is made as well if it is not there. If there is one of that name already, a
+/// Makes a directory in another one, which is made as well if it is not there. If there is one of that name already, a
 /// number is added: the answer is the name.
 ///
 /// # Errors
 /// It cannot be made.
-pub fn create_folder(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
+pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
     parent.create_dir_all().map_err(RecordError::at(parent))?;
     let (mut free, mut number) = (name.to_owned(), 2);
     loop {
@@ -227,23 +227,23 @@ pub fn create_folder(parent: &ConfinedPath, name: &str) -> Result<String, Record
     }
 }
 
-/// The names of the folders in a folder, in their order and without links; none where it is absent.
+/// The names of the directories in a directory, in their order and without links; none where it is absent.
 ///
 /// # Errors
 /// It cannot be read.
-pub fn folders(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
+pub fn directories(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
     let entries = parent.entries().map_err(RecordError::at(parent))?;
-    Ok(entries.into_iter().filter_map(|(name, is_folder)| is_folder.then_some(name)).collect())
+    Ok(entries.into_iter().filter_map(|(name, is_directory)| is_directory.then_some(name)).collect())
 }
 
-/// The path of a folder that a file names relative to the folder of results. It need not exist.
+/// The path of a directory that a file names relative to the directory of results. It need not exist.
 ///
 /// # Errors
 /// It is outside of the results, by its name or by a link. Files can be damaged, so nothing is written there.
 pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
     let path = results.join(name);
     let is_named_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
-    // The nearest folder that exists shows where links lead.
+    // The nearest directory that exists shows where links lead.
     let existing = path.ancestors().find_map(|path| fs::canonicalize(path).ok());
     let is_inside = existing.zip(fs::canonicalize(results).ok()).is_none_or(|(it, all)| it.starts_with(all));
     match is_named_inside && is_inside {
@@ -323,22 +323,22 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_with_the_same_time_and_seed_get_different_folders() {
+    fn runs_with_the_same_time_and_seed_get_different_directories() {
         let results = tempfile::tempdir().unwrap();
-        let first = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
-        let second = RunFolder::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        let first = RunDirectory::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
+        let second = RunDirectory::create(results.path(), "t.w", "20260102T030405", 7).unwrap();
         assert_ne!(first.root(), second.root());
         let latest = fs::canonicalize(results.path().join("latest")).unwrap();
         assert_eq!(latest, fs::canonicalize(second.root()).unwrap());
-        assert!(matches!(RunFolder::open(first.root()), Err(RecordError::NoRun { .. })));
+        assert!(matches!(RunDirectory::open(first.root()), Err(RecordError::NoRun { .. })));
     }
 
     #[test]
     fn what_a_file_names_is_inside_of_the_results() {
-        let folder = tempfile::tempdir().unwrap();
-        let results = folder.path().join("results");
+        let directory = tempfile::tempdir().unwrap();
+        let results = directory.path().join("results");
         fs::create_dir_all(results.join("t.w/20260102T030405Z-7")).unwrap();
-        fs::create_dir(folder.path().join("victim")).unwrap();
+        fs::create_dir(directory.path().join("victim")).unwrap();
         std::os::unix::fs::symlink("../victim", results.join("link")).unwrap();
         let run = "t.w/20260102T030405Z-7";
         assert_eq!(inside(&results, run).unwrap(), results.join(run));

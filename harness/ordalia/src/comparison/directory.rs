@@ -8,23 +8,25 @@ use anyhow::Context;
 use ordalia_nemesis::Schedule;
 use ordalia_store::metrics::comparison::Comparison;
 use ordalia_store::metrics::curves::Curves;
-use ordalia_store::record::{ConfinedPath, FolderLock, RunFolder, create_folder, link_latest, write_json};
+use ordalia_store::record::{
+    ConfinedPath, DirectoryLock, RunDirectory, create_directory, link_latest, write_json,
+};
 
 use crate::exit::Failure;
 
-/// The folder of one comparison.
-pub struct Folder {
+/// The directory of one comparison.
+pub struct Directory {
     root: PathBuf,
-    _lock: FolderLock,
+    _lock: DirectoryLock,
 }
 
-impl Folder {
-    /// Creates the folder.
+impl Directory {
+    /// Creates the directory.
     pub(super) fn create(results: &Path) -> Result<Self, Failure> {
         let parent = ConfinedPath::new(results).join("comparisons");
-        let name = create_folder(&parent, &ordalia_runner::time_stamp())?;
+        let name = create_directory(&parent, &ordalia_runner::time_stamp())?;
         let root = parent.path().join(name);
-        Ok(Self { _lock: FolderLock::new(&root)?, root })
+        Ok(Self { _lock: DirectoryLock::new(&root)?, root })
     }
 
     /// `index.html`
@@ -39,28 +41,28 @@ impl Folder {
 
     /// Writes the fault schedule of a seed to `schedules/NAME.json`. The commands that repeat the runs use it.
     pub(super) fn keep_schedule(&self, name: &str, schedule: &Schedule) -> Result<PathBuf, Failure> {
-        let folder = ConfinedPath::new(&self.root).join("schedules");
-        folder.create_dir_all().with_context(|| folder.display().to_string())?;
-        let path = folder.join(format!("{name}.json"));
+        let directory = ConfinedPath::new(&self.root).join("schedules");
+        directory.create_dir_all().with_context(|| directory.display().to_string())?;
+        let path = directory.join(format!("{name}.json"));
         write_json(&path, schedule)?;
         Ok(path.path().to_owned())
     }
 
-    /// The path of a run, relative to this folder. Runs outside of the results folder have an absolute path.
-    pub(super) fn relative(&self, run: &RunFolder) -> String {
+    /// The path of a run, relative to this directory. Runs outside of the results directory have an absolute path.
+    pub(super) fn relative(&self, run: &RunDirectory) -> String {
         let whole = |path: &Path| fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let (here, run) = (whole(&self.root), whole(run.root()));
         let inside = here.ancestors().nth(2).and_then(|results| run.strip_prefix(results).ok());
         inside.map_or(run.clone(), |inside| Path::new("../..").join(inside)).display().to_string()
     }
 
-    /// The folder with a link to each run.
+    /// The directory with a link to each run.
     pub(super) fn links(&self) -> PathBuf {
         self.root.join("runs")
     }
 
     /// Makes the link to a run, unless it exists.
-    pub(super) fn link(&self, side: usize, seed: u64, run: &RunFolder) -> Result<(), Failure> {
+    pub(super) fn link(&self, side: usize, seed: u64, run: &RunDirectory) -> Result<(), Failure> {
         let link = self.links().join(format!("seed-{seed}-side-{}", side + 1));
         if !link.is_symlink() {
             // Joining an absolute path does not change it.
@@ -76,7 +78,7 @@ impl Folder {
     pub(super) fn write(
         &self,
         comparison: &Comparison,
-        runs: &[((usize, u64), RunFolder)],
+        runs: &[((usize, u64), RunDirectory)],
     ) -> Result<(), Failure> {
         write_json(&self.json(), comparison)?;
         runs.iter().try_for_each(|((side, seed), run)| self.link(*side, *seed, run))?;
@@ -89,7 +91,7 @@ impl Folder {
         Ok(ordalia_report::draw_curves(curves, &self.page())?)
     }
 
-    /// Links `results/comparisons/latest` to this folder. The link is replaced atomically.
+    /// Links `results/comparisons/latest` to this directory. The link is replaced atomically.
     pub(super) fn point_latest(&self, results: &Path) -> Result<(), Failure> {
         let name = Path::new(self.root.file_name().unwrap_or_default());
         Ok(link_latest(&results.join("comparisons"), name)?)

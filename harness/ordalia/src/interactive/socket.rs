@@ -1,4 +1,4 @@
-//! How `ctl` reaches `up`: one action and one reply as JSON, over a Unix socket in the folder of results.
+//! How `ctl` reaches `up`: one action and one reply as JSON, over a Unix socket in the directory of results.
 
 use std::fs::{self, File, Permissions};
 use std::os::fd::AsRawFd;
@@ -17,9 +17,9 @@ use crate::exit::Failure;
 
 const MOST_BYTES: u64 = 1 << 20;
 
-/// The path of a socket has at most 107 bytes, so it is given through the open folder.
-fn path_in(folder: &File) -> String {
-    format!("/proc/self/fd/{}/up.sock", folder.as_raw_fd())
+/// The path of a socket has at most 107 bytes, so it is given through the open directory.
+fn path_in(directory: &File) -> String {
+    format!("/proc/self/fd/{}/up.sock", directory.as_raw_fd())
 }
 
 /// The socket of a cluster. It is removed when this is dropped.
@@ -29,23 +29,23 @@ impl Socket {
     /// Begins to answer, in the current runtime.
     pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Failure> {
         let name = || results.display().to_string();
-        let folder = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
-        if folder.try_lock().is_err() {
+        let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
+        if directory.try_lock().is_err() {
             return Err(Failure::usage(format!(
                 "a cluster is up in {} already; stop it with `ctl down`, or use another --results",
                 name()
             )));
         }
         // A killed cluster leaves its socket.
-        let _ = fs::remove_file(path_in(&folder));
-        let listener = UnixListener::bind(path_in(&folder)).with_context(name)?;
-        fs::set_permissions(path_in(&folder), Permissions::from_mode(0o600)).with_context(name)?;
+        let _ = fs::remove_file(path_in(&directory));
+        let listener = UnixListener::bind(path_in(&directory)).with_context(name)?;
+        fs::set_permissions(path_in(&directory), Permissions::from_mode(0o600)).with_context(name)?;
         tokio::spawn(async move {
             while let Ok((stream, _)) = listener.accept().await {
                 tokio::spawn(answer(stream, Arc::clone(&operator)));
             }
         });
-        Ok(Self(folder))
+        Ok(Self(directory))
     }
 }
 
@@ -67,10 +67,10 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
     Ok(())
 }
 
-/// Asks the cluster of this folder.
+/// Asks the cluster of this directory.
 pub fn ask(results: &Path, action: &Action) -> Result<Reply, Failure> {
-    let stream = File::open(results).and_then(|folder| UnixStream::connect(path_in(&folder))).map_err(|_| {
-        Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same folder", results.display()))
+    let stream = File::open(results).and_then(|directory| UnixStream::connect(path_in(&directory))).map_err(|_| {
+        Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same directory", results.display()))
     })?;
     serde_json::to_writer(&stream, action)?;
     stream.shutdown(std::net::Shutdown::Write)?;

@@ -8,10 +8,10 @@ use crate::support::{Background, assert_same_verdict_again, expect_in, has, orda
 
 #[test]
 fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
-    let folder = results();
-    let expect = |command: &str, status, text: &str| expect_in(folder.path(), command, status, text);
+    let directory = results();
+    let expect = |command: &str, status, text: &str| expect_in(directory.path(), command, status, text);
     expect("ctl status", 254, "no cluster");
-    let (mut up, _) = start(folder.path(), "up raft-kv -n 3");
+    let (mut up, _) = start(directory.path(), "up raft-kv -n 3");
     expect("up raft-kv", 254, "already");
     expect("ctl kill n9", 254, "n1, n2, n3");
     expect("ctl kill leder", 254, "did you mean");
@@ -27,15 +27,18 @@ fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
     expect("ctl pause n2", 0, "pause n2");
     expect("ctl down", 0, "down");
     assert_eq!(up.0.wait().unwrap().code(), Some(0));
-    assert!(processes_of(folder.path()).is_empty());
-    assert_same_verdict_again(&folder.path().join("results/latest"));
+    assert!(processes_of(directory.path()).is_empty());
+    assert_same_verdict_again(&directory.path().join("results/latest"));
 }
 
 #[test]
 fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
-    let folder = results();
+    let directory = results();
     let mut command = ordalia();
-    command.current_dir(&folder).args("up echo -n 1 --http --http-port 0".split(' ')).stdout(Stdio::piped());
+    command
+        .current_dir(&directory)
+        .args("up echo -n 1 --http --http-port 0".split(' '))
+        .stdout(Stdio::piped());
     let mut up = Background(command.spawn().unwrap());
     let mut lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
     let url = lines.find(|line| line.contains("/status")).unwrap();
@@ -48,32 +51,32 @@ fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
 #[test]
 fn a_fault_that_the_target_does_not_support_is_refused() {
     if has(&["redis-server"]) {
-        let folder = results();
-        let _up = start(folder.path(), "up redis");
-        expect_in(folder.path(), "ctl delay n1", 254, "does not support");
+        let directory = results();
+        let _up = start(directory.path(), "up redis");
+        expect_in(directory.path(), "ctl delay n1", 254, "does not support");
     }
 }
 
 #[test]
 fn a_store_of_texts_is_not_blamed_for_what_a_text_cannot_say() {
     if has(&["redis-server"]) {
-        let folder = results();
-        let _up = start(folder.path(), "up redis");
+        let directory = results();
+        let _up = start(directory.path(), "up redis");
         for (command, status) in [("put a '\"1\"'", 0), ("get a", 0), ("cas g null 1", 254), ("check", 0)] {
-            expect_in(folder.path(), &format!("ctl {command}"), status, "");
+            expect_in(directory.path(), &format!("ctl {command}"), status, "");
         }
     }
 }
 
 #[test]
 fn of_many_faults_the_one_that_still_lasts_is_named_first() {
-    let folder = results();
-    let _up = start(folder.path(), "up raft-kv -n 3 --reads local");
+    let directory = results();
+    let _up = start(directory.path(), "up raft-kv -n 3 --reads local");
     let pauses = ["pause follower", "heal"].repeat(3);
     for command in [&["put x 1"], &pauses[..], &["cut n3", "put x 2", "get x --node n3"]].concat() {
-        expect_in(folder.path(), &format!("ctl {command}"), 0, "");
+        expect_in(directory.path(), &format!("ctl {command}"), 0, "");
     }
-    let story = expect_in(folder.path(), "ctl check", 1, "read by client 0 at n3");
+    let story = expect_in(directory.path(), "ctl check", 1, "read by client 0 at n3");
     let first = story.split("\nfault ").nth(1).unwrap().split(". ").next().unwrap();
     assert!(first.contains("n3 was cut off"), "{story}");
 }

@@ -1,15 +1,15 @@
-//! The figures of a run that are compared with a baseline.
+//! The metrics of a run that are compared with a baseline.
 
 use serde::{Deserialize, Serialize};
 
-use crate::metrics::Figures;
+use crate::metrics::Metrics;
 use crate::metrics::comparison::Unit;
 use crate::metrics::statistics::median;
 
-/// A figure that is compared with a baseline.
+/// A metric that is compared with a baseline.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Figure {
+pub enum Metric {
     /// The fraction of the operations that got a reply, 0 to 1.
     Availability,
     /// The median recovery time after the faults and heals of a run, in milliseconds.
@@ -18,8 +18,8 @@ pub enum Figure {
     P99Ms,
 }
 
-impl Figure {
-    /// All figures.
+impl Metric {
+    /// All metrics.
     pub const ALL: [Self; 3] = [Self::Availability, Self::RecoveryMs, Self::P99Ms];
 
     /// The name in reports.
@@ -32,20 +32,20 @@ impl Figure {
     }
 
     /// The value in a run. `None` if the run does not have it.
-    pub fn of(self, figures: &Figures) -> Option<f64> {
+    pub fn of(self, metrics: &Metrics) -> Option<f64> {
         match self {
             Self::Availability => {
-                (figures.ok + figures.fail + figures.info > 0).then_some(figures.availability)
+                (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.availability)
             }
             Self::RecoveryMs => {
-                let recoveries = figures.after.iter().filter_map(|after| after.recovery_ms);
+                let recoveries = metrics.after.iter().filter_map(|after| after.recovery_ms);
                 median(&recoveries.collect::<Vec<_>>())
             }
-            Self::P99Ms => Some(figures.latency?.invocation.p99_us / 1000.0),
+            Self::P99Ms => Some(metrics.latency?.invocation.p99_us / 1000.0),
         }
     }
 
-    /// By how much `now` is worse than `before`, in the figure's unit. Negative if it is better.
+    /// By how much `now` is worse than `before`, in the metric's unit. Negative if it is better.
     pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
         match self {
             Self::Availability => before - now,

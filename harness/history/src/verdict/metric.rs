@@ -1,4 +1,4 @@
-//! Figures that only some workloads have, such as the time until a crash is detected.
+//! Metrics that only some workloads have, such as the time until a crash is detected.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,9 +17,9 @@ pub enum Better {
     Neither,
 }
 
-/// A figure that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
+/// A metric that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Figure {
+pub struct Metric {
     /// Its name in files and on the command line: `detection_ms`.
     pub name: String,
     /// Its title for people.
@@ -28,17 +28,17 @@ pub struct Figure {
     pub unit: Unit,
     /// Which way is better.
     pub better: Better,
-    /// Its value. A figure that is not finite, such as the mean of nothing, is left out of the verdict.
+    /// Its value. A metric that is not finite, such as the mean of nothing, is left out of the verdict.
     pub value: f64,
 }
 
-impl Figure {
-    /// A figure that should be low.
+impl Metric {
+    /// A metric that should be low.
     pub fn cost(name: &str, title: &str, unit: Unit, value: f64) -> Self {
         Self { name: name.to_owned(), title: title.to_owned(), unit, better: Better::Lower, value }
     }
 
-    /// A figure that should be high.
+    /// A metric that should be high.
     pub fn quality(name: &str, title: &str, unit: Unit, value: f64) -> Self {
         Self { better: Better::Higher, ..Self::cost(name, title, unit, value) }
     }
@@ -55,7 +55,7 @@ pub struct MessageCounts {
     pub maintenance: u64,
 }
 
-/// A run, for [`Checker::figures`](crate::verdict::Checker::figures).
+/// A run, for [`Checker::metrics`](crate::verdict::Checker::metrics).
 #[derive(Clone, Copy, Debug)]
 pub struct Measured<'a> {
     /// Its history.

@@ -1,4 +1,4 @@
-//! The figures of one run.
+//! The metrics of one run.
 
 use std::time::Duration;
 
@@ -12,15 +12,15 @@ use crate::metrics::load::Load;
 use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 
 /// The minimum length of an unavailable time span. Verdicts use half a second, but most elections are shorter, and
-/// figures must show them.
+/// metrics must show them.
 pub const MIN_GAP: Duration = Duration::from_millis(100);
 
-/// The parts of a recorded run from which the figures are computed.
+/// The parts of a recorded run from which the metrics are computed.
 #[derive(Clone, Copy, Debug)]
 pub struct RunRecord<'a> {
     /// Its settings and phases.
     pub info: &'a RunInfo,
-    /// All operations, in order of invocation. Node events are left out of all figures.
+    /// All operations, in order of invocation. Node events are left out of all metrics.
     pub operations: &'a [Operation],
     /// The time spans of its faults, in order of their start.
     pub faults: &'a [FaultWindow],
@@ -34,10 +34,10 @@ pub struct RunRecord<'a> {
     pub elections: Option<u64>,
 }
 
-/// The figures of one run. Unless stated otherwise, they are about the client operations of the load, without the
+/// The metrics of one run. Unless stated otherwise, they are about the client operations of the load, without the
 /// final phase.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Figures {
+pub struct Metrics {
     /// Operations that succeeded.
     pub ok: u64,
     /// Operations that certainly had no effect.
@@ -77,8 +77,8 @@ pub struct Figures {
     pub elections: Option<u64>,
 }
 
-/// The figures of a run.
-pub fn figures(run: &RunRecord<'_>) -> Figures {
+/// The metrics of a run.
+pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let load = Load::of(run.info, run.operations);
     let operations = &*load.operations;
     let count = |outcome| operations.iter().filter(|one| one.outcome == outcome).count() as u64;
@@ -88,7 +88,7 @@ pub fn figures(run: &RunRecord<'_>) -> Figures {
     let outages = gaps(operations, run.faults, MIN_GAP);
     let lengths = || outages.iter().map(Gap::length_ns);
     let per_op = PerOp::of(run);
-    Figures {
+    Metrics {
         ok,
         fail: count(Outcome::Fail),
         info: count(Outcome::Info),

@@ -5,7 +5,7 @@ use ordalia_store::campaign::{CellSummary, Spread, Summary};
 
 use crate::page::scrolling;
 
-/// A figure's name in the summary, its heading, and its number format.
+/// A metric's name in the summary, its heading, and its number format.
 struct Column {
     name: &'static str,
     heading: &'static str,
@@ -26,17 +26,17 @@ const COLUMNS: [Column; 9] = [
 
 /// The section with the table.
 pub(super) fn section(summary: &Summary) -> Markup {
-    let known = |column: &&Column| summary.cells.iter().any(|cell| cell.figures.contains_key(column.name));
+    let known = |column: &&Column| summary.cells.iter().any(|cell| cell.metrics.contains_key(column.name));
     let columns: Vec<&Column> = COLUMNS.iter().filter(known).collect();
     html! {
-        section #figures {
+        section #metrics {
             h2 { "Performance" }
-            @if columns.is_empty() { p.absent { "No performance figures were recorded." } }
+            @if columns.is_empty() { p.absent { "No performance metrics were recorded." } }
             @else {
                 (scrolling(&table(summary, &columns)))
                 p.note {
                     "The median over the runs of a cell, with its 95 % confidence interval (bootstrap) below. Simulated runs use \
-                     virtual time, so their figures do not measure this machine."
+                     virtual time, so their metrics do not measure this machine."
                 }
             }
         }
@@ -65,8 +65,8 @@ fn row(cell: &CellSummary, columns: &[&Column]) -> Markup {
             th { (cell.cell.name) }
             @for column in columns {
                 td.number {
-                    @match cell.figures.get(column.name) {
-                        Some(spread) => (figure(spread, column.format)),
+                    @match cell.metrics.get(column.name) {
+                        Some(spread) => (metric(spread, column.format)),
                         None => span.quiet { "–" },
                     }
                 }
@@ -75,7 +75,7 @@ fn row(cell: &CellSummary, columns: &[&Column]) -> Markup {
     }
 }
 
-fn figure(spread: &Spread, format: fn(f64) -> String) -> Markup {
+fn metric(spread: &Spread, format: fn(f64) -> String) -> Markup {
     html! {
         b { (format(spread.median)) }
         @if spread.low < spread.high {

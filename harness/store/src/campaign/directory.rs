@@ -1,4 +1,4 @@
-//! The folder of a campaign: `results/campaigns/NAME/STAMP/`.
+//! The directory of a campaign: `results/campaigns/NAME/STAMP/`.
 //!
 //! | file | content |
 //! |---|---|
@@ -11,11 +11,13 @@
 use std::path::{Path, PathBuf};
 
 use crate::campaign::{CampaignError, PlanRecord, Summary};
-use crate::record::{ConfinedPath, RecordError, create_folder, folders, link_latest, read_json, write_json};
+use crate::record::{
+    ConfinedPath, RecordError, create_directory, directories, link_latest, read_json, write_json,
+};
 
-/// The folder of one campaign.
+/// The directory of one campaign.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct CampaignFolder {
+pub struct CampaignDirectory {
     root: PathBuf,
 }
 
@@ -25,13 +27,13 @@ pub enum Stored {
     /// There is no unfinished campaign.
     Nothing,
     /// An unfinished campaign of this plan and this build.
-    Unfinished(CampaignFolder),
+    Unfinished(CampaignDirectory),
     /// An unfinished campaign of this plan, which another build has begun.
-    OtherBuild(CampaignFolder, String),
+    OtherBuild(CampaignDirectory, String),
 }
 
-impl CampaignFolder {
-    /// Creates the folder of a new campaign, with its file and its plan, and updates the link `latest`.
+impl CampaignDirectory {
+    /// Creates the directory of a new campaign, with its file and its plan, and updates the link `latest`.
     ///
     /// # Errors
     /// It cannot be created.
@@ -42,45 +44,45 @@ impl CampaignFolder {
         text: &str,
     ) -> Result<Self, CampaignError> {
         let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
-        let name = create_folder(&parent, stamp)?;
-        let folder = Self { root: parent.path().join(&name) };
-        let file = folder.file("campaign.toml");
+        let name = create_directory(&parent, stamp)?;
+        let directory = Self { root: parent.path().join(&name) };
+        let file = directory.file("campaign.toml");
         file.write(text).map_err(RecordError::at(&file))?;
-        write_json(&folder.plan(), record)?;
+        write_json(&directory.plan(), record)?;
         link_latest(parent.path(), Path::new(&name))?;
-        Ok(folder)
+        Ok(directory)
     }
 
-    /// The newest unfinished campaign of a plan, if there is one. Folders without a campaign are ignored.
+    /// The newest unfinished campaign of a plan, if there is one. Directories without a campaign are ignored.
     ///
     /// # Errors
-    /// The folder of campaigns cannot be read.
+    /// The directory of campaigns cannot be read.
     pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
         let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
         let mut other = Stored::Nothing;
-        for name in folders(&parent)?.into_iter().rev() {
-            let folder = Self { root: parent.path().join(name) };
-            let Ok(stored) = folder.record() else { continue };
-            let finished = folder.read_summary().is_ok_and(|summary| summary.finished);
+        for name in directories(&parent)?.into_iter().rev() {
+            let directory = Self { root: parent.path().join(name) };
+            let Ok(stored) = directory.record() else { continue };
+            let finished = directory.read_summary().is_ok_and(|summary| summary.finished);
             if finished || stored.checksum != record.checksum {
                 continue;
             }
             if stored.binary == record.binary {
-                return Ok(Stored::Unfinished(folder));
+                return Ok(Stored::Unfinished(directory));
             }
             if other == Stored::Nothing {
-                other = Stored::OtherBuild(folder, stored.binary);
+                other = Stored::OtherBuild(directory, stored.binary);
             }
         }
         Ok(other)
     }
 
-    /// The folder of a stored campaign.
+    /// The directory of a stored campaign.
     pub fn at(root: &Path) -> Self {
         Self { root: root.to_owned() }
     }
 
-    /// The path of the folder.
+    /// The path of the directory.
     pub fn root(&self) -> &Path {
         &self.root
     }

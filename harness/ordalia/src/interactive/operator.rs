@@ -44,7 +44,7 @@ pub struct Operator {
     /// A restart has several steps.
     pub restarting: tokio::sync::Mutex<()>,
     /// The absolute path of the run.
-    pub folder: OnceLock<PathBuf>,
+    pub directory: OnceLock<PathBuf>,
     /// The nodes that are cut off, and the one with the latest fault.
     pub cut_off: Mutex<Vec<NodeId>>,
     pub faulty: Mutex<Option<NodeId>>,
@@ -109,7 +109,7 @@ impl Operator {
     async fn file(&self, name: &str) -> Result<Reply, String> {
         // The files exist when the test answers.
         self.states().await?;
-        Ok(Reply::File(self.folder.get().ok_or("the run has no folder")?.join(name)))
+        Ok(Reply::File(self.directory.get().ok_or("the run has no directory")?.join(name)))
     }
 
     async fn restart(&self, node: NodeId) -> Result<Reply, String> {

@@ -11,9 +11,9 @@ use ordalia_nemesis::Schedule;
 use thiserror::Error;
 
 use super::{Recorded, conclude};
-use crate::record::folder::write_bytes;
+use crate::record::directory::write_bytes;
 use crate::record::{
-    FaultRecord, RecordError, RunFolder, RunInfo, merge_node_events, read_history, read_json,
+    FaultRecord, RecordError, RunDirectory, RunInfo, merge_node_events, read_history, read_json,
     read_json_lines, write_json,
 };
 
@@ -40,20 +40,20 @@ pub enum JudgeError {
 ///
 /// # Errors
 /// The run is still under way, or one of its files is missing or damaged.
-pub fn judge_folder(
-    folder: &RunFolder,
+pub fn judge_directory(
+    directory: &RunDirectory,
     checkers: &[Box<dyn Checker>],
     budget: &Budget,
 ) -> Result<TestVerdict, JudgeError> {
-    let folder = &folder.locked()?;
-    let info: RunInfo = read_json(&folder.run_json(), "the settings of a run")?;
-    let schedule: Schedule = read_json(&folder.schedule(), "a fault schedule")?;
-    let faults: Vec<FaultRecord> = read_json_lines(&folder.faults(), "what a fault did")?;
+    let directory = &directory.locked()?;
+    let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
+    let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
+    let faults: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did")?;
     // The runner has done this already, unless it was killed.
-    let merged = merge_node_events(folder, &info.deaths)?.unwrap_or_default();
-    let recorded = read_history(&folder.history())?;
+    let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
+    let recorded = read_history(&directory.history())?;
     let unpaired = |source: PairError| {
-        let place = recorded.lines.place(folder.history().path(), source.index());
+        let place = recorded.lines.place(directory.history().path(), source.index());
         JudgeError::Pairing { place, source }
     };
     let history = History::new(recorded.events).map_err(unpaired)?;
@@ -66,21 +66,21 @@ pub fn judge_folder(
         (one.name().to_owned(), judgement)
     };
     let verdict = conclude(&run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect());
-    keep(folder, evidence)?;
-    write_json(&folder.verdict(), &verdict)?;
+    keep(directory, evidence)?;
+    write_json(&directory.verdict(), &verdict)?;
     Ok(verdict)
 }
 
 /// Writes the evidence of the checkers, and removes the evidence of an earlier verdict. If two checkers write a file of the
 /// same name, the last one that has content is kept.
-fn keep(folder: &RunFolder, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
+fn keep(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), RecordError> {
     let mut by_name: BTreeMap<&str, Option<Vec<u8>>> = BTreeMap::new();
     for file in files {
         let kept = by_name.entry(file.name).or_default();
         *kept = file.content.or(kept.take());
     }
     by_name.into_iter().try_for_each(|(name, content)| match content {
-        Some(content) => write_bytes(&folder.file(name), &content),
-        None => folder.file(name).remove().map_err(RecordError::at(&folder.file(name))),
+        Some(content) => write_bytes(&directory.file(name), &content),
+        None => directory.file(name).remove().map_err(RecordError::at(&directory.file(name))),
     })
 }
