@@ -28,4 +28,4 @@ mod suite;
 
 pub use driver::{BOOT, SYNC, Setup, TestDriver, config_of, durable, http_call, node_event, replied, sent};
 pub use drivers::{HostDriver, SimDriver};
-pub use scripted_node::{Action, Reply, Request, Script, ScriptMessage, ScriptedNode};
+pub use scripted_node::{Action, Request, Script, ScriptMessage, ScriptedNode};
