@@ -13,7 +13,7 @@ use ordalia_vocabulary::coordination::{CoordinationAnswer, CreateMode, WriteOp};
 use super::protocol::{NodeStat, Op, Outcome, Part, Write};
 use super::terms::{BridgeResult, HIDDEN, WriteRequest, created, refuse, stat, zxid};
 use super::zk_session::{ZkError, ZkSession};
-use crate::Code;
+use ordalia_external::zookeeper::Code;
 
 /// How often a write may be tried.
 const MAX_TRIES: usize = 4;

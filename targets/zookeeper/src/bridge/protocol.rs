@@ -6,7 +6,7 @@
 use ordalia_external::zookeeper::jute::{Malformed, Reader, Writer};
 use ordalia_vocabulary::coordination::CreateMode;
 
-use crate::Code;
+use ordalia_external::zookeeper::Code;
 
 /// The number of pings and their replies.
 const PING: i32 = -2;

@@ -12,7 +12,7 @@ use ordalia_vocabulary::coordination::{
 use super::protocol::{NodeStat, Op, Outcome, Part, Write};
 use super::watches::View;
 use super::zk_session::{MAX_REQUEST, ZkError};
-use crate::Code;
+use ordalia_external::zookeeper::Code;
 
 /// The directory for the markers of the bridge.
 pub(super) const HIDDEN: &str = "/ordalia";

@@ -17,7 +17,7 @@ use tokio::sync::mpsc;
 use tokio::task::AbortHandle;
 
 use super::protocol::{self, Message, Op, Outcome, Reply, WatchEvent};
-use crate::Code;
+use ordalia_external::zookeeper::Code;
 
 /// The maximum length of a message.
 const MAX_MESSAGE: usize = 4 << 20;

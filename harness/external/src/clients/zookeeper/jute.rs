@@ -14,16 +14,19 @@ pub struct Malformed;
 pub struct Writer(Vec<u8>);
 
 impl Writer {
+    /// A number of four bytes.
     pub fn int(&mut self, value: i32) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
+    /// A number of eight bytes.
     pub fn long(&mut self, value: i64) -> &mut Self {
         self.0.extend_from_slice(&value.to_be_bytes());
         self
     }
 
+    /// A boolean, as one byte.
     pub fn flag(&mut self, value: bool) -> &mut Self {
         self.0.push(u8::from(value));
         self
@@ -46,7 +49,6 @@ impl Writer {
     }
 
     /// Appends the content of another writer.
-    #[cfg(test)]
     pub fn append(&mut self, other: &Writer) {
         self.0.extend_from_slice(&other.0);
     }
@@ -70,16 +72,19 @@ impl<'a> Reader<'a> {
         Ok(taken)
     }
 
+    /// A number of four bytes.
     pub fn int(&mut self) -> Result<i32, Malformed> {
         let bytes = self.take(4)?.try_into().map_err(|_| Malformed)?;
         Ok(i32::from_be_bytes(bytes))
     }
 
+    /// A number of eight bytes.
     pub fn long(&mut self) -> Result<i64, Malformed> {
         let bytes = self.take(8)?.try_into().map_err(|_| Malformed)?;
         Ok(i64::from_be_bytes(bytes))
     }
 
+    /// A boolean, as one byte.
     pub fn flag(&mut self) -> Result<bool, Malformed> {
         match self.take(1)? {
             [byte] => Ok(*byte != 0),
@@ -87,6 +92,7 @@ impl<'a> Reader<'a> {
         }
     }
 
+    /// A string in UTF-8, with its length in front.
     pub fn text(&mut self) -> Result<String, Malformed> {
         String::from_utf8(self.bytes()?.to_vec()).map_err(|_| Malformed)
     }

@@ -3,10 +3,10 @@
 use ordalia_external::zookeeper::jute::Malformed;
 use ordalia_vocabulary::coordination::CreateMode;
 
-use crate::Code;
 use crate::bridge::protocol::{
     Message, NodeStat, Op, Outcome, Part, Reply, WatchEvent, WatchEventKind, WatchLists, Write, reply,
 };
+use ordalia_external::zookeeper::Code;
 
 /// Parses hexadecimal digits with spaces.
 fn hex(text: &str) -> Vec<u8> {
