@@ -44,7 +44,7 @@ impl Reader {
             operations.iter().filter(|one| NODE_EVENTS.contains(&one.f.as_str()) && one.f != "posted");
         let names: BTreeSet<&str> = events.filter_map(|one| text(one, "sensor")).collect();
         let mut names: Vec<&str> = names.into_iter().collect();
-        names.sort_by_key(|name| (name.parse::<NodeId>().map_or(u16::MAX, |node| node.decimal()), *name));
+        names.sort_by_key(|name| (name.parse::<NodeId>().map_or(u16::MAX, |node| node.number()), *name));
         let sensor = |name: &&str| Sensor { name: (*name).to_owned(), ..Sensor::default() };
         Self {
             rounds: Rounds { sensors: names.iter().map(sensor).collect(), ..Rounds::default() },
