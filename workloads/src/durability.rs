@@ -156,7 +156,7 @@ impl Checker for Durable {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["lost", "failed_but_applied"]);
+        let mut findings = Findings::of(&["lost", "failed-but-applied"]);
         for of in by_key(&seen.operations) {
             let key = || of_key(of.key);
             let Some(fates) = fates(&of) else {
@@ -183,7 +183,7 @@ impl Checker for Durable {
                         });
                     }
                     (Outcome::Fail, true) if is_safe => {
-                        findings.broken("failed_but_applied", || {
+                        findings.broken("failed-but-applied", || {
                             message!(
                                 "{} was refused, but it took effect; a write must be executed once",
                                 start()

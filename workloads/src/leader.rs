@@ -127,13 +127,13 @@ impl Checker for SameLeader {
         if leaders.len() > 1 {
             let each = named.iter().map(|(node, leader)| message!("{} names {leader}", wording::node(node)));
             let reason = message!("after all faults were healed the nodes disagree: {}", listed(each));
-            judgement.broken("several_leaders", reason);
+            judgement.broken("several-leaders", reason);
         }
         for leader in leaders {
             let mut own = last.iter().filter(|one| one.node.as_deref() == Some(leader)).peekable();
             if own.peek().is_some() && !own.any(|one| runs(one)) {
                 judgement.broken(
-                    "dead_leader",
+                    "dead-leader",
                     message!("{} is named as the leader but does not answer", wording::node(leader)),
                 );
             }
@@ -211,9 +211,9 @@ mod tests {
         assert_eq!(judged(&[("n1", Some("n2")), ("n2", Some("n2"))]), (Verdict::Valid, vec![]));
         assert_eq!(judged(&[("n1", Some("n3"))]).0, Verdict::Valid, "no client read from n3");
         assert_eq!(judged(&[]).0, Verdict::Unknown);
-        let several = vec!["several_leaders".to_owned()];
+        let several = vec!["several-leaders".to_owned()];
         assert_eq!(judged(&[("n1", Some("n1")), ("n2", Some("n2"))]), (Verdict::Invalid, several));
-        let dead = vec!["dead_leader".to_owned()];
+        let dead = vec!["dead-leader".to_owned()];
         assert_eq!(judged(&[("n2", None), ("n1", Some("n2"))]), (Verdict::Invalid, dead));
     }
 }

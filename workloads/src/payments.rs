@@ -149,12 +149,12 @@ impl Checker for NoDoubleSpend {
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let (mut findings, mut first, mut reported) =
-            (Findings::of(&["double_spend"]), BTreeMap::new(), BTreeSet::new());
+            (Findings::of(&["double-spend"]), BTreeMap::new(), BTreeSet::new());
         for read in succeeded(seen, "ledger") {
             for (coin, to) in confirmed(read) {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));
                 if other != to && reported.insert(coin) {
-                    findings.broken("double_spend", || {
+                    findings.broken("double-spend", || {
                         message!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", place(earlier), place(read)).with([wrong(read)])
                     });
                 }
@@ -183,7 +183,7 @@ impl Checker for LedgerGrows {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["never_confirmed"]);
+        let mut findings = Findings::of(&["never-confirmed"]);
         let due_ns = succeeded(seen, "pay")
             .next_back()
             .map_or(u64::MAX, |last| last.invoked_ns.saturating_add(CONFIRM_NS));
@@ -196,7 +196,7 @@ impl Checker for LedgerGrows {
             if let Some(lost) = succeeded(seen, "pay")
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
-                findings.broken("never_confirmed", || {
+                findings.broken("never-confirmed", || {
                     message!("{} accepted a payment with coin {}{}, but {} had not confirmed any{}; each must get into the ledger", place(lost), &lost.input[0], events(lost), place(read), events(read)).with([wrong(read)])
                 });
             }

@@ -120,14 +120,14 @@ impl Checker for SequentialOutput {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong_output"]);
+        let mut findings = Findings::of(&["wrong-output"]);
         let mut jobs =
             seen.operations.iter().filter(|one| one.f == JOB && one.outcome == Outcome::Ok).peekable();
         if jobs.peek().is_none() {
             findings.unknown("nothing", || "no job was completed".to_owned());
         }
         for (job, why) in jobs.filter_map(|job| Some((job, difference(job)?))) {
-            findings.broken("wrong_output", || {
+            findings.broken("wrong-output", || {
                 message!("{} {}; its output must be that of a sequential run", wrong(job), why)
             });
         }

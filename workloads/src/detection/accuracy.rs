@@ -38,7 +38,7 @@ impl Checker for Accuracy {
         for query in &queries {
             monitored.entry(query.observer).or_insert(query.completed_ns);
         }
-        let (mut findings, mut reported) = (Findings::of(&["false_suspicion"]), BTreeSet::new());
+        let (mut findings, mut reported) = (Findings::of(&["false-suspicion"]), BTreeSet::new());
         for query in queries.iter().filter(|query| query.trusted.len() < monitored.len()) {
             let from_ns = query.remembers_from(&outages);
             let suspected = monitored.iter().filter(|(node, since_ns)| {
@@ -48,7 +48,7 @@ impl Checker for Accuracy {
                 if !has_reason(query, node, from_ns, &outages, &monitored)
                     && reported.insert((query.observer, *node))
                 {
-                    findings.broken("false_suspicion", || sentence(query, node, from_ns));
+                    findings.broken("false-suspicion", || sentence(query, node, from_ns));
                 }
             }
         }

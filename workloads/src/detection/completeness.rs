@@ -39,14 +39,14 @@ impl Checker for Completeness {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let (outages, queries) = (Outages::of(seen.events), queries(&seen.operations));
         let monitored = monitored(&queries);
-        let mut findings = Findings::of(&["not_detected"]);
+        let mut findings = Findings::of(&["not-detected"]);
         let (mut judged, mut reported) = (BTreeSet::new(), BTreeSet::new());
         for query in &queries {
             for kill in overdue(query, &outages, &monitored) {
                 judged.insert(kill.fault);
                 let missed = kill.nodes.iter().find(|node| query.trusts(node));
                 if let Some(node) = missed.filter(|_| reported.insert((kill.fault, query.observer))) {
-                    findings.broken("not_detected", || sentence(query, node, kill));
+                    findings.broken("not-detected", || sentence(query, node, kill));
                 }
             }
         }

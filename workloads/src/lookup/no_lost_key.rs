@@ -27,7 +27,7 @@ impl Checker for NoLostKey {
                 (one.invoked_ns.saturating_sub(REPAIR_NS), one.completed_ns.unwrap_or(u64::MAX));
             !faults.iter().any(|fault| overlaps(fault, from_ns, to_ns))
         };
-        let (mut findings, mut judged) = (Findings::of(&["lost", "made_up"]), 0);
+        let (mut findings, mut judged) = (Findings::of(&["lost", "made-up"]), 0);
         for of in by_key(&seen.operations) {
             let insert = of.operations.iter().find(|one| one.f == "insert" && one.outcome != Outcome::Fail);
             let acknowledged_ns =
@@ -40,7 +40,7 @@ impl Checker for NoLostKey {
                         .with([wrong(lookup)])
                 };
                 if !value.is_null() && insert.is_none_or(|insert| insert.input != *value) {
-                    findings.broken("made_up", || {
+                    findings.broken("made-up", || {
                         message!("{} returned {}, which nobody inserted", start(), found(value))
                     });
                 }

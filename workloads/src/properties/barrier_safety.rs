@@ -40,7 +40,7 @@ impl Checker for BarrierSafety {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["early_pass", "early_start", "unpassed", "left_out"]);
+        let mut findings = Findings::of(&["early-pass", "early-start", "unpassed", "left-out"]);
         let node_events = NodeEvents::of(&seen.operations);
         check_passes(&node_events, &mut findings);
         check_starts(&node_events, &mut findings);
@@ -50,12 +50,12 @@ impl Checker for BarrierSafety {
         let released = node_events.releases.values().flatten().filter(|one| one.outcome == Outcome::Ok);
         let together = released.clone().filter(|one| expected(one).nth(1).is_some()).count();
         if released.clone().count() == 0 {
-            findings.unknown("no_release", || "no release was ok".to_owned());
+            findings.unknown("no-release", || "no release was ok".to_owned());
         } else if together == 0 {
             findings.unknown("alone", || "no release expected two sensors or more".to_owned());
         }
         if passes == 0 {
-            findings.unknown("no_pass", || "no sensor passed a barrier".to_owned());
+            findings.unknown("no-pass", || "no sensor passed a barrier".to_owned());
         }
         findings.detail("releases", released.count());
         findings.detail("passes", passes);
@@ -91,7 +91,7 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         if release.is_some_and(|release| release.invoked_ns <= passed) {
             continue;
         }
-        findings.broken_at("early_pass", &[step.place()], || {
+        findings.broken_at("early-pass", &[step.place()], || {
             let (round, who, when) = (step.round, step.sensor, ended(step.operation));
             let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
             let before = late.map_or(Message::default(), |other| {
@@ -120,7 +120,7 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         if release.is_some_and(|release| release.invoked_ns <= step.operation.invoked_ns) {
             continue;
         }
-        findings.broken_at("early_start", &[step.place()], || {
+        findings.broken_at("early-start", &[step.place()], || {
             let (round, who, when) = (step.round, step.sensor, begun(step.operation));
             let never = || "it was never released".into();
             let by =
@@ -176,7 +176,7 @@ fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                     let (own, place) =
                         (attendance.written(*round, who), Place { round: Some(*round), sensor: Some(who) });
                     findings
-                        .broken_at("left_out", &[place], || left_out(node_events, *round, release, who, own));
+                        .broken_at("left-out", &[place], || left_out(node_events, *round, release, who, own));
                 }
             }
         }

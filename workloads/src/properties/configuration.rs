@@ -127,7 +127,7 @@ impl Checker for Configuration {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["late", "malformed", "other_value", "went_back"]);
+        let mut findings = Findings::of(&["late", "malformed", "other-value", "went-back"]);
         let node_events = NodeEvents::of(&seen.operations);
         let known = Configurations::of(&seen.operations);
         check_in_force(&node_events, &known, &mut findings);
@@ -222,7 +222,7 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             let configure =
                 known.ok.get(&(*name, version)).filter(|one| !known.is_malformed(name, &one.input));
             if let Some(configure) = configure.filter(|configure| configure.input != *value) {
-                findings.broken_at("other_value", &[place], || {
+                findings.broken_at("other-value", &[place], || {
                     let (other, right, when) = (found(value), expected(&configure.input), ended(configure));
                     message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(place), when, right).with([wrong(one)])
                 });
@@ -231,7 +231,7 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             let higher =
                 higher.filter(|(_, earlier)| node_events.unbroken(who, earlier.invoked_ns, one.invoked_ns));
             if let Some((last, earlier)) = higher {
-                findings.broken_at("went_back", &[place], || {
+                findings.broken_at("went-back", &[place], || {
                     let (now, then, round) = (begun(one), begun(earlier), in_round(place));
                     message!(
                         "{name}: {who} went back to version {version} {}{round}, after version {last} {}",

@@ -66,7 +66,7 @@ impl Checker for Events {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["renumbered", "out_of_order", "skipped", "lost", "unwatched"]);
+        let mut findings = Findings::of(&["renumbered", "out-of-order", "skipped", "lost", "unwatched"]);
         let writes = writes(&seen.operations);
         let mut sessions: BTreeMap<u64, Session<'_>> = BTreeMap::new();
         let mut judged = 0;
@@ -131,7 +131,7 @@ fn compare(by: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Fi
     let Some(write) = find(event, writes) else { return };
     // Without a version it only says that something may have changed.
     if event.version.is_some() && (event.what, event.version) != (write.what, Some(write.version)) {
-        findings.broken("made_up", || {
+        findings.broken("made-up", || {
             let (what, wrote) = (shown(event), describe(write.operation));
             message!("{} returned {what}, but that was {}, with version {}", wrong(by), wrote, write.version)
         });
@@ -177,7 +177,7 @@ impl<'a> Session<'a> {
             });
         }
         if event.zxid < zxid {
-            findings.broken("out_of_order", || {
+            findings.broken("out-of-order", || {
                 message!("{} returned {} after an event of zxid {zxid}", wrong(poll), shown(event))
             });
         }

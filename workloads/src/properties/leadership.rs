@@ -61,7 +61,7 @@ impl Checker for Leadership {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["stale", "vacated", "too_early", "another"]);
+        let mut findings = Findings::of(&["stale", "vacated", "too-early", "another"]);
         let (mut readings, mut proved) = (0usize, 0usize);
         for of in by_key(&seen.operations) {
             let record = Record::of(&of);
@@ -133,7 +133,7 @@ impl<'a> Record<'a> {
             });
         }
         if let Some(term) = term.filter(|term| term.elected.invoke_index > end(reading)) {
-            findings.broken("too_early", || {
+            findings.broken("too-early", || {
                 say(message!("returned a leader that was elected only later: {}", describe(term.elected)))
             });
         }

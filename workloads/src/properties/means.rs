@@ -48,12 +48,12 @@ impl Checker for Means {
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&[
-            "wrong_mean",
-            "wrong_value",
-            "recorded_twice",
+            "wrong-mean",
+            "wrong-value",
+            "recorded-twice",
             "unrecorded",
             "unposted",
-            "post_skipped",
+            "post-skipped",
         ]);
         let node_events = NodeEvents::of(&seen.operations);
         let mut measured = Measured::new();
@@ -114,7 +114,7 @@ fn check_post(post: &Operation, findings: &mut Findings) {
         });
     };
     if !near(reported, right) {
-        findings.broken_at("wrong_mean", &[place(post)], || {
+        findings.broken_at("wrong-mean", &[place(post)], || {
             let (who, when, all) = (name(post), begun(post).with([wrong(post)]), shown(post));
             message!(
                 "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
@@ -155,7 +155,7 @@ fn check_values(
             continue;
         }
         let places = [Place { round: Some(round), sensor: Some(who) }, place(of)];
-        findings.broken_at("wrong_value", &places, || {
+        findings.broken_at("wrong-value", &places, || {
             let (leader, f, when, value) = (name(of), &of.f, begun(of).with([wrong(of)]), found(value));
             let what = match own.last() {
                 Some(one) => message!(
@@ -200,7 +200,7 @@ fn check_records<'a>(
             continue;
         };
         if let Some(first) = records.get(&round) {
-            findings.broken_at("recorded_twice", &[place(record), place(first)], || {
+            findings.broken_at("recorded-twice", &[place(record), place(first)], || {
                 let (who, earlier, now, then) = (name(record), name(first), begun(record).with([wrong(record)]), begun(first));
                 message!("round {round}: the mean that {} posted was recorded {}, but one by {} had already been recorded {}", who, now, earlier, then)
             });
@@ -218,7 +218,7 @@ fn check_records<'a>(
             }
             continue;
         };
-        findings.broken_at("wrong_mean", &[place(record), place(source)], || {
+        findings.broken_at("wrong-mean", &[place(record), place(source)], || {
             let (f, leader, when, all) = (&source.f, name(source), begun(source), shown(source));
             let right = mean(source).unwrap_or(f64::NAN);
             message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
@@ -280,7 +280,7 @@ fn check_posted<'a>(
             let is_complete = opening.iter().chain(takeovers.get(&epoch)).any(|start| start.invoked_ns > 0);
             let is_tried = |post: &&Operation| number(post, "epoch") == epoch || post.outcome == Outcome::Ok;
             if is_complete && !posts.get(round).into_iter().flatten().any(is_tried) {
-                findings.broken_at("post_skipped", &[place(release)], || {
+                findings.broken_at("post-skipped", &[place(release)], || {
                     skipped(*round, release, takeovers.get(&epoch).copied(), records.contains_key(round))
                 });
             }

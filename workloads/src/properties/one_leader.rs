@@ -35,7 +35,7 @@ impl Checker for OneLeader {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["shared_epoch", "stale_release", "stale_post"]);
+        let mut findings = Findings::of(&["shared-epoch", "stale-release", "stale-post"]);
         let node_events = NodeEvents::of(&seen.operations);
         let mut leaders: BTreeMap<u64, &Operation> = BTreeMap::new();
         for operation in seen.operations.iter() {
@@ -47,7 +47,7 @@ impl Checker for OneLeader {
             let first = *leaders.entry(epoch).or_insert(operation);
             if sensor(first) != Some(who) {
                 let places = [first, operation].map(|one| placed(&node_events, one));
-                findings.broken_at("shared_epoch", &places, || {
+                findings.broken_at("shared-epoch", &places, || {
                     let (one, other) = (describe(&node_events, first), describe(&node_events, operation));
                     message!(
                         "epoch {epoch}: {} ({}) and {who} ({}) both acted as its leader",
@@ -65,7 +65,7 @@ impl Checker for OneLeader {
             releases.check_posts(&seen.operations, &mut findings);
         }
         if releases.ends.is_empty() {
-            findings.unknown("no_release", || "no release was ok, so no leader was observed".to_owned());
+            findings.unknown("no-release", || "no release was ok, so no leader was observed".to_owned());
         }
         findings.detail("epochs", leaders.len());
         findings.detail("posts_judged", !clocks);
@@ -117,7 +117,7 @@ impl<'a> ReleaseLog<'a> {
             let Some(epoch) = number(release, "epoch") else { continue };
             if let Some(later) = self.over(epoch, release.invoked_ns) {
                 let places = [place(release), place(later)];
-                findings.broken_at("stale_release", &places, || stale("released", release, epoch, later));
+                findings.broken_at("stale-release", &places, || stale("released", release, epoch, later));
             }
         }
     }
@@ -149,7 +149,7 @@ impl<'a> ReleaseLog<'a> {
             if !is_excused && own.is_some() {
                 let places = [place(one), place(later)];
                 findings
-                    .broken_at("stale_post", &places, || stale("posted the recorded mean", one, at.0, later));
+                    .broken_at("stale-post", &places, || stale("posted the recorded mean", one, at.0, later));
             }
         }
     }

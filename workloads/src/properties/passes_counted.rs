@@ -68,7 +68,7 @@ impl Checker for PassesCounted {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["miscounted", "same_total", "counted_twice", "uncounted"]);
+        let mut findings = Findings::of(&["miscounted", "same-total", "counted-twice", "uncounted"]);
         let node_events = NodeEvents::of(&seen.operations);
         let passes = passes(&node_events, &mut findings);
         let increments: Vec<&Operation> = seen
@@ -116,7 +116,7 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
             pass.counted_by = Some(one);
             continue;
         };
-        findings.broken_at("counted_twice", &[step.place()], || {
+        findings.broken_at("counted-twice", &[step.place()], || {
             let (who, round, then, now) = (step.sensor, step.round, ended(first), ended(one));
             message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
                 .with([wrong(one)])
@@ -268,7 +268,7 @@ fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
             continue;
         };
         if let Some(earlier) = first.insert(total, one) {
-            findings.broken_at("same_total", &[place(one), place(earlier)], || {
+            findings.broken_at("same-total", &[place(one), place(earlier)], || {
                 let (this, other) = (what(one), what(earlier));
                 message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
                     .with([wrong(one)])

@@ -134,7 +134,7 @@ struct Observation<'a> {
 
 impl Presence {
     pub(super) fn judge(&self, seen: &View<'_>) -> Judgement {
-        let mut findings = Findings::of(&["missing", "lingering", "made_up"]);
+        let mut findings = Findings::of(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
         let sessions = Sessions::of(&seen.operations, self.enter, &faults);
         let (mut lists, mut judged) = (0, 0);
@@ -253,7 +253,7 @@ impl Presence {
                 let begun = own.partition_point(|(entered, _)| *entered <= observation.done);
                 let Some((_, gone)) = begun.checked_sub(1).and_then(|last| own.get(last)) else {
                     let (list, enter) = (wrong(observation.list), self.enter);
-                    findings.broken("made_up", || {
+                    findings.broken("made-up", || {
                         message!("{}{} showed {who}, which never invoked {enter}", of_key(key), list)
                     });
                     continue;

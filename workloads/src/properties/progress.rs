@@ -62,7 +62,7 @@ impl Checker for Progress {
         let healed = faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(begin).max(begin);
         if reached.len() < self.min_rounds {
             let (count, least) = (reached.len(), self.min_rounds);
-            findings.unknown("too_few", || format!("expected at least {least} rounds, found {count}"));
+            findings.unknown("too-few", || format!("expected at least {least} rounds, found {count}"));
         }
         if let Some(fault) = unhealed {
             findings

@@ -79,7 +79,7 @@ impl Checker for SessionsKept {
         if opened.is_none() {
             findings.unknown("nothing", || "no session was opened".to_owned());
         } else if rest.is_none_or(|rest| rest > end) {
-            findings.unknown("never_quiet", || {
+            findings.unknown("never-quiet", || {
                 format!("no session was open for {} without a fault", seconds(timeout.saturating_mul(3)))
             });
         }

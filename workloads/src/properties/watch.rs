@@ -59,7 +59,7 @@ impl Checker for Watch {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["out_of_order", "rewritten", "lost"]);
+        let mut findings = Findings::of(&["out-of-order", "rewritten", "lost"]);
         let faults = fault_windows(seen.events);
         let mut sessions = Sessions::new();
         for one in seen.operations.iter().filter(|one| one.f == "session") {
@@ -141,7 +141,7 @@ impl Watch {
         let mut judged = 0;
         for log in logs {
             if let Some(pair) = log.versions.windows(2).find(|pair| pair[0].checked_add(1) != Some(pair[1])) {
-                findings.broken("out_of_order", || {
+                findings.broken("out-of-order", || {
                     message!(
                         "{}{} of {} has version {} directly after {}",
                         of_key(of.key),

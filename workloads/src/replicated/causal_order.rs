@@ -31,7 +31,7 @@ impl Checker for CausalOrder {
         let senders: HashMap<&Value, &str> =
             named("broadcast").filter_map(|one| Some((&one.input, one.node.as_deref()?))).collect();
         let lists: BTreeMap<&str, &Vec<Value>> = named("read").filter_map(list).collect();
-        let mut findings = Findings::of(&["out_of_order", "cause_missing"]);
+        let mut findings = Findings::of(&["out-of-order", "cause-missing"]);
         check_causes(seen, &mut findings);
         for (node, list) in &lists {
             let places: HashMap<&Value, usize> = list.iter().zip(0..).collect();
@@ -39,7 +39,7 @@ impl Checker for CausalOrder {
                 if let Some((cause, effect)) =
                     inversion(history, &places, |message| senders.get(message) == Some(sender))
                 {
-                    findings.broken("out_of_order", || {
+                    findings.broken("out-of-order", || {
                         let cited = |one: Option<&Operation>| one.map(events).unwrap_or_default();
                         let read = named("read").rfind(|one| one.node.as_deref() == Some(node) && one.output.is_array());
 let read = cited(read).with(read.map(wrong));
@@ -70,7 +70,7 @@ fn check_causes(seen: &View<'_>, findings: &mut Findings) {
                 Some((sender, effect, causes.iter().find(|cause| !has.contains(cause))?))
             });
             let Some((sender, effect, cause)) = missing else { continue };
-            findings.broken("cause_missing", || {
+            findings.broken("cause-missing", || {
                 message!("at {} {node} had message {effect} without {cause}, which {sender} had before it sent {effect}", at(one.invoked_ns)).with([wrong(one), wording::node(sender)])
             });
         } else if let Some(node) = one.node.as_deref().filter(|_| one.f == "broadcast")

@@ -32,7 +32,7 @@ impl Checker for FinalSum {
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong_sum", "diverged"]);
+        let mut findings = Findings::of(&["wrong-sum", "diverged"]);
         let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
         let values: BTreeMap<_, _> =
             reads.filter_map(|read| Some((read.node.as_deref()?, &read.output))).collect();
@@ -44,7 +44,7 @@ impl Checker for FinalSum {
         };
         for (node, value) in &values {
             if !whole(value).is_some_and(|value| sums.contains(&value)) {
-                findings.broken("wrong_sum", || {
+                findings.broken("wrong-sum", || {
                     let own = final_reads(&seen.operations).filter(|read| read.node.as_deref() == Some(node) && read.output == **value);
                     let own = own.last();
 let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(value)]);

@@ -41,7 +41,7 @@ impl Checker for Bank {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["wrong_total", "negative", "wrong_accounts"]);
+        let mut findings = Findings::of(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;
         let mut transfers = 0;
         for of in by_key(&seen.operations) {
@@ -86,10 +86,10 @@ impl Bank {
                 findings.broken(kind, || message!("{}{} {}", of_key(of.key), wrong(read), what));
             };
             if let Some(what) = other_accounts(balances, expected) {
-                broken("wrong_accounts", message!("{} (as {} did)", what, describe(first)));
+                broken("wrong-accounts", message!("{} (as {} did)", what, describe(first)));
             }
             if let Some(what) = self.other_total(balances, first, expected) {
-                broken("wrong_total", what);
+                broken("wrong-total", what);
             }
             if let Some(what) = self.negative(balances) {
                 broken("negative", what);

@@ -104,7 +104,7 @@ impl Convergence {
             message!("{}after the last write{} {}", of_key(of.key), at_event(end), differences(&shown, &last))
         };
         if explained(&shown, &crashed) {
-            findings.unknown("perhaps_diverged", || {
+            findings.unknown("perhaps-diverged", || {
                 message!(
                     "{}; writes with unknown outcome may have taken effect between the reads",
                     sentence()

@@ -80,7 +80,7 @@ impl Checker for Counter {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut findings = Findings::of(&["out_of_bounds"]);
+        let mut findings = Findings::of(&["out-of-bounds"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             reads += self.check_key(&of, &mut findings);
@@ -148,7 +148,7 @@ impl Counter {
         let low = initial + begin.surely_added + end.subtracted;
         let high = initial + end.added + begin.surely_subtracted;
         if found < low || found > high {
-            findings.broken("out_of_bounds", || {
+            findings.broken("out-of-bounds", || {
                 let why = if found < low {
                     "additions that were acknowledged before it began are missing"
                 } else {

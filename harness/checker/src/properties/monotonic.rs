@@ -49,7 +49,7 @@ impl Checker for Monotonic {
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
-            Findings::of(&["backwards_in_process", "backwards_in_real_time", "backwards_in_list"]);
+            Findings::of(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);
         let mut reads = 0;
         for of in by_key(&seen.operations) {
             let observations = observations(&of, &mut findings);
@@ -71,7 +71,7 @@ fn observations<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<
         match observation(operation) {
             Ok(Some(numbers)) => {
                 if let Some(pair) = numbers.windows(2).find(|pair| pair[0] >= pair[1]) {
-                    findings.broken("backwards_in_list", || {
+                    findings.broken("backwards-in-list", || {
                         let (key, what) = (of_key(of.key), wrong(operation));
                         message!(
                             "{}{} lists {} before {}; expected increasing numbers",
@@ -135,12 +135,12 @@ impl Monotonic {
             let own = in_process.entry(operation.process).or_insert(observation);
             if *number < own.1 {
                 findings
-                    .broken("backwards_in_process", || backwards(key, observation, own, "the same process"));
+                    .broken("backwards-in-process", || backwards(key, observation, own, "the same process"));
             } else {
                 *own = observation;
                 let earlier = greatest.filter(|(_, seen)| self.global && number < seen);
                 if let Some(earlier) = earlier {
-                    findings.broken("backwards_in_real_time", || {
+                    findings.broken("backwards-in-real-time", || {
                         backwards(key, observation, earlier, "another process")
                     });
                 }

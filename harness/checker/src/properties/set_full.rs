@@ -96,7 +96,7 @@ impl Checker for SetFull {
 impl SetFull {
     /// Judges a history in which the operation that adds an element has this name.
     pub fn judge_additions(&self, add: &str, seen: &View<'_>) -> Judgement {
-        let mut kinds = vec!["lost", "duplicated", "made_up"];
+        let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
         let mut findings = Findings::of(&kinds);
         let (mut counts, mut stale) = (Counts::default(), 0);
@@ -250,7 +250,7 @@ fn note_read<'a>(
         element.known_at(read);
         let begun = |added: &&Operation| read.complete_index.is_some_and(|end| added.invoke_index < end);
         if element.added.filter(begun).is_none() {
-            findings.broken("made_up", || {
+            findings.broken("made-up", || {
                 let why = match (element.added, element.failed) {
                     (Some(added), _) => message!("{} began only later", describe(added)),
                     (None, Some(failed)) => message!("{} failed", describe(failed)),

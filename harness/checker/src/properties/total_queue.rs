@@ -215,7 +215,7 @@ impl TotalQueue {
                 });
             }
         } else if !lost.is_empty() && !self.crashed_take {
-            findings.unknown("perhaps_lost", || {
+            findings.unknown("perhaps-lost", || {
                 let names = values(lost.iter().map(|(value, _)| *value));
                 let of = of_key(key);
                 message!(
@@ -226,7 +226,7 @@ impl TotalQueue {
             });
         }
         if !waiting.is_empty() {
-            findings.unknown("not_drained", || {
+            findings.unknown("not-drained", || {
             let (of, names) = (of_key(key), values(waiting.iter().copied()));
             message!("{}{}: acknowledged and not dequeued, and nothing shows that the queue was drained afterwards", of, names)
         });

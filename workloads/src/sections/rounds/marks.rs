@@ -68,7 +68,7 @@ mod tests {
     fn only_the_details_of_invalid_judgements_are_marked() {
         let judgement = |valid, details: Value| {
             let mut judgement = Judgement::new(valid);
-            judgement.add(ordalia_history::verdict::Finding::new(valid, "early_pass", "round 99: n9 passed"));
+            judgement.add(ordalia_history::verdict::Finding::new(valid, "early-pass", "round 99: n9 passed"));
             judgement.details = details.as_object().cloned().unwrap_or_default();
             judgement
         };

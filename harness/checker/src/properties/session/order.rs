@@ -23,7 +23,7 @@ pub(super) fn judge(traces: &Traces<'_>, constraints: &[Vec<Constraint<'_>>], fi
             if within(constraint) {
                 cycles.entry(component[constraint.from]).or_insert(constraint);
             } else if order.against_real_time(constraint) {
-                findings.unknown("against_real_time", || order.reversed(constraint));
+                findings.unknown("against-real-time", || order.reversed(constraint));
             }
         }
         for constraint in cycles.into_values() {

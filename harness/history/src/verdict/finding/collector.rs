@@ -20,7 +20,7 @@ struct Kind {
     count: usize,
 }
 
-/// The findings of one check. A kind is counted in the detail `NAME_count`.
+/// The findings of one check. Kinds are in kebab case, and details in snake case: `made-up` is counted in `made_up_count`.
 #[derive(Debug)]
 pub struct Findings {
     kinds: Vec<Kind>,
@@ -96,7 +96,7 @@ impl Findings {
         }
         self.kinds.sort_by_key(|kind| std::cmp::Reverse(kind.verdict));
         for mut kind in self.kinds {
-            self.judgement.detail(&format!("{}_count", kind.name), kind.count);
+            self.judgement.detail(&format!("{}_count", kind.name.replace('-', "_")), kind.count);
             let omitted = kind.count - kind.described.len();
             kind.described.last_mut().into_iter().for_each(|last| last.omitted = omitted);
             kind.described.into_iter().for_each(|finding| self.judgement.add(finding));
@@ -126,7 +126,7 @@ mod tests {
         late.unknown("unread", || "nothing was read".to_owned());
         late.broken("torn", || "half was read".to_owned());
         assert_eq!(late.conclude().reasons(), ["half was read", "nothing was read"]);
-        assert_eq!(Findings::of(&["lost"]).conclude().details["lost_count"], 0);
+        assert_eq!(Findings::of(&["made-up"]).conclude().details["made_up_count"], 0);
     }
 
     #[test]
