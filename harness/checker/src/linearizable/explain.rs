@@ -9,15 +9,6 @@ use super::overwritten::{Overwritten, overwritten};
 use super::partition::KeyTask;
 use super::{Call, Counterexample, Failure, Model, Parsed};
 
-/// A key's name without quotes; `-` in a test of a single object.
-pub(super) fn show_key(key: &Option<Value>) -> String {
-    match key {
-        None => "-".to_owned(),
-        Some(Value::String(name)) => name.clone(),
-        Some(other) => other.to_string(),
-    }
-}
-
 /// A failure with its context.
 pub(super) struct FailureContext<'a, M: Model> {
     pub(super) model: &'a M,

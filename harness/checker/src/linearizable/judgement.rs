@@ -3,7 +3,7 @@
 use ordalia_history::{Operation, Value};
 use serde_json::json;
 
-use super::explain::{FailureContext, show_key};
+use super::explain::FailureContext;
 use super::partition::KeyTask;
 use super::{Failure, Finding, Model, Reached};
 use crate::wording::{self, of_key};
@@ -91,10 +91,7 @@ fn explain_first<M: Model>(
     let context = FailureContext { model, key, operations, counterexample };
     judgement.add(context.finding());
     if failing.len() > 1 {
-        let others: Vec<String> = failing[1..].iter().map(|(key, _)| show_key(&key.key)).collect();
-        let keys = if others.len() == 1 { "key" } else { "keys" };
-        let reason = format!("also not linearizable: {keys} {}", listed(&others));
-        judgement.broken(Failure::UNEXPLAINED, reason);
+        judgement.broken(Failure::UNEXPLAINED, also_failing(failing[1..].iter().map(|(key, _)| &key.key)));
     }
     let names: Vec<&Option<Value>> = failing.iter().take(MAX_KEYS).map(|(key, _)| &key.key).collect();
     judgement.detail("failing_keys", names);
@@ -157,7 +154,28 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
     judgement.detail("unknown_keys", names);
 }
 
-fn listed(names: &[String]) -> String {
-    let shown = names[..names.len().min(MAX_KEYS)].join(", ");
-    if names.len() > MAX_KEYS { format!("{shown}, …") } else { shown }
+/// Lists the keys that fail besides the one that is explained. If there is only one, it is the key of the finding.
+pub(super) fn also_failing<'a>(keys: impl Iterator<Item = &'a Option<Value>>) -> Message {
+    let keys: Vec<&Option<Value>> = keys.collect();
+    let listed = wording::values(keys.iter().map(|key| key.as_ref().unwrap_or(&Value::Null)));
+    match keys[..] {
+        [key] => message!("also not linearizable: key {}", listed).with([of_key(key.as_ref())]),
+        _ => message!("also not linearizable: keys {}", listed),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::Part;
+
+    use super::*;
+
+    #[test]
+    fn the_other_failing_keys_are_data() {
+        let keys = [Some(json!("a, b")), Some(json!(7))];
+        let both = also_failing(keys.iter());
+        assert_eq!(both.text(), r#"also not linearizable: keys "a, b", 7"#);
+        assert!(both.parts.contains(&Part::Value(json!("a, b"))) && both.facts.key.is_none());
+        assert_eq!(also_failing(keys[1..].iter()).facts.key, Some(json!(7)));
+    }
 }

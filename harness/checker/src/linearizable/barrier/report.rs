@@ -4,6 +4,7 @@ use ordalia_history::verdict::Finding;
 use ordalia_history::{Operation, Value};
 use serde_json::json;
 
+use super::super::judgement::also_failing;
 use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
 use super::generation::{Generation, TooEarly, Why};
 use super::{KeyVisits, NAME};
@@ -180,13 +181,7 @@ impl Report<'_> {
             judgement.detail("failing_keys", names);
             self.describe(first, judgement);
             if !others.is_empty() {
-                judgement.broken(
-                    KIND,
-                    format!(
-                        "also not linearizable: {}",
-                        ordalia_history::verdict::text::many(others.len(), "other key")
-                    ),
-                );
+                judgement.broken(KIND, also_failing(others.iter().map(|key| &key.key)));
             }
         }
     }
