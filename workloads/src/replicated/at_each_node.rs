@@ -48,7 +48,7 @@ impl Checker for AtEachNode {
         });
         let view = View { events: seen.events, operations: Cow::Owned(operations.collect()) };
         let add = if seen.operations.iter().any(|one| one.f == "broadcast") { "broadcast" } else { "add" };
-        let mut judgement = self.0.judge_additions(add, &view);
+        let mut judgement = self.0.judge_copies(add, &view);
         // This detail is about single nodes. The metrics have the stable latency of the cluster.
         judgement.details.remove("stable_latency_ns");
         for finding in &mut judgement.findings {
@@ -59,5 +59,33 @@ impl Checker for AtEachNode {
             }
         }
         judgement
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_checker::History;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_value_counts_once_however_many_nodes_lack_it() {
+        let broadcasts = [1, 2, 3].map(|value| (0, "broadcast", "n1", json!(value)));
+        let reads = [("n1", json!([1, 2])), ("n2", json!([1, 9])), ("n3", json!([1, 9]))]
+            .map(|(node, values)| (super::super::CONVERGE_NS, "read", node, values));
+        let steps =
+            broadcasts.into_iter().chain(reads).flat_map(|step| [("invoke", step.clone()), ("ok", step)]);
+        let events = (0_u64..).zip(steps).map(|(index, (kind, (ns, f, node, value)))| {
+            let event = json!({
+                "index": index, "time": ns + index, "process": 0, "type": kind, "f": f, "node": node, "value": value,
+            });
+            serde_json::from_value(event).unwrap()
+        });
+        let history = History::new(events.collect()).unwrap();
+        let details = AtEachNode(SetFull::default()).check(&history, &Budget::default()).details;
+        assert_eq!((&details["lost_count"], &details["made_up_count"]), (&json!(2), &json!(1)));
+        let elements = json!({"attempted": 3, "acknowledged": 3, "stable": 1, "never_read": 0, "reads": 3});
+        assert_eq!(details["elements"], elements);
     }
 }

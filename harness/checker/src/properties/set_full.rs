@@ -18,7 +18,7 @@
 //!
 //! Cost: linear in the number of elements in all reads.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome, Value};
@@ -65,6 +65,58 @@ impl Element<'_> {
     }
 }
 
+/// What became of an element. Over several copies of a set, the greatest one counts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fate {
+    Failed,
+    NeverRead,
+    Stable { is_stale: bool, latency_ns: u64 },
+    Lost { latency_ns: u64 },
+}
+
+/// What was found in all keys so far.
+struct Tally<'a> {
+    /// Whether the keys are copies of one set, so that each element counts once.
+    are_copies: bool,
+    /// The fate of each element by key and value, and whether its add was acknowledged. Copies have no key here.
+    fates: HashMap<(Option<&'a Value>, &'a Value), (Fate, bool)>,
+    /// The kinds of violation that were reported for the elements of copies.
+    reported: HashSet<(&'static str, &'a Value)>,
+    reads: usize,
+    findings: Findings,
+}
+
+impl<'a> Tally<'a> {
+    fn broken(&mut self, kind: &'static str, value: &'a Value, message: impl FnOnce() -> Message) {
+        if !self.are_copies || self.reported.insert((kind, value)) {
+            self.findings.broken(kind, message);
+        }
+    }
+
+    fn note_fate(&mut self, key: Option<&'a Value>, value: &'a Value, fate: (Fate, bool)) {
+        let known = self.fates.entry((key.filter(|_| !self.are_copies), value)).or_insert(fate);
+        *known = fate.max(*known);
+    }
+
+    fn counts(&self) -> Counts {
+        let mut counts = Counts { attempted: self.fates.len(), reads: self.reads, ..Counts::default() };
+        for (fate, is_acknowledged) in self.fates.values() {
+            counts.acknowledged += usize::from(*is_acknowledged);
+            match *fate {
+                Fate::Failed => {}
+                Fate::NeverRead => counts.never_read += 1,
+                Fate::Stable { is_stale, latency_ns } => {
+                    counts.stable += 1;
+                    counts.stale += usize::from(is_stale);
+                    counts.stable_ns.push(latency_ns);
+                }
+                Fate::Lost { latency_ns } => counts.lost_ns.push(latency_ns),
+            }
+        }
+        counts
+    }
+}
+
 /// The numbers of elements over all keys.
 #[derive(Default, Serialize)]
 struct Counts {
@@ -73,6 +125,8 @@ struct Counts {
     stable: usize,
     never_read: usize,
     reads: usize,
+    #[serde(skip)]
+    stale: usize,
     #[serde(skip)]
     stable_ns: Vec<u64>,
     #[serde(skip)]
@@ -89,33 +143,40 @@ impl Checker for SetFull {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        self.judge_additions("add", seen)
+        self.judge_keys("add", seen, false)
     }
 }
 
 impl SetFull {
-    /// Judges a history in which the operation that adds an element has this name.
-    pub fn judge_additions(&self, add: &str, seen: &View<'_>) -> Judgement {
+    /// Judges a history whose keys are copies of one set, and in which the operation that adds an element has this name.
+    /// Each element is counted once: it is lost if any copy has lost it.
+    pub fn judge_copies(&self, add: &str, seen: &View<'_>) -> Judgement {
+        self.judge_keys(add, seen, true)
+    }
+
+    fn judge_keys(&self, add: &str, seen: &View<'_>, are_copies: bool) -> Judgement {
         let mut kinds = vec!["lost", "duplicated", "made-up"];
         kinds.extend(self.linearizable.then_some("stale"));
-        let mut findings = Findings::of(&kinds);
-        let (mut counts, mut stale) = (Counts::default(), 0);
+        let findings = Findings::of(&kinds);
+        let mut tally =
+            Tally { are_copies, fates: HashMap::new(), reported: HashSet::new(), reads: 0, findings };
         for of in by_key(&seen.operations) {
-            stale += self.check_key(add, &of, &mut counts, &mut findings);
+            self.check_key(add, &of, &mut tally);
         }
+        let (mut counts, mut findings) = (tally.counts(), tally.findings);
         if counts.stable == 0 && findings.count("lost") == 0 {
             findings
                 .unknown("nothing", || "no element is in the last reads, so nothing shows that any stays");
         }
-        findings.detail("stale_count", stale);
+        findings.detail("stale_count", counts.stale);
         findings.detail("elements", &counts);
         findings.detail("stable_latency_ns", quantiles(&mut counts.stable_ns));
         findings.detail("lost_latency_ns", quantiles(&mut counts.lost_ns));
         findings.conclude()
     }
 
-    /// Checks one set, and returns the number of its stale elements.
-    fn check_key(&self, add: &str, of: &OfKey<'_>, counts: &mut Counts, findings: &mut Findings) -> usize {
+    /// Checks one set.
+    fn check_key<'a>(&self, add: &str, of: &OfKey<'a>, tally: &mut Tally<'a>) {
         let mut elements: HashMap<&Value, Element<'_>> = HashMap::new();
         let mut in_order: Vec<&Value> = Vec::new();
         let mut reads: Vec<&Operation> = Vec::new();
@@ -132,7 +193,7 @@ impl SetFull {
                     reads.push(operation);
                 }
                 "read" if operation.outcome != Outcome::Ok => {}
-                other => findings.unknown("unsupported", || {
+                other => tally.findings.unknown("unsupported", || {
                     let (event, found) = (operation.invoke_index, show(&operation.output));
                     message!(
                         "{}: set-full expected add, or read with a list, found {other:?} with {}",
@@ -143,31 +204,28 @@ impl SetFull {
             }
         }
         for (at, read) in reads.iter().enumerate() {
-            note_read(of.key, read, at, &mut elements, findings);
+            note_read(of.key, read, at, &mut elements, tally);
         }
-        counts.reads += reads.len();
-        let mut stale = 0;
+        tally.reads += reads.len();
         for value in in_order {
             if let Some(element) = elements.get(value) {
-                stale += usize::from(self.conclude(of.key, value, element, &reads, counts, findings));
+                let fate = self.conclude(of.key, value, element, &reads, tally);
+                let is_acknowledged = element.added.is_some_and(|added| added.outcome == Outcome::Ok);
+                tally.note_fate(of.key, value, (fate, is_acknowledged));
             }
         }
-        stale
     }
 
-    /// Classifies an element. Returns whether it was stale.
-    fn conclude(
+    /// Classifies an element, and reports it if it is a violation.
+    fn conclude<'a>(
         &self,
         key: Option<&Value>,
-        value: &Value,
+        value: &'a Value,
         element: &Element<'_>,
         reads: &[&Operation],
-        counts: &mut Counts,
-        findings: &mut Findings,
-    ) -> bool {
-        counts.attempted += 1;
-        let Some(added) = element.added else { return false };
-        counts.acknowledged += usize::from(added.outcome == Outcome::Ok);
+        tally: &mut Tally<'a>,
+    ) -> Fate {
+        let Some(added) = element.added else { return Fate::Failed };
         let present = element.shown_by.last().copied();
         let absent = element.last_absent(reads.len());
         let since = element.known.map_or(0, |(_, time_ns)| time_ns);
@@ -177,28 +235,21 @@ impl SetFull {
         let later = |read: &Operation| element.known.is_some_and(|(event, _)| event < read.invoke_index);
         let missing = absent.map(|at| reads[at]).filter(|read| later(read));
         if present.is_some() && absent < present {
-            counts.stable += 1;
-            counts.stable_ns.push(latency(absent));
             if let (Some(read), true) = (missing, self.linearizable) {
-                findings.broken("stale", || {
+                tally.broken("stale", value, || {
                     lacking("does not show it, although later reads do".into(), key, value, added, read)
                 });
             }
-            return missing.is_some();
+            return Fate::Stable { is_stale: missing.is_some(), latency_ns: latency(absent) };
         }
-        match missing {
-            Some(read) => {
-                counts.lost_ns.push(latency(present));
-                let seen = present.map_or("no read ever showed it".into(), |at| {
-                    message!("the last read that showed it was {}", describe(reads[at]))
-                });
-                findings.broken("lost", || {
-                    lacking(message!("does not show it, and {}", seen), key, value, added, read)
-                });
-            }
-            None => counts.never_read += 1,
-        }
-        false
+        let Some(read) = missing else { return Fate::NeverRead };
+        let seen = present.map_or("no read ever showed it".into(), |at| {
+            message!("the last read that showed it was {}", describe(reads[at]))
+        });
+        tally.broken("lost", value, || {
+            lacking(message!("does not show it, and {}", seen), key, value, added, read)
+        });
+        Fate::Lost { latency_ns: latency(present) }
     }
 }
 
@@ -236,12 +287,12 @@ fn note_read<'a>(
     read: &'a Operation,
     at: usize,
     elements: &mut HashMap<&'a Value, Element<'a>>,
-    findings: &mut Findings,
+    tally: &mut Tally<'a>,
 ) {
     for value in read.output.as_array().into_iter().flatten() {
         let element = elements.entry(value).or_default();
         if element.shown_by.last() == Some(&at) {
-            findings.broken("duplicated", || {
+            tally.broken("duplicated", value, || {
                 message!("{}{} shows element {} more than once", of_key(key), wrong(read), found(value))
             });
             continue;
@@ -250,7 +301,7 @@ fn note_read<'a>(
         element.known_at(read);
         let begun = |added: &&Operation| read.complete_index.is_some_and(|end| added.invoke_index < end);
         if element.added.filter(begun).is_none() {
-            findings.broken("made-up", || {
+            tally.broken("made-up", value, || {
                 let why = match (element.added, element.failed) {
                     (Some(added), _) => message!("{} began only later", describe(added)),
                     (None, Some(failed)) => message!("{} failed", describe(failed)),
