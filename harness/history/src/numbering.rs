@@ -1,6 +1,8 @@
-//! The numbers by which a person finds events in a file. Sorting changes the indices of events, but not these.
+//! The numbers and names by which a person finds events in a file. Sorting changes the indices of events, but not these.
 
-use crate::Lines;
+use std::collections::BTreeMap;
+
+use crate::{Lines, Process};
 
 /// What the numbers of a [`Numbering`] are.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,6 +21,10 @@ pub enum NumberedBy {
 pub struct Numbering {
     /// What the numbers are.
     pub by: NumberedBy,
+    /// The name in the file of each client that has no number there, by the number that it was given.
+    pub names: BTreeMap<u64, String>,
+    /// The time of the file that became time 0, as a decimal number. `None` if the times were not shifted.
+    pub time_zero: Option<String>,
     numbers: Lines,
 }
 
@@ -28,12 +34,23 @@ impl Numbering {
         self.numbers.of(index).unwrap_or(index)
     }
 
+    /// The name that a process has in the file; `None` if it is the one that the process prints.
+    pub fn name(&self, process: Process) -> Option<&str> {
+        let Process::Client(number) = process else { return None };
+        self.names.get(&number).map(String::as_str)
+    }
+
+    /// A sentence that says how the times were shifted; `None` if they were not.
+    pub fn describe_times(&self) -> Option<String> {
+        self.time_zero.as_ref().map(|zero| format!("times count from the earliest time in the file, {zero}"))
+    }
+
     /// The numbering of a history that consists of the events with these indices, in this order.
     #[must_use]
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
         let mut numbers = Lines::default();
         (0..).zip(indices).for_each(|(new, old)| numbers.note(new, self.of(old)));
-        Self { by: self.by, numbers }
+        Self { by: self.by, names: self.names.clone(), time_zero: self.time_zero.clone(), numbers }
     }
 }
 
@@ -84,7 +101,7 @@ impl Numbers {
         } else {
             (NumberedBy::Line, self.lines)
         };
-        Numbering { by, numbers }
+        Numbering { by, numbers, ..Numbering::default() }
     }
 
     fn has_distinct_indices(&self) -> bool {

@@ -115,6 +115,7 @@ impl Reporter<'_> {
                 operations: &loaded.operations,
                 faults: &loaded.windows,
                 clients: loaded.info.as_ref().map(|info| info.concurrency),
+                numbering: None,
                 back: Some("index.html"),
             };
             write(&directory.join(LINEARIZATION), &page.render())?;

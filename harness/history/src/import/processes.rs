@@ -1,6 +1,6 @@
 //! Gives a process to each record, whether the file has numbers, names or nothing.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use serde_json::Value;
 
@@ -82,6 +82,11 @@ impl Processes {
         self.has_numbers |= number.is_some();
         let next = self.named.len() as u64 + if self.has_numbers { FIRST_NAMED } else { 0 };
         Process::Client(number.unwrap_or_else(|| *self.named.entry(text(found)).or_insert(next)))
+    }
+
+    /// The names of the processes that have no number in the file, by the numbers that they were given.
+    pub fn names(&self) -> BTreeMap<u64, String> {
+        self.named.iter().map(|(name, number)| (*number, name.clone())).collect()
     }
 
     /// Says which numbers the first names were given.

@@ -219,6 +219,7 @@ impl<'a> Records<'a> {
         recorded.has_whole_operations = self.has_whole_operations;
         recorded.numbering =
             if self.format.has_only_sessions() { Numbering::default() } else { self.numbers.finish() };
+        recorded.numbering.names = self.processes.names();
         Ok(())
     }
 

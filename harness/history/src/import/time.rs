@@ -18,6 +18,15 @@ impl From<u64> for Time {
     }
 }
 
+/// A decimal number without trailing zeros.
+impl std::fmt::Display for Time {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let (sign, size) = (if self.0 < 0 { "-" } else { "" }, self.0.abs());
+        let fraction = format!(".{:09}", size % BILLION);
+        write!(f, "{sign}{}{}", size / BILLION, fraction.trim_end_matches('0').trim_end_matches('.'))
+    }
+}
+
 impl Time {
     pub fn of(value: &Value) -> Option<Self> {
         let date = |text: &str| text.parse::<jiff::Timestamp>().or_else(|_| format!("{text}Z").parse()).ok();
@@ -70,6 +79,9 @@ mod tests {
             ("1e-300", 0),
         ] {
             assert_eq!(Time::decimal(text), Some(Time(billionths)), "{text}");
+        }
+        for text in ["1700000000.000000001", "-0.5", "100"] {
+            assert_eq!(Time::decimal(text).unwrap().to_string(), text);
         }
         for text in ["", "-", ".", "1e", "1e300", "1.2.3", "noon"] {
             assert_eq!(Time::decimal(text), None, "{text}");

@@ -43,6 +43,11 @@ pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> 
     }
 }
 
+/// A process by the name that it has in a file, shortened if it is long: `process alice`.
+pub fn named_process(name: &str) -> String {
+    format!("process {}", abridge(&one_line(name), 60))
+}
+
 /// A span of time with three significant digits: `53.1 µs`, `1.24 ms`, `12.4 s`, `2 m 05 s`.
 pub fn duration(ns: u64) -> String {
     if ns >= 120_000_000_000 {

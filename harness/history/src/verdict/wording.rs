@@ -56,7 +56,11 @@ pub fn events(operation: &Operation) -> Message {
 
 /// Cites an operation by who performed it: `process 2`, or in a run `client 2 at n1`.
 pub fn actor(operation: &Operation) -> Message {
-    let part = Part::Actor { process: operation.process, node: operation.node.as_deref().map(str::to_owned) };
+    let part = Part::Actor {
+        process: operation.process,
+        node: operation.node.as_deref().map(str::to_owned),
+        name: None,
+    };
     with_facts(part, |facts| facts.add_operation(operation))
 }
 

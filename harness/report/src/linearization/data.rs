@@ -1,6 +1,6 @@
 //! The data of the page: columns of numbers, one entry an operation, as compressed JSON.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::ops::Range;
 
 use ordalia_history::verdict::KeyVisualization;
@@ -20,6 +20,8 @@ pub(super) struct Data {
     model: String,
     object: String,
     clients: Option<usize>,
+    /// The names of the processes that have no number in the checked file.
+    names: BTreeMap<u64, String>,
     /// The number of operations in the history, and the number before the first one drawn.
     total: usize,
     before: usize,
@@ -68,6 +70,8 @@ struct Columns {
     invoke: Vec<u64>,
     /// The number of events from invocation to completion.
     events: Vec<i64>,
+    /// For a checked file, the numbers of the invocation and the completion there, minus their indices. Otherwise it is empty.
+    shifts: Vec<[i128; 2]>,
     /// The time of the invocation, minus that of the previous operation.
     start: Vec<u64>,
     /// The time from invocation to completion.
@@ -104,6 +108,12 @@ impl Data {
             model: page.visualization.model.clone(),
             object: page.visualization.object.clone(),
             clients: page.clients,
+            names: page
+                .numbering
+                .iter()
+                .flat_map(|numbering| &numbering.names)
+                .map(|(number, name)| (*number, format::abridge(name, 60)))
+                .collect(),
             total: page.operations.len(),
             before: drawn.start,
             first: first_to_show(page.visualization, page.operations).unwrap_or(0),
@@ -177,6 +187,12 @@ impl Columns {
             (event, time) = (operation.invoke_index, operation.invoked_ns);
             columns.events.push(since(operation.complete_index, operation.invoke_index));
             columns.span.push(since(operation.completed_ns, operation.invoked_ns));
+            if page.numbering.is_some() {
+                let shift = |index: u64| i128::from(page.number(index)) - i128::from(index);
+                columns
+                    .shifts
+                    .push([shift(operation.invoke_index), operation.complete_index.map_or(0, shift)]);
+            }
             columns.process.push(operation.process);
             columns.key.push(key_of.get(&operation.key).copied().unwrap_or(0));
             columns.name.push(texts.number(operation.f.as_str()));

@@ -11,8 +11,8 @@ mod page;
 mod rows;
 mod selection;
 
-use ordalia_history::verdict::{Finding, Visualization};
-use ordalia_history::{FaultWindow, Operation};
+use ordalia_history::verdict::{Finding, Visualization, text};
+use ordalia_history::{FaultWindow, Numbering, Operation};
 
 use crate::format;
 use crate::names::Names;
@@ -30,6 +30,8 @@ pub struct LinearizationPage<'a> {
     pub faults: &'a [FaultWindow],
     /// The number of clients, if it is known. Process `p` is then the client `p % clients`.
     pub clients: Option<usize>,
+    /// How the checked file names its events and processes. `None` for the history of a run.
+    pub numbering: Option<&'a Numbering>,
     /// The address of the report that this page belongs to.
     pub back: Option<&'a str>,
 }
@@ -40,7 +42,20 @@ impl LinearizationPage<'_> {
     }
 
     fn reason(&self, finding: &Finding) -> String {
-        format::abridge(&Finding { concurrency: self.names().concurrency, ..finding.clone() }.sentence(), 600)
+        let mut finding = Finding { concurrency: self.names().concurrency, ..finding.clone() };
+        self.numbering.into_iter().for_each(|numbering| finding.renumber(numbering));
+        format::abridge(&finding.sentence(), 600)
+    }
+
+    /// The number by which the reader finds the event with this index.
+    fn number(&self, index: u64) -> u64 {
+        self.numbering.map_or(index, |numbering| numbering.of(index))
+    }
+
+    /// Who performed an operation: `client 3`, or in a file `process 3` or `process alice`.
+    fn client(&self, operation: &Operation) -> String {
+        let name = self.numbering.and_then(|numbering| numbering.name(operation.process));
+        name.map_or_else(|| self.names().client(operation.process), text::named_process)
     }
 
     /// The page as HTML.

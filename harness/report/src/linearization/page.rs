@@ -1,8 +1,8 @@
 //! The HTML page around the timeline.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_history::Operation;
 use ordalia_history::verdict::{KeyVisualization, Verdict};
+use ordalia_history::{NumberedBy, Operation};
 
 use super::LinearizationPage;
 use super::data::Data;
@@ -44,7 +44,7 @@ pub(super) fn render(page: &LinearizationPage<'_>) -> Markup {
                     (picture(page))
                     section { h2 #table-title { (table_title(key)) } (table(page, key)) }
                     footer {
-                        "Times count from the start of the load. Each point is a possible linearization point of its operation; "
+                        (origin(page)) " Each point is a possible linearization point of its operation; "
                         "the points of a key from left to right are one legal order."
                     }
                 }
@@ -53,6 +53,18 @@ pub(super) fn render(page: &LinearizationPage<'_>) -> Markup {
             }
         }
     }
+}
+
+/// What the numbers of events and the times refer to.
+fn origin(page: &LinearizationPage<'_>) -> String {
+    let Some(numbering) = page.numbering else { return "Times count from the start of the load.".to_owned() };
+    let by = match numbering.by {
+        NumberedBy::Index => "their index in the file",
+        NumberedBy::Line => "their line in the file",
+        NumberedBy::Position => "their position in the file, from 0",
+    };
+    let times = numbering.describe_times().map(|times| format!(", and {times}"));
+    format!("Events are numbered by {by}{}.", times.unwrap_or_default())
 }
 
 /// The heading with the verdict.
@@ -127,11 +139,18 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
 
 /// `by client 3 at n1, events 4–9`
 fn by(page: &LinearizationPage<'_>, operation: &Operation) -> String {
-    let events = match operation.complete_index {
-        Some(complete) => format!("events {}–{complete}", operation.invoke_index),
-        None => format!("event {}, never completed", operation.invoke_index),
+    let invoke = page.number(operation.invoke_index);
+    let events = match operation.complete_index.map(|index| page.number(index)) {
+        Some(complete) if complete == invoke => format!("event {invoke}"),
+        Some(complete) => format!("events {invoke}–{complete}"),
+        None => format!("event {invoke}, never completed"),
     };
-    format::abridge(&format!("by {}, {events}", page.names().actor(operation)), 160)
+    let actor = match (page.numbering, &operation.node) {
+        (None, _) => page.names().actor(operation),
+        (Some(_), None) => page.client(operation),
+        (Some(_), Some(node)) => format!("{} at {node}", page.client(operation)),
+    };
+    format::abridge(&format!("by {actor}, {events}"), 160)
 }
 
 fn brief(text: &str) -> String {
@@ -244,15 +263,20 @@ fn line(
 ) -> Markup {
     let Some(operation) = page.operations.get(at) else { return html! {} };
     let text = text_of(key, at).map_or_else(|| format::operation(operation), brief);
-    let events = operation.complete_index.map_or("…".to_owned(), |end| end.to_string());
+    let invoke = page.number(operation.invoke_index);
+    let events = match operation.complete_index.map(|index| page.number(index)) {
+        Some(complete) if complete == invoke => invoke.to_string(),
+        Some(complete) => format!("{invoke}–{complete}"),
+        None => format!("{invoke}–…"),
+    };
     html! {
         tr.bad[bad] {
             td.number { (place) }
             td { code { (text) } }
             td { @if let Some(state) = state { code { (brief(state)) } } @else { "–" } }
-            td { (page.names().client(operation.process)) }
+            td { (page.client(operation)) }
             td { (operation.node.as_deref().map_or("–".to_owned(), |node| format::abridge(node, 40))) }
-            td.number { (operation.invoke_index) "–" (events) }
+            td.number { (events) }
             td.number { (precise_time(operation.invoked_ns)) }
             td.number { (operation.completed_ns.map_or("never".to_owned(), precise_time)) }
         }

@@ -45,6 +45,8 @@ class Timeline extends Picture {
     this.count = c.row.length;
     this.times = axis(sums(c.start), c.span, "time");
     this.events = axis(sums(c.invoke), c.events, "event");
+    // The axis has the events in the order of their times. A checked file has its own numbers for them.
+    this.numbers = new Map(c.shifts.flatMap((shifts, op) => [this.events.from[op], this.events.to[op]].map((at, i) => [at, at + shifts[i]])));
     // Some histories have no times, only the order of events.
     this.timed = this.times.end > this.times.start && this.times.end > 1;
     this.axis = this.timed ? this.times : this.events;
@@ -60,7 +62,17 @@ class Timeline extends Picture {
   }
 
   text(number) { return number < 0 ? "" : this.data.texts[number]; }
-  client(op) { return this.data.clients && Number.isInteger(this.c.row[op]) ? `client ${this.c.row[op]}` : `process ${this.c.process[op]}`; }
+  client(op) { return this.data.clients && Number.isInteger(this.c.row[op]) ? `client ${this.c.row[op]}` : `process ${this.processName(this.c.process[op])}`; }
+  processName(process) { return this.data.names[process] ?? process; }
+  /** The number by which the reader finds the event at a place of the axis; undefined if it is not known. */
+  eventNumber(at) { return this.numbers.size ? this.numbers.get(at) : at; }
+  /** The number of an event near a place of the axis. */
+  eventNear(at) { return this.numbers.size ? this.numbers.get(this.events.from[Math.min(this.count - 1, first(this.count, (op) => this.events.from[op] >= at))]) : at; }
+  /** The events of an operation: `4–9`, `4` if they are one record, or `4–…` without a completion. */
+  eventsOf(op) {
+    const from = this.eventNumber(this.events.from[op]), to = this.c.events[op] < 0 ? "…" : this.eventNumber(this.events.to[op]);
+    return from === to ? `${from}` : `${from}–${to}`;
+  }
   isOpen(op) { return this.c.outcome[op] === 2 || Number.isNaN(this.axis.to[op]); }
 
   readColours() {
@@ -145,7 +157,7 @@ class Timeline extends Picture {
       a = Math.min(from[stuck], this.at[Math.max(0, this.at.length - 12)] ?? from[stuck]);
       // The cause must be in the picture: the operation that set the state, and the one that the reason names.
       const event = Number(/\(event (\d+)\)/.exec(this.found.sentence)?.[1]);
-      a = Math.min(a, from[this.found.setter] ?? a, from[this.own.find((op) => this.events.to[op] === event)] ?? a);
+      a = Math.min(a, from[this.found.setter] ?? a, from[this.own.find((op) => this.eventNumber(this.events.to[op]) === event)] ?? a);
       b += (b - a) * 0.14;
     } else {
       a = this.own.length ? from[this.own[0]] : 0;
@@ -175,7 +187,7 @@ class Timeline extends Picture {
     this.paintOverview();
     $("range").textContent = this.axis === this.times
       ? `${[Math.max(0, this.a), this.b].map((t) => time(t, (this.b - this.a) / 100, this.b)).join(" to ")}`
-      : `events ${thousands(Math.max(0, this.a))} to ${thousands(this.b)}`;
+      : `events ${thousands(this.eventNear(Math.max(0, this.a)))} to ${thousands(this.eventNear(this.b))}`;
   }
 
   paintGrid() {
@@ -190,7 +202,8 @@ class Timeline extends Picture {
       const x = this.x(t);
       g.fillStyle = ink.grid;
       g.fillRect(Math.round(x), RIBBON + 8, 1, foot - RIBBON - 8);
-      if (t >= 0) this.label(this.axis === this.times ? time(t, step) : thousands(t), x, foot + FOOT / 2, 140, ink.muted);
+      const isKnown = this.axis === this.times || this.eventNumber(t) !== undefined;
+      if (t >= 0 && isKnown) this.label(this.axis === this.times ? time(t, step) : thousands(this.eventNumber(t)), x, foot + FOOT / 2, 140, ink.muted);
     }
     g.textAlign = "left";
   }
@@ -432,8 +445,7 @@ class Timeline extends Picture {
     const { c } = this, { from, to } = this.times, place = c.place[op];
     const facts = [["by", this.client(op)]];
     if (c.node[op] >= 0) facts.push(["node", this.text(c.node[op])]);
-    const last = c.events[op] < 0 ? "" : `–${thousands(this.events.to[op])}`;
-    facts.push(["events", thousands(this.events.from[op]) + last]);
+    facts.push(["events", this.eventsOf(op)]);
     if (this.timed) {
       facts.push(["invoked", time(from[op], 1e3)]);
       facts.push(["completed", Number.isNaN(to[op]) ? "never" : `${time(to[op], 1e3)}, after ${time(to[op] - from[op])}`]);

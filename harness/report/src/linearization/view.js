@@ -32,7 +32,7 @@ function rewriteFacts({ found, data }) {
 }
 
 function rewriteTable(timeline) {
-  const { found, order, c, times, events } = timeline;
+  const { found, order, c, times } = timeline;
   const body = $("rows");
   if (!body) return;
   $("table-title").textContent = found.stuck >= 0 ? "Around the failure" : "Start of the linearization";
@@ -45,7 +45,7 @@ function rewriteTable(timeline) {
     cell(stuck ? "cannot be linearized" : timeline.text(c.state[op]) || "–");
     cell(timeline.client(op));
     cell(timeline.text(c.node[op]) || "–");
-    cell(`${events.from[op]}–${c.events[op] < 0 ? "…" : events.to[op]}`, true);
+    cell(timeline.eventsOf(op), true);
     cell(`${(times.from[op] / 1e9).toFixed(6)} s`, true);
     cell(c.span[op] < 0 ? "never" : `${(times.to[op] / 1e9).toFixed(6)} s`, true);
     return line;

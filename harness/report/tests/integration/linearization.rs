@@ -33,6 +33,7 @@ fn page(history: &History, visualization: &Visualization) -> String {
         operations,
         faults: &faults,
         clients: None,
+        numbering: None,
         back: None,
     }
     .render()
@@ -143,6 +144,7 @@ fn a_page_of_100_000_operations_is_below_five_megabytes() {
         operations: &operations,
         faults: &[],
         clients: None,
+        numbering: None,
         back: None,
     };
     let html = page.render();

@@ -345,3 +345,30 @@ fn a_nested_key_and_the_result_of_a_cas_are_not_ignored() {
     expect(&nested.join("\n"), "", 254, "the unused field meta looks like a key");
     expect(&record("cas", json!([null, 1]), 0, "swapped", json!(false)), "", 254, "the unused field swapped");
 }
+
+#[test]
+fn the_terminal_and_the_page_cite_the_lines_and_names_of_the_file() {
+    let directory = results();
+    let history =
+        "client,op,value,start,end\ncarol,read,1,104.5,105\nbob,write,2,102.5,103\nalice,write,1,100.5,101\n";
+    fs::write(directory.path().join("h"), history).unwrap();
+    let said = expect_in(
+        directory.path(),
+        "check h --html page",
+        1,
+        "read 1 by process carol, event 2, from 4.000000 s",
+    );
+    let page = fs::read_to_string(directory.path().join("page")).unwrap();
+    for text in [&said, &page] {
+        for cited in [
+            "read by process carol (event 2)",
+            "by process carol, event 2",
+            "write 2 by process bob",
+            "times count from the earliest time in the file, 100.5",
+        ] {
+            assert!(text.contains(cited), "{cited}: {text}");
+        }
+        assert!((0..3).all(|number| !text.contains(&format!("process {number}"))), "{text}");
+    }
+    assert!(page.contains(r#"<td>process alice</td><td>–</td><td class="number">4</td>"#), "{page}");
+}

@@ -24,6 +24,9 @@ pub enum Part {
         /// The node that served the operation, if it is known.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         node: Option<String>,
+        /// The name of the process in a checked file, if it has no number there.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        name: Option<String>,
     },
     /// Where an operation is in the history: ` (events 6–7)`. It is left out in a run.
     Events {
@@ -53,7 +56,8 @@ pub enum Part {
 pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
     let render = |part: &Part| match (part, concurrency) {
         (Part::Text(text) | Part::Node(text), _) => text.clone(),
-        (Part::Actor { process, node }, _) => text::actor(*process, node.as_deref(), concurrency),
+        (Part::Actor { name: Some(name), .. }, _) => text::named_process(name),
+        (Part::Actor { process, node, .. }, _) => text::actor(*process, node.as_deref(), concurrency),
         (Part::Events { .. } | Part::AtEvent(_), Some(_)) => String::new(),
         (Part::Events { invoke, complete: Some(complete) }, None) if complete != invoke => {
             format!(" (events {invoke}–{complete})")

@@ -17,8 +17,8 @@ pub use message::{Message, MessageWriter, Part};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::FaultWindow;
 use crate::verdict::Verdict;
+use crate::{FaultWindow, Numbering};
 
 /// A violation of a property, or a reason why the property could not be decided.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -84,6 +84,22 @@ impl Finding {
     /// and events, by which the reader finds them in the file.
     pub fn sentence(&self) -> String {
         message::render(&self.message, self.concurrency)
+    }
+
+    /// Names events and processes as the checked file does. Checkers know events only by their position after sorting.
+    pub fn renumber(&mut self, numbering: &Numbering) {
+        let renumber = |index: &mut u64| *index = numbering.of(*index);
+        self.facts.operations.iter_mut().chain(&mut self.facts.wrong).for_each(renumber);
+        for part in &mut self.message {
+            match part {
+                Part::Events { invoke, complete } => {
+                    std::iter::once(invoke).chain(complete).for_each(renumber)
+                }
+                Part::Event(index) | Part::AtEvent(index) => renumber(index),
+                Part::Actor { process, name, .. } => *name = numbering.name(*process).map(str::to_owned),
+                _ => {}
+            }
+        }
     }
 
     /// Whether a fault can have caused this finding.

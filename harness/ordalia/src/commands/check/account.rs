@@ -25,6 +25,9 @@ struct Account<'a> {
     /// The number of operations that are taken for ok because they have returned.
     assumed_ok: u64,
     numbered_by: &'static str,
+    /// The time of the file from which all times count, if they were shifted.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    time_zero: Option<&'a str>,
     notices: &'a [String],
 }
 
@@ -90,6 +93,7 @@ pub fn print_json(mut verdict: Value, source: &Recorded) -> anyhow::Result<()> {
         fields_ignored: reading.ignored.iter().map(String::as_str).collect(),
         assumed_ok: reading.assumed_ok,
         numbered_by: numbering(source.numbering.by).0,
+        time_zero: source.numbering.time_zero.as_deref(),
         notices: &source.notices,
     })?;
     Ok(writeln!(stdout(), "{verdict:#}")?)
@@ -110,6 +114,9 @@ pub fn print(source: &Recorded) -> anyhow::Result<()> {
         reasons.unwrap_or_default(),
         numbering(source.numbering.by).1
     )?;
+    if let Some(times) = source.numbering.describe_times() {
+        writeln!(out, "{times}")?;
+    }
     if !reading.used.is_empty() {
         let used = |(theirs, ours): (&String, &&str)| {
             if theirs == ours { theirs.clone() } else { format!("{theirs} (as {ours})") }

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::Context;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker};
 use ordalia_checker::{Budget, History};
-use ordalia_history::fault_windows;
+use ordalia_history::{Numbering, fault_windows};
 use ordalia_report::LinearizationPage;
 
 /// Writes the page.
@@ -17,6 +17,7 @@ pub fn draw(
     history_file: &Path,
     checker: &dyn LinearizabilityChecker,
     history: &History,
+    numbering: &Numbering,
     examination: &Examination,
 ) -> anyhow::Result<()> {
     let mut visualization = checker.visualize(history, examination);
@@ -32,6 +33,7 @@ pub fn draw(
         operations: &history.operations,
         faults: &fault_windows(&history.events),
         clients: None,
+        numbering: Some(numbering),
         back: None,
     };
     std::fs::write(path, page.render()).with_context(|| format!("cannot write {}", path.display()))

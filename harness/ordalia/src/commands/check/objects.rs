@@ -6,7 +6,7 @@ use std::time::Instant;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
 use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
-use ordalia_history::{Dropped, Process, Recorded, Value};
+use ordalia_history::{Dropped, Numbering, Process, Recorded, Value};
 
 use super::renumber::renumber;
 use super::ties::{Untied, untie};
@@ -141,7 +141,7 @@ impl<'a> Checks<'a> {
         };
         let mut verdict = found.others;
         if let Some(mut examination) = found.linearizable {
-            self.explain(history, &mut examination)?;
+            self.explain(history, numbering, &mut examination)?;
             verdict.add(properties::LINEARIZABLE, examination.judgement);
         }
         self.qualify(&mut verdict, source);
@@ -186,7 +186,12 @@ impl<'a> Checks<'a> {
     }
 
     /// Adds hints to the result for linearizability, and writes the requested files.
-    fn explain(&self, history: &History, examination: &mut Examination) -> Result<(), Failure> {
+    fn explain(
+        &self,
+        history: &History,
+        numbering: &Numbering,
+        examination: &mut Examination,
+    ) -> Result<(), Failure> {
         let (Some((model, checker)), Self { args, initial, .. }) = (&self.linearizable, self) else {
             return Ok(());
         };
@@ -207,7 +212,7 @@ impl<'a> Checks<'a> {
             CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
         checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
         if let Some(path) = &args.html {
-            draw::draw(path, &args.file, checker, history, examination)?;
+            draw::draw(path, &args.file, checker, history, numbering, examination)?;
         }
         Ok(())
     }

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_history::verdict::text::{abridge, many, one_line};
+use ordalia_history::verdict::text::{abridge, many, named_process, one_line};
 use serde_json::{Map, Value};
 
 use super::flags::has_proofs;
@@ -93,7 +93,7 @@ fn violation(details: &Map<String, Value>) -> String {
 fn operation(details: &Map<String, Value>) -> Option<String> {
     let operation = details.get("operation")?.as_object()?;
     let shown = string(details, "shown").or_else(|| string(operation, "f"))?;
-    let mut text = format!("{} by process {}", abridge(shown, MAX_VALUE), number(operation, "process")?);
+    let mut text = format!("{} by {}", abridge(shown, MAX_VALUE), process(operation)?);
     if let Some(node) = string(operation, "node") {
         let _ = write!(text, " at {node}");
     }
@@ -138,8 +138,14 @@ fn linearized(details: &Map<String, Value>) -> Option<String> {
 
 /// `write 5 by process 2 (events 320–322)`
 fn mention(operation: &Map<String, Value>) -> Option<String> {
-    let (shown, process) = (string(operation, "shown")?, number(operation, "process")?);
-    Some(format!("{} by process {process} ({})", abridge(shown, MAX_VALUE), events(operation)?))
+    let (shown, process) = (string(operation, "shown")?, process(operation)?);
+    Some(format!("{} by {process} ({})", abridge(shown, MAX_VALUE), events(operation)?))
+}
+
+/// `process 2`, or `process alice` if the file has names.
+fn process(operation: &Map<String, Value>) -> Option<String> {
+    let numbered = || Some(format!("process {}", number(operation, "process")?));
+    string(operation, "process_name").map(named_process).or_else(numbered)
 }
 
 /// `events 320–322`

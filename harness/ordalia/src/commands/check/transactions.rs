@@ -69,8 +69,8 @@ pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Out
     {
         note!("ordalia: hint: if all keys have a value at first, name it, as in --initial 0");
     }
-    write_files(args, &analysis, &judgement)?;
     renumber(&mut judgement, &source.numbering);
+    write_files(args, &analysis, &judgement)?;
     if args.display.json {
         account::print_json(json(&judgement)?, source)?;
     } else {
