@@ -38,11 +38,20 @@ fn ephemeral_leak() {
     check("ephemeral-leak", "ephemeral-nodes");
 }
 
-#[test]
-fn a_quiet_owner_keeps_its_session_while_others_keep_the_agent_busy() {
-    let (settings, info) = read("quiet-owner");
+fn assert_valid(name: &str) {
+    let (settings, info) = read(name);
     let workload = (info.make)(&settings.workload());
     let run = simulate::<Coordination>(&settings, workload.as_ref(), Watch::default());
     let verdict = run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap();
     assert_eq!(verdict.valid, Verdict::Valid, "{verdict:#?}");
+}
+
+#[test]
+fn a_quiet_owner_keeps_its_session_while_others_keep_the_agent_busy() {
+    assert_valid("quiet-owner");
+}
+
+#[test]
+fn the_probe_waits_for_a_node_that_is_slow_because_its_peer_stays_down() {
+    assert_valid("slow-probe");
 }
