@@ -125,3 +125,18 @@ impl<'a> Silent<'a> {
 fn delivered(network: Option<&Network>, (from, to): (NodeId, NodeId)) -> u64 {
     network.and_then(|network| network.counters(from, to).ok()).map_or(0, |counters| counters.delivered_bytes)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn many_silent_links_are_one_short_sentence() {
+        let links: Vec<_> = (2..=501).map(|to| (NodeId::new(1), NodeId::new(to))).collect();
+        assert_eq!(describe(links[..0].iter(), "messages"), None);
+        assert_eq!(describe(links[..1].iter(), "packets").unwrap(), "no packets pass on 1 link: n1→n2");
+        let all = describe(links.iter(), "messages").unwrap();
+        assert!(all.starts_with("no messages pass on 500 links: n1→n2, "), "{all}");
+        assert!(all.ends_with("n1→n11 and 490 more"), "{all}");
+    }
+}

@@ -90,6 +90,11 @@ impl Stopped {
         self.survivors.lock().unwrap_or_else(PoisonError::into_inner).iter().map(NodeId::to_string).collect()
     }
 
+    /// How much longer a node must stay stopped until it has certainly been probed. `None` if there is nothing to wait for.
+    fn time_until_probed(&self, node: NodeId, now: Instant) -> Option<Duration> {
+        ENOUGH_TIME.checked_sub(now.saturating_duration_since(self.lock().get(&node)?.since))
+    }
+
     fn take(&self, node: NodeId) -> Answers {
         self.lock().remove(&node).map(|stop| stop.answers).unwrap_or_default()
     }
@@ -128,8 +133,7 @@ impl World<'_> {
     /// stopped.
     pub(crate) async fn end_stop(&self, node: NodeId) -> u64 {
         // A short fault ends before any request can prove anything. If the node still listens, it gets the time for that.
-        let age = self.stopped.lock().get(&node).map(|stop| stop.since.elapsed());
-        if let Some(rest) = age.and_then(|age| ENOUGH_TIME.checked_sub(age))
+        if let Some(rest) = self.stopped.time_until_probed(node, Instant::now())
             && self.has_foreign_listener(node).await
         {
             sleep(rest).await;
@@ -182,5 +186,19 @@ mod tests {
             answer(&stopped, ONE, Instant::now() + GRACE);
         }
         assert_eq!(stopped.take(ONE), Answers { own: 1, unattributed: 1 });
+    }
+
+    #[test]
+    fn only_a_short_stop_of_an_external_node_is_prolonged() {
+        let (external, built_in) = (Stopped { is_external: true, ..Stopped::default() }, Stopped::default());
+        external.begin(ONE);
+        built_in.begin(ONE);
+        let (since, short) = (external.lock()[&ONE].since, Duration::from_millis(10));
+        let rest = external.time_until_probed(ONE, since + short).unwrap();
+        // A probe is due after one period of grace, and the runner looks for due probes once in each period.
+        assert!(short + rest > 2 * GRACE && rest < ENOUGH_TIME, "{rest:?}");
+        assert_eq!(external.time_until_probed(ONE, since + ENOUGH_TIME + short), None);
+        assert_eq!(external.time_until_probed(TWO, since), None);
+        assert_eq!(built_in.time_until_probed(ONE, since), None);
     }
 }

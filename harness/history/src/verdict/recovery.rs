@@ -248,10 +248,8 @@ mod tests {
     use super::*;
     use crate::{Process, Value};
 
-    /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
-    /// outcomes.
-    fn recovery(writes: &[Outcome]) -> (Option<u64>, Vec<String>) {
-        let operation = |f: &str, invoked_ns, outcome| Operation {
+    fn operation(f: &str, invoked_ns: u64, outcome: Outcome) -> Operation {
+        Operation {
             process: Process::Client(0),
             f: f.into(),
             key: None,
@@ -265,7 +263,43 @@ mod tests {
             completed_ns: Some(invoked_ns + 1),
             invoke_index: invoked_ns,
             complete_index: Some(invoked_ns + 1),
+        }
+    }
+
+    /// The recovery in milliseconds from a fault that ends at 1,000 ms. Each read has its start, its end and its outcome.
+    fn recovery_ms(reads: &[(u64, u64, Outcome)]) -> Option<u64> {
+        const MS: u64 = 1_000_000;
+        let read = |(start, end, outcome): &(u64, u64, Outcome)| Operation {
+            completed_ns: Some(end * MS),
+            ..operation("read", start * MS, *outcome)
         };
+        let reads: Vec<Operation> = reads.iter().map(read).collect();
+        let faults = [FaultWindow {
+            fault: 0,
+            kind: "kill".into(),
+            label: String::new(),
+            nodes: Vec::new(),
+            start_ns: 0,
+            end_ns: Some(1_000 * MS),
+        }];
+        let mut recovery = measure(&faults[0], &faults, &Answers::new(&reads));
+        recovery.leave_out_idle_time(&reads);
+        recovery.recovery_ns.map(|ns| ns / MS)
+    }
+
+    #[test]
+    fn only_a_long_time_in_which_no_client_waits_is_left_out() {
+        use Outcome::{Info, Ok};
+        assert_eq!(recovery_ms(&[(0, 500, Info), (6_000, 6_020, Ok)]), Some(20));
+        assert_eq!(recovery_ms(&[(900, 3_000, Info), (6_000, 6_020, Ok)]), Some(2_020), "a client waited");
+        assert_eq!(recovery_ms(&[(6_000, 7_000, Info), (7_000, 7_020, Ok)]), Some(1_020));
+        assert_eq!(recovery_ms(&[(1_900, 4_000, Ok)]), Some(3_000), "the pause is short");
+        assert_eq!(recovery_ms(&[(6_000, 7_000, Info)]), None);
+    }
+
+    /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
+    /// outcomes.
+    fn recovery(writes: &[Outcome]) -> (Option<u64>, Vec<String>) {
         let read = operation("read", 109, Outcome::Ok);
         let writes: Vec<_> =
             (119..).step_by(10).zip(writes).map(|(at, outcome)| operation("write", at, *outcome)).collect();

@@ -1,6 +1,6 @@
 //! Asks before the programs of a stranger's run are started.
 
-use std::io::{self, IsTerminal};
+use std::io::{self, BufRead, IsTerminal};
 use std::path::Path;
 
 use ordalia_store::plan::TestPlan;
@@ -29,7 +29,7 @@ pub fn ask_unless_made_here(
     if TestPlan::is_file(&plan.target) {
         show_target_file(catalog, &plan.target)?;
     }
-    match yes || is_confirmed()? {
+    match yes || io::stdin().is_terminal() && is_confirmed(io::stdin().lock())? {
         true => Ok(()),
         false => Err(Failure::usage("nothing was run; if you trust these commands, add --yes")),
     }
@@ -49,11 +49,25 @@ fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-fn is_confirmed() -> io::Result<bool> {
+/// Asks the question and reads the answer. Anything but a clear yes is a no.
+fn is_confirmed(mut terminal: impl BufRead) -> io::Result<bool> {
+    note!("Run this with your permissions? [y/N]");
     let mut answer = String::new();
-    if io::stdin().is_terminal() {
-        note!("Run this with your permissions? [y/N]");
-        io::stdin().read_line(&mut answer)?;
-    }
+    terminal.read_line(&mut answer)?;
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_clear_yes_is_consent() {
+        for answer in ["y\n", " Yes \r\n", "Y"] {
+            assert!(is_confirmed(answer.as_bytes()).unwrap(), "{answer:?}");
+        }
+        for answer in ["", "\n", "n\n", "yes, but\n", "\ny\n"] {
+            assert!(!is_confirmed(answer.as_bytes()).unwrap(), "{answer:?}");
+        }
+    }
 }

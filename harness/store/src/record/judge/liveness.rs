@@ -121,3 +121,35 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &m
         ),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::record::Phase;
+
+    /// The findings about reads, each with its key and its outcome. The first one is before the final phase.
+    fn findings(reads: &[(&str, &str)]) -> Vec<(Verdict, String, Option<Value>)> {
+        let steps = reads.iter().flat_map(|(key, outcome)| [(*key, "invoke"), (*key, *outcome)]);
+        let events = (0_u64..).zip(steps).map(|(index, (key, kind))| {
+            let error = (kind == "info").then_some("timeout");
+            let event = json!({
+                "index": index, "time": index, "process": index / 2, "type": kind, "f": "read", "key": key, "error": error,
+            });
+            serde_json::from_value(event).unwrap()
+        });
+        let phases = vec![Phase { name: Phase::FINAL.to_owned(), start_ns: 2, end_ns: 100 }];
+        let (info, mut judgement) =
+            (RunInfo { phases, ..RunInfo::default() }, Judgement::new(Verdict::Valid));
+        judge_final_reads(&info, &History::new(events.collect()).unwrap(), &mut judgement);
+        judgement.findings.into_iter().map(|one| (one.valid, one.kind, one.facts.key)).collect()
+    }
+
+    #[test]
+    fn a_final_read_must_succeed_once_for_each_key() {
+        let unread = [(Verdict::Unknown, "final-read-failed".to_owned(), Some(json!("b")))];
+        assert_eq!(findings(&[("b", "ok"), ("a", "ok"), ("b", "info"), ("b", "info")]), unread);
+        assert!(findings(&[("c", "info"), ("a", "ok"), ("b", "info"), ("b", "ok")]).is_empty());
+    }
+}

@@ -190,4 +190,33 @@ mod tests {
         let expected = "outside of what the target assumes (clock), so to be expected: n2 read an old value";
         assert_eq!(judged(vec!["clock".to_owned()]), expected);
     }
+
+    #[test]
+    fn faults_of_links_prove_nothing_about_nodes_that_share_data_without_messages() {
+        let kinds = |between_nodes, with_services, has_state: bool, fault: &str| {
+            let traffic = crate::record::Traffic { between_nodes, with_services, ..Default::default() };
+            let info = RunInfo { traffic: Some(traffic), ..RunInfo::default() };
+            let schedule =
+                format!(r#"{{"version":1,"nodes":2,"faults":[{{"id":0,"at_ms":1,"for_ms":1,{fault}}}]}}"#);
+            let (schedule, history) =
+                (serde_json::from_str(&schedule).unwrap(), History::new(Vec::new()).unwrap());
+            let run =
+                Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
+            let (mut stats, mut faults) = (Judgement::new(Verdict::Valid), Judgement::new(Verdict::Valid));
+            stats.detail(if has_state { "writes" } else { "count" }, 1);
+            judge_traffic(&run, &TestVerdict::compose([("stats".to_owned(), stats)].into()), &mut faults);
+            Vec::from_iter(faults.findings.into_iter().map(|finding| (finding.valid, finding.kind)))
+        };
+        let cut = r#""kind":"partition","shape":"one","links":[["n1","n2"]]"#;
+        let pause = r#""kind":"pause","targets":{"nodes":["n2"]}"#;
+        assert_eq!(kinds(0, 0, true, cut), [(Verdict::Unknown, "no-traffic".to_owned())]);
+        for none in [
+            kinds(1, 0, true, cut),
+            kinds(0, 1, true, cut),
+            kinds(0, 0, false, cut),
+            kinds(0, 0, true, pause),
+        ] {
+            assert_eq!(none, []);
+        }
+    }
 }
