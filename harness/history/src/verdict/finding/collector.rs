@@ -40,6 +40,7 @@ impl Findings {
 
     /// Adds a violation.
     pub fn broken<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
+        debug_assert!(!kind.contains(['_', ' ']), "expected a kind in kebab case, found {kind}");
         self.add(Verdict::Invalid, kind, || message().into());
     }
 
