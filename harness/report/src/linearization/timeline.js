@@ -392,7 +392,8 @@ class Timeline extends Picture {
     g.textAlign = "right";
     this.label("state", GUTTER - 8, RIBBON / 2 + 3.5, GUTTER, ink.muted);
     for (const [lane, i] of this.line) {
-      this.label(Number.isInteger(lane) ? `${this.laneKind} ${lane}` : String(lane), GUTTER - 8, this.top + i * this.step + (this.step - 6) / 2, GUTTER - 8, ink.muted);
+      const name = this.laneKind === "process" ? this.data.names[lane] : undefined;
+      this.label(name ?? (Number.isInteger(lane) ? `${this.laneKind} ${lane}` : String(lane)), GUTTER - 8, this.top + i * this.step + (this.step - 6) / 2, GUTTER - 8, ink.muted);
     }
     g.textAlign = "left";
   }
