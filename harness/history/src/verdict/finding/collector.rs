@@ -40,7 +40,6 @@ impl Findings {
 
     /// Adds a violation.
     pub fn broken<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
-        debug_assert!(!kind.contains(['_', ' ']), "expected a kind in kebab case, found {kind}");
         self.add(Verdict::Invalid, kind, || message().into());
     }
 
@@ -67,6 +66,7 @@ impl Findings {
     }
 
     fn add(&mut self, verdict: Verdict, name: &'static str, message: impl FnOnce() -> Message) {
+        debug_assert!(!name.contains(['_', ' ']), "expected a kind in kebab case, found {name}");
         let known = self.kinds.iter().position(|kind| kind.name == name);
         let at = known.unwrap_or(self.kinds.len());
         if known.is_none() {
