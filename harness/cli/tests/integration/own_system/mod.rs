@@ -8,6 +8,8 @@ mod impostors;
 mod maelstrom;
 mod systems;
 
+use crate::support;
+
 /// Runs a command in a new directory; expects a status, and a text in its output.
 #[track_caller]
 fn expect(command: &str, status: i32, text: &str) -> String {
