@@ -10,10 +10,10 @@ mod block_store {
     }
 }
 
-mod register {
+mod byzantine_register {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/register", play::<Plain<ordalia_algorithms::byzantine_register::ByzantineRegister>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/byzantine_register", play::<Plain<ordalia_algorithms::byzantine_register::ByzantineRegister>>;
         write_then_read
     }
 }
@@ -26,10 +26,10 @@ mod chain {
     }
 }
 
-mod chord {
+mod dht {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/chord", play::<Plain<ordalia_algorithms::dht::Dht>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dht", play::<Plain<ordalia_algorithms::dht::Dht>>;
         leave_and_join
         lookup
     }
@@ -38,7 +38,7 @@ mod chord {
 mod causal {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/causal", play::<Plain<ordalia_algorithms::dissemination::CausalBroadcast>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/causal", play::<Plain<ordalia_algorithms::dissemination::CausalBroadcast>>;
         held_back
         repair
     }
@@ -47,7 +47,7 @@ mod causal {
 mod gossip {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/gossip", play::<Plain<ordalia_algorithms::dissemination::Gossip>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/dissemination/gossip", play::<Plain<ordalia_algorithms::dissemination::Gossip>>;
         counter
         rumour
     }
@@ -56,7 +56,7 @@ mod gossip {
 mod bully {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/bully", play::<Plain<ordalia_algorithms::elections::Bully>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/bully", play::<Plain<ordalia_algorithms::elections::Bully>>;
         coordinator_restarts
         lower_node_restarts
         two_leaders
@@ -67,7 +67,7 @@ mod bully {
 mod ring {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/ring", play::<Plain<ordalia_algorithms::elections::Ring>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/elections/ring", play::<Plain<ordalia_algorithms::elections::Ring>>;
         best_case
         le_lann
         repair
@@ -75,10 +75,10 @@ mod ring {
     }
 }
 
-mod detectors {
+mod failure_detector {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/detectors", play::<Plain<ordalia_algorithms::failure_detector::FailureDetector>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/failure_detector", play::<Plain<ordalia_algorithms::failure_detector::FailureDetector>>;
         hasty
         indirect_ping
         mutual_suspicion
@@ -104,22 +104,22 @@ mod map_reduce {
     }
 }
 
-mod ricart_agrawala {
-    use super::*;
-
-    ordalia_sim::golden_scenarios! { "tests/scenarios/ricart_agrawala", play::<Plain<ordalia_algorithms::mutexes::RicartAgrawala>>;
-        deadlock
-        tie
-        withdrawal
-    }
-}
-
 mod central {
     use super::*;
 
-    ordalia_sim::golden_scenarios! { "tests/scenarios/central", play::<Plain<ordalia_algorithms::mutexes::CentralMutex>>;
+    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/central", play::<Plain<ordalia_algorithms::mutexes::CentralMutex>>;
         fail_over
         slow_holder
+    }
+}
+
+mod ricart_agrawala {
+    use super::*;
+
+    ordalia_sim::golden_scenarios! { "tests/scenarios/mutexes/ricart_agrawala", play::<Plain<ordalia_algorithms::mutexes::RicartAgrawala>>;
+        deadlock
+        tie
+        withdrawal
     }
 }
 
