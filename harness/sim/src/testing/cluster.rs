@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use ordalia_node::byzantine::{Lie, Strategy};
 use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Ticket, Time};
 
 use crate::disk::Disk;
@@ -80,6 +81,8 @@ struct Machine<N: Node> {
     timers: BTreeMap<N::Timer, (Time, u64)>,
     is_disk_held: bool,
     is_paused: bool,
+    /// How the node falsifies its messages, if it is Byzantine.
+    strategy: Option<Strategy>,
     /// Inputs that wait until the process continues or the disk has written.
     inbox: Vec<Input<N>>,
     /// Effects that wait until a record is durable.
@@ -197,6 +200,12 @@ impl<N: Node> TestCluster<N> {
         self.catch_up(id);
     }
 
+    /// Makes a node Byzantine: from now on, [`Node::lie`] replaces each message that it sends. A message for which the
+    /// node has no such rule is sent unchanged.
+    pub fn make_byzantine(&mut self, id: NodeId, strategy: Strategy) {
+        self.machine(id).strategy = Some(strategy);
+    }
+
     /// Loses every message between two nodes: those that are under way, and all from now on.
     pub fn cut(&mut self, one: NodeId, other: NodeId) {
         for (from, to) in [(one, other), (other, one)] {
@@ -237,6 +246,11 @@ impl<N: Node> TestCluster<N> {
     pub fn fire(&mut self, id: NodeId, timer: N::Timer) {
         self.machine(id).timers.remove(&timer);
         self.input(id, Input::Timer(timer));
+    }
+
+    /// The timers of a node that are set.
+    pub fn timers(&self, id: NodeId) -> impl Iterator<Item = N::Timer> {
+        self.machines[&id].timers.keys().copied()
     }
 
     /// Waits until a timer is due and fires it. False if it is not set.
@@ -389,13 +403,23 @@ impl<N: Node> TestCluster<N> {
 
     fn execute(&mut self, node: NodeId, effect: Effect<N>) {
         let observed = match effect {
-            Effect::Send { to, message } => return self.send(node, to, message),
+            Effect::Send { to, message } => return self.send_own(node, to, message),
             Effect::Reply { ticket, result } => Observed::Reply { node, ticket, result },
             Effect::Trace { event, detail } => Observed::Trace { node, event, detail },
             Effect::NodeEvent(event) => Observed::NodeEvent(*event),
             _ => return,
         };
         self.observed.push((self.now, observed));
+    }
+
+    /// Sends a message of a node, or what a Byzantine node sends in its place.
+    fn send_own(&mut self, from: NodeId, to: NodeId, message: N::Message) {
+        let Machine { node, strategy, .. } = &self.machines[&from];
+        let lie = strategy.map(|strategy| Lie { strategy, to, random: 0 });
+        let falsified = node.as_ref().zip(lie).and_then(|(node, lie)| node.lie(lie, &message));
+        for message in falsified.unwrap_or_else(|| vec![message]) {
+            self.send(from, to, message);
+        }
     }
 }
 
@@ -419,6 +443,7 @@ impl<N: Node> Machine<N> {
             timers: BTreeMap::new(),
             is_disk_held: false,
             is_paused: false,
+            strategy: None,
             inbox: Vec::new(),
             held: Vec::new(),
         }

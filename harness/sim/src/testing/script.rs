@@ -12,7 +12,12 @@
 //! | `crash n1`, `restart n1` | loses what is not durable or under way; starts from the disk |
 //! | `pause n1`, `resume n1` | stops n1's process, as SIGSTOP does; lets it go on |
 //! | `request n1 write key=k value=3` | sends the request of a client; a value is JSON, or else a string |
-//! | `status` | every node's |
+//! | `fire n1 Election` | fires a timer that is set, by its `Debug` text; no time passes |
+//! | `byzantine n1 equivocate` | from now on, [`Node::lie`] falsifies n1's messages with this strategy |
+//! | `status` | prints the status of every node |
+//! | `repeat 3 COMMAND` | executes a command several times |
+//! | `quietly COMMAND` | prints nothing; for the steps that only prepare a scenario |
+//! | `COMMAND \| Vote, n1 ->` | prints only the lines with one of these texts, including messages that are usually hidden |
 //!
 //! A target adds its own commands: client requests and timers.
 
@@ -106,9 +111,38 @@ impl<D: Dialect> ScriptedCluster<D> {
             ["restart", id] => cluster.start(node(id)),
             ["pause", id] => cluster.pause(node(id)),
             ["resume", id] => cluster.resume(node(id)),
+            ["fire", id, name] => self.fire(node(id), name),
+            ["byzantine", id, strategy] => {
+                cluster.make_byzantine(node(id), serde_json::from_value(strategy.into()).unwrap());
+            }
             _ => return false,
         }
         true
+    }
+
+    /// Executes any command, and returns its output.
+    fn execute(&mut self, words: &[&str], shows_hidden: bool) -> String {
+        match *words {
+            ["status"] => self.status(),
+            ["repeat", count, ref command @ ..] => {
+                (0..count.parse::<u32>().unwrap()).map(|_| self.execute(command, shows_hidden)).collect()
+            }
+            ["quietly", ref command @ ..] => {
+                self.execute(command, shows_hidden);
+                String::new()
+            }
+            _ => {
+                assert!(self.command(words) || D::command(self, words), "unknown command {words:?}");
+                self.report(words[0] == "run", shows_hidden)
+            }
+        }
+    }
+
+    fn fire(&mut self, id: NodeId, name: &str) {
+        let timers: Vec<_> = self.cluster.timers(id).collect();
+        let timer = timers.iter().find(|timer| format!("{timer:?}") == name);
+        let timer = timer.unwrap_or_else(|| panic!("expected one of the timers {timers:?}, found {name}"));
+        self.cluster.fire(id, *timer);
     }
 
     fn partition(&mut self, words: &[&str]) {
@@ -124,13 +158,15 @@ impl<D: Dialect> ScriptedCluster<D> {
         }
     }
 
-    /// The observations since the last command, one per line, with the time in ms if `has_times`.
-    fn report(&mut self, has_times: bool) -> String {
+    /// The observations since the last command, one per line, with the time in ms if `has_times`. Messages that the
+    /// dialect does not print are included if `shows_hidden`.
+    fn report(&mut self, has_times: bool, shows_hidden: bool) -> String {
         let mut lines = String::new();
         for (at, observed) in self.cluster.take_observed() {
             let line = match observed {
                 Observed::Message { from, to, message } => match D::message(&message) {
                     Some(text) => format!("{from} -> {to} {text}"),
+                    None if shows_hidden => format!("{from} -> {to} {message:?}"),
                     None => continue,
                 },
                 Observed::Reply { node, ticket, result } => {
@@ -177,11 +213,11 @@ fn node(word: &str) -> NodeId {
 pub fn play<D: Dialect>(script: &str) -> String {
     let mut cluster = ScriptedCluster::<D> { cluster: TestCluster::new(0, &[]), tickets: 0 };
     transcript(script, |line| {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        if words[..] == ["status"] {
-            return cluster.status();
-        }
-        assert!(cluster.command(&words) || D::command(&mut cluster, &words), "unknown command {line:?}");
-        cluster.report(words[0] == "run")
+        let (command, texts) =
+            line.split_once(" | ").map_or((line, None), |(command, texts)| (command, Some(texts)));
+        let words: Vec<&str> = command.split_whitespace().collect();
+        let is_wanted =
+            |line: &&str| texts.is_none_or(|texts| texts.split(", ").any(|text| line.contains(text)));
+        cluster.execute(&words, texts.is_some()).split_inclusive('\n').filter(is_wanted).collect()
     })
 }
