@@ -43,9 +43,7 @@ pub use results::{
 pub use run::RunArgs;
 pub use sim::SimArgs;
 pub use target::{NewCommand, TargetCommand};
-pub use test::{
-    BudgetArgs, DisplayArgs, InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs, processors,
-};
+pub use test::{BudgetArgs, DisplayArgs, InvariantArgs, JobsArgs, OutputArgs, TargetArgs, TestArgs};
 
 /// Test distributed systems under faults, with real processes or in a deterministic simulator.
 #[derive(Debug, Parser)]

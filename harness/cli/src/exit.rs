@@ -2,14 +2,13 @@
 //!
 //! A verdict keeps its status even if it could not be printed. Without a verdict, lost output is a failure.
 
-use std::fmt;
 use std::io::ErrorKind;
 use std::process::ExitCode;
 
+use ordalia::Failure;
 use ordalia_checker::Verdict;
 use ordalia_host::HostError;
 use ordalia_runner::PANICKED;
-use ordalia_store::plan::PlanError;
 use ordalia_store::record::RecordError;
 
 use crate::streams::{is_cut_off, note};
@@ -22,42 +21,6 @@ const FAILED: u8 = 255;
 
 /// The result of a command. Commands that check nothing have no verdict.
 pub type Outcome = Result<Option<Verdict>, Failure>;
-
-/// Why a command failed.
-#[derive(Debug)]
-pub enum Failure {
-    /// Wrong usage: the arguments are wrong, or do not fit together.
-    Usage(PlanError),
-    /// The harness failed.
-    Harness(anyhow::Error),
-}
-
-impl<E: Into<anyhow::Error>> From<E> for Failure {
-    fn from(error: E) -> Self {
-        Failure::Harness(error.into())
-    }
-}
-
-impl Failure {
-    /// Wrong usage, with a message.
-    pub fn usage(text: impl Into<String>) -> Self {
-        Failure::Usage(PlanError::together(text))
-    }
-
-    /// Wrong usage, with the setting that is wrong and a message.
-    pub fn wrong(setting: &'static str, text: impl Into<String>) -> Self {
-        Failure::Usage(PlanError::new(setting, text))
-    }
-}
-
-impl fmt::Display for Failure {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Failure::Usage(error) => error.fmt(f),
-            Failure::Harness(error) => f.write_str(&with_causes(error)),
-        }
-    }
-}
 
 /// Prints a failure and returns the exit status.
 pub fn code(outcome: Outcome) -> ExitCode {
@@ -95,15 +58,6 @@ fn is_missing_file(error: &anyhow::Error) -> bool {
         })
 }
 
-/// An error with its causes. A cause that the text already contains is not repeated.
-fn with_causes(error: &anyhow::Error) -> String {
-    error.chain().map(ToString::to_string).fold(String::new(), |text, cause| match text.as_str() {
-        "" => cause,
-        so_far if so_far.contains(&cause) => text,
-        _ => format!("{text}: {cause}"),
-    })
-}
-
 /// Prints clap's error, or the help. Clap's exit status for wrong usage is 2, which means unknown here.
 pub fn usage_or_help(error: &clap::Error) -> ExitCode {
     // The reader of the help may have closed its pipe, which is no failure.
@@ -113,20 +67,4 @@ pub fn usage_or_help(error: &clap::Error) -> ExitCode {
         false if is_lost => FAILED,
         false => 0,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use anyhow::anyhow;
-
-    use super::*;
-
-    #[test]
-    fn causes_are_printed_once() {
-        assert_eq!(
-            with_causes(&anyhow!("disk full").context("cannot write x: disk full")),
-            "cannot write x: disk full"
-        );
-        assert_eq!(with_causes(&anyhow!("disk full").context("cannot write x")), "cannot write x: disk full");
-    }
 }

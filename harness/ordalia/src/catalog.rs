@@ -17,13 +17,13 @@ use ordalia_sim::Simulate;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::TargetSettings;
 
-use crate::exit::Failure;
+use crate::Failure;
 
 mod check;
 mod reports;
 mod startable;
 
-pub(crate) use startable::{Startable, is_required};
+pub use startable::{Startable, is_required};
 
 /// The targets and workloads of a program. Their names are unique. The first target is the default.
 #[derive(Clone, Debug, Default)]
@@ -86,7 +86,7 @@ impl TargetEntry {
     }
 
     /// The default workload.
-    pub(crate) fn workload(&self) -> &'static str {
+    pub fn workload(&self) -> &'static str {
         self.workloads.first().copied().unwrap_or_default()
     }
 
@@ -100,7 +100,7 @@ impl TargetEntry {
     ///
     /// # Errors
     /// It cannot. The message says what is expected.
-    pub(crate) fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
+    pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         let refused = |why| Failure::usage(format!("{}: {why}", self.info.name));
         (self.topology.check_size)(nodes, options).map_err(refused)
     }
@@ -153,7 +153,7 @@ pub struct StoreEntry {
 }
 
 /// The option that selects the ensemble.
-pub(crate) const ENSEMBLE: &str = "ensemble";
+pub const ENSEMBLE: &str = "ensemble";
 
 /// Makes a target that uses an external system as its ensemble. The error says what is not installed.
 pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
@@ -208,12 +208,16 @@ impl Catalog {
         Self { files: Some(files), ..self }
     }
 
-    pub(crate) fn files(&self) -> Result<Files, Failure> {
+    /// How this program makes targets of files.
+    ///
+    /// # Errors
+    /// Fails if the program does not take files as targets.
+    pub fn files(&self) -> Result<Files, Failure> {
         self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
     }
 
     /// The names of the workloads whose requests a target supports.
-    pub(crate) fn workloads_for(&self, info: &NodeInfo) -> String {
+    pub fn workloads_for(&self, info: &NodeInfo) -> String {
         let possible =
             self.workloads.iter().filter(|workload| unsupported(workload.requires, info.supports).is_none());
         possible.map(|workload| workload.name).collect::<Vec<_>>().join(", ")
@@ -249,57 +253,57 @@ impl Catalog {
 
     /// Sets the name of the program, for the commands that repeat tests.
     #[must_use]
-    pub(crate) fn named(self, program: String) -> Self {
+    pub fn named(self, program: String) -> Self {
         Self { program: Some(program), ..self }
     }
 
     /// The program's name.
-    pub(crate) fn program(&self) -> &str {
+    pub fn program(&self) -> &str {
         self.program.as_deref().unwrap_or("ordalia")
     }
 
     /// The targets whose nodes are part of this program.
-    pub(crate) fn targets(&self) -> &[TargetEntry] {
+    pub fn targets(&self) -> &[TargetEntry] {
         &self.targets
     }
 
     /// The external systems.
-    pub(crate) fn systems(&self) -> &[SystemEntry] {
+    pub fn systems(&self) -> &[SystemEntry] {
         &self.systems
     }
 
     /// The targets that can use an external system as their ensemble.
-    pub(crate) fn mixed_entries(&self) -> &[MixedEntry] {
+    pub fn mixed_entries(&self) -> &[MixedEntry] {
         &self.mixed
     }
 
     /// The workloads.
-    pub(crate) fn workloads(&self) -> &[WorkloadInfo] {
+    pub fn workloads(&self) -> &[WorkloadInfo] {
         &self.workloads
     }
 
     /// The sections that workloads add to reports.
-    pub(crate) fn sections(&self) -> &[Section] {
+    pub fn sections(&self) -> &[Section] {
         &self.sections
     }
 
     /// The checkers of properties: those for all histories, and those of the workloads.
-    pub(crate) fn checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
+    pub fn checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
         PROPERTIES.iter().chain(self.workloads.iter().flat_map(|workload| workload.checkers))
     }
 
-    /// The same under their present names only. Former names are accepted, but not shown.
-    pub(crate) fn listed_checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
+    /// The checkers of properties under their present names. Former names are accepted, but not shown.
+    pub fn listed_checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
         self.checkers().filter(|info| (info.make)(&Value::Null).name() == info.name)
     }
 
     /// The name, requests, options and bugs of every target.
-    pub(crate) fn infos(&self) -> impl Iterator<Item = &NodeInfo> {
+    pub fn infos(&self) -> impl Iterator<Item = &NodeInfo> {
         self.targets.iter().map(|target| &target.info).chain(self.systems.iter().map(|system| system.info()))
     }
 
     /// The name of the default target.
-    pub(crate) fn default_target(&self) -> &'static str {
+    pub fn default_target(&self) -> &'static str {
         self.infos().next().map_or("", |info| info.name)
     }
 
@@ -307,7 +311,7 @@ impl Catalog {
     ///
     /// # Errors
     /// There is no such target. The message lists all targets.
-    pub(crate) fn startable(&self, name: &str) -> Result<Startable, Failure> {
+    pub fn startable(&self, name: &str) -> Result<Startable, Failure> {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))
                 .map(Startable::System)
@@ -328,8 +332,9 @@ impl Catalog {
         }
     }
 
-    /// The same. If the options select an external system as the ensemble, the target uses it.
-    pub(crate) fn startable_with(
+    /// The target of that name, for real processes. If the options select an external system as the ensemble, the
+    /// target uses it.
+    pub fn startable_with(
         &self,
         name: &str,
         options: &BTreeMap<String, String>,
@@ -347,7 +352,7 @@ impl Catalog {
     ///
     /// # Errors
     /// There is no such target. The message lists all targets.
-    pub(crate) fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
+    pub fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
         if TestPlan::is_file(name) || self.systems.iter().any(|system| system.info().name == name) {
             return Err(Failure::usage(format!(
                 "{name} is an external system, which only runs as real processes: ordalia run {name}"
@@ -362,7 +367,7 @@ impl Catalog {
     ///
     /// # Errors
     /// There is no such workload. The message lists all workloads.
-    pub(crate) fn find_workload(&self, name: &str) -> Result<WorkloadInfo, Failure> {
+    pub fn find_workload(&self, name: &str) -> Result<WorkloadInfo, Failure> {
         let names = || self.workloads.iter().map(|workload| workload.name);
         let found = self.workloads.iter().find(|workload| workload.name == name);
         found.copied().ok_or_else(|| unknown("workload", "workload", name, names()))
@@ -372,11 +377,7 @@ impl Catalog {
     ///
     /// # Errors
     /// It does not. The message lists what it supports.
-    pub(crate) fn check_options(
-        &self,
-        info: &NodeInfo,
-        options: &BTreeMap<String, String>,
-    ) -> Result<(), Failure> {
+    pub fn check_options(&self, info: &NodeInfo, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         for (name, value) in options {
             let names = || info.options.iter().map(|option| option.name);
             let Some(option) = info.options.iter().find(|option| option.name == name) else {
@@ -420,7 +421,7 @@ impl Catalog {
 ///
 /// # Errors
 /// It does not have one of them. The message lists its bugs.
-pub(crate) fn check_bugs(info: &NodeInfo, requested: &[String]) -> Result<(), Failure> {
+pub fn check_bugs(info: &NodeInfo, requested: &[String]) -> Result<(), Failure> {
     let names = || info.bugs.iter().map(|bug| bug.name);
     let what = format!("bug of {}", info.name);
     match requested.iter().find(|requested| !names().any(|name| name == requested.as_str())) {

@@ -17,12 +17,12 @@ use ordalia_store::plan::TestPlan;
 use serde::Serialize;
 
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::{TargetEntry, check_bugs};
-use crate::exit::Failure;
 use crate::test::{SimTest, SimTests, fault_lines, shrink_if};
 
 /// The distance between the first seeds of two rounds.
-pub(crate) const ROUND: u64 = 1_000_000;
+pub const ROUND: u64 = 1_000_000;
 
 /// How to search for planted bugs.
 pub struct Search<'a> {
@@ -126,7 +126,7 @@ impl Mutant {
     }
 
     /// The tests of a plan with this bug: those of a sweep, or those of each workload that the bug needs.
-    pub(crate) fn tests(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Vec<SimTests>, Failure> {
+    pub fn tests(&self, catalog: &Catalog, plan: &TestPlan) -> Result<Vec<SimTests>, Failure> {
         let Self { target, bug } = self;
         let options = bug.with.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         let plan = TestPlan {
@@ -283,7 +283,7 @@ fn median(rounds: &[Option<Found>]) -> Option<&Found> {
 
 /// Runs the tests of a seed until one fails. A test that also fails without the bug does not count, because it found
 /// something else.
-pub(crate) fn run_seed(tests: &[SimTests], seed: u64) -> Result<Option<Failing>, Failure> {
+pub fn run_seed(tests: &[SimTests], seed: u64) -> Result<Option<Failing>, Failure> {
     for tests in tests {
         let verdict = tests.check(seed, &Budget::default())?.0;
         if verdict.valid != Verdict::Invalid {

@@ -15,8 +15,8 @@ use ordalia_sim::Watch;
 use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::TargetEntry;
-use crate::exit::Failure;
 use crate::test::SimTests;
 
 /// The length of each recorded test.

@@ -11,7 +11,7 @@ use ordalia_sim::{Effort, Go};
 use ordalia_store::campaign::{Complaint, complaints};
 use serde::Serialize;
 
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::SimTests;
 
 /// A range of seeds to run.
@@ -82,6 +82,11 @@ struct Checked {
     complaints: Vec<Complaint>,
     effort: Effort,
     assertions: Assertions,
+}
+
+/// The number of processors of this machine.
+pub fn processors() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// The checker name for tests that are not deterministic.

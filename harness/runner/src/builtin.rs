@@ -86,9 +86,9 @@ impl Target for BuiltIn {
             pair("cluster", place.nodes.len().to_string());
         }
         pair("data", place.data.display().to_string());
-        pair("acts", place.events.display().to_string());
+        pair("events", place.events.display().to_string());
         if let Some(url) = &place.service_url {
-            pair("outside", url.clone());
+            pair("external-service", url.clone());
         }
         for bug in &self.settings.bugs {
             pair("bug", bug.clone());

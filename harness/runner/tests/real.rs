@@ -192,7 +192,7 @@ fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
         (node.parse().unwrap(), address.parse().unwrap())
     };
     let nodes = all("cluster").pop().map_or(4, |count| count.parse().unwrap());
-    let service = all("outside").pop().map(|url| (NodeConfig::API_URL.to_owned(), url));
+    let service = all("external-service").pop().map(|url| (NodeConfig::API_URL.to_owned(), url));
     let options = service.into_iter().collect();
     let id: NodeId = one("id").parse().unwrap();
     let settings = HostSettings {
@@ -200,7 +200,7 @@ fn be_node<N: Node + 'static>(arguments: &[String]) -> ExitCode {
         listen: one("listen").parse().unwrap(),
         peers: all("peer").into_iter().map(peer).collect(),
         data: one("data").into(),
-        events: Some(one("acts").into()),
+        events: Some(one("events").into()),
         token: std::env::var(HostSettings::TOKEN).unwrap(),
         seed: 1,
         reuse_port: true,

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia::comparison::By;
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 
 use super::{OutputArgs, TestArgs};
-use crate::comparison::By;
 
 /// The arguments of `compare`.
 #[derive(Debug, Args)]
@@ -59,7 +59,7 @@ fn two_names(text: &str) -> Result<[String; 2], String> {
 
 impl CompareArgs {
     /// The settings that all sides share. None of them is random, not even in the simulator.
-    pub fn plan(&self, catalog: &crate::Catalog) -> TestPlan {
+    pub fn plan(&self, catalog: &ordalia::Catalog) -> TestPlan {
         // A side that does not exist is reported later.
         let sides: Vec<_> = self
             .sides
@@ -69,7 +69,7 @@ impl CompareArgs {
         let mut plan = sides.iter().fold(self.test.plan(Mode::Real), |plan, side| side.with_usual(plan));
         let workload = plan.workload.as_deref().or(sides.first().map(|side| side.workload()));
         if let Some(workload) = workload.and_then(|name| catalog.find_workload(name).ok()) {
-            plan = crate::test::with_usual_rate(plan, &workload);
+            plan = ordalia::test::with_usual_rate(plan, &workload);
         }
         let plan = plan.with_real_defaults();
         let mode = if self.sim { Mode::Sim } else { Mode::Real };

@@ -1,6 +1,6 @@
 //! The examples at the end of each command's help.
 
-use crate::Catalog;
+use ordalia::Catalog;
 
 /// What a command does, and its words after the program's name; `TARGET` stands for the catalog's first target.
 type Example = (&'static str, &'static str);

@@ -32,10 +32,10 @@ pub struct NodeArgs {
     #[arg(long, conflicts_with_all = ["id", "listen", "peers", "cluster", "until_eof"])]
     pub stdio: bool,
     /// URL of the external service
-    #[arg(long, value_name = "URL", alias = "outside")]
+    #[arg(long, value_name = "URL")]
     pub external_service: Option<String>,
     /// File for the node events
-    #[arg(long, value_name = "FILE", alias = "acts")]
+    #[arg(long, value_name = "FILE")]
     pub events: Option<PathBuf>,
     /// Exit when the standard input ends
     #[arg(long)]

@@ -5,14 +5,14 @@ use std::ffi::OsString;
 
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use ordalia::Catalog;
+use ordalia::catalog::{Startable, SystemEntry};
 use ordalia_history::verdict::text::printable;
 use ordalia_node::NodeInfo;
 use ordalia_store::plan::TestPlan;
 
 use super::examples::with_examples;
 use super::{Cli, Command};
-use crate::Catalog;
-use crate::catalog::{Startable, SystemEntry};
 
 /// The commands that take the options of targets.
 const WITH_OPTIONS: [&str; 5] = ["run", "up", "sim", "bench", "node"];

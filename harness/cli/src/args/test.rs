@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use ordalia::Failure;
+use ordalia::sweep::processors;
 use ordalia_generator::MOST_KEYS;
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan, bytes, span};
-
-use crate::exit::Failure;
 
 /// A target, its planted bugs and its options.
 #[derive(Clone, Debug, Default, Args)]
@@ -73,7 +73,7 @@ pub struct TestArgs {
 #[command(next_help_heading = "Load")]
 pub struct LoadArgs {
     /// Number of clients; 2n means two per node [default: 3n; simulated: random for each seed]
-    #[arg(short, long, alias = "clients", value_name = "CLIENTS")]
+    #[arg(short, long, value_name = "CLIENTS")]
     pub concurrency: Option<Concurrency>,
     /// Operations per second, all clients together, or max; 0 sends none before the final phase
     /// [default: 1000, or less for workloads with growing answers; simulated: random for each seed]
@@ -83,7 +83,7 @@ pub struct LoadArgs {
     #[arg(long, alias = "key-count", value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(1..=MOST_KEYS))]
     pub keys: Option<u64>,
     /// Length of written values [default: a few bytes; simulated: random for each seed]
-    #[arg(long, alias = "value-bytes", value_name = "BYTES", value_parser = bytes::parse)]
+    #[arg(long,  value_name = "BYTES", value_parser = bytes::parse)]
     pub value_size: Option<u64>,
     /// Most reads and writes in a transaction of list-append and rw-register [default: 4]
     #[arg(long, value_name = "NUMBER")]
@@ -196,11 +196,6 @@ impl JobsArgs {
     pub fn or(self, other: Option<usize>) -> usize {
         self.jobs.map(usize::from).or(other).unwrap_or_else(processors)
     }
-}
-
-/// The number of processors of this machine.
-pub fn processors() -> usize {
-    std::thread::available_parallelism().map_or(1, usize::from)
 }
 
 impl TestArgs {

@@ -12,6 +12,10 @@ use std::io::Write;
 use std::time::Duration;
 
 use anyhow::Context;
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::Startable;
+use ordalia::test::block_on;
 use ordalia_generator::{Workload, WorkloadSettings};
 use ordalia_history::pair;
 use ordalia_history::verdict::text::many;
@@ -24,12 +28,9 @@ use ordalia_store::record::{RunDirectory, RunInfo, read_history, read_json};
 use serde::Serialize;
 use tokio::sync::watch;
 
-use crate::Catalog;
 use crate::args::BenchArgs;
-use crate::catalog::Startable;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::test::block_on;
 
 /// The share of a measurement that is ignored as warm-up.
 const WARM_UP: f64 = 0.1;

@@ -2,9 +2,11 @@
 
 use std::io::Write;
 
-use crate::Catalog;
-use crate::args::{ListArgs, processors};
-use crate::claims::{self, Row, Tester};
+use ordalia::Catalog;
+use ordalia::claims::{self, Row, Tester};
+use ordalia::sweep::processors;
+
+use crate::args::ListArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};

@@ -2,17 +2,17 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::comparison::{Directory, Sides, stored};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, one_line};
 use ordalia_store::metrics::comparison::{Comparison, Row, Unit};
 use ordalia_store::metrics::curves::Curves;
 use ordalia_store::metrics::statistics::Difference;
 
-use crate::Catalog;
 use crate::args::CompareArgs;
 use crate::commands::interrupt;
 use crate::commands::table::table;
-use crate::comparison::{Directory, Sides, stored};
 use crate::exit::Outcome;
 use crate::streams::stdout;
 use crate::view::View;

@@ -3,11 +3,11 @@
 use std::io::{self, BufRead, IsTerminal};
 use std::path::Path;
 
+use ordalia::Catalog;
+use ordalia::Failure;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RunDirectory, read_text};
 
-use crate::Catalog;
-use crate::exit::Failure;
 use crate::streams::note;
 
 /// Shows what repeating a run would execute and asks the user, unless the run was made here. With `yes` it only shows it.

@@ -4,12 +4,13 @@ use std::io;
 use std::path::Path;
 
 use anyhow::Context;
+use ordalia::Failure;
 use ordalia_history::edn::Keys;
 use ordalia_history::verdict::text::many;
 use ordalia_history::{Event, EventType, Format, Import, Recorded, Setting, Sink, edn, jsonl};
 
 use crate::args::{ConvertArgs, Written};
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
 /// Converts a history.

@@ -3,6 +3,7 @@
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::Catalog;
 use ordalia_checker::{Budget, View};
 use ordalia_generator::Workload;
 use ordalia_history::verdict::{TestVerdict, Verdict};
@@ -12,7 +13,6 @@ use ordalia_runner::NodeState;
 use ordalia_store::record::{ConfinedPath, RunDirectory, last_lines, read_history};
 
 use super::table::table;
-use crate::Catalog;
 use crate::args::{Action, CtlArgs};
 use crate::exit::Outcome;
 use crate::interactive::{Interactive, Reply, ask};

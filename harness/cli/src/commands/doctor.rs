@@ -2,14 +2,14 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::test::runtime;
 use ordalia_nemesis::FaultKind;
 use ordalia_runner::doctor;
 
-use crate::Catalog;
 use crate::commands::table::table;
 use crate::exit::Outcome;
 use crate::streams::stdout;
-use crate::test::runtime;
 
 /// Tries each mechanism, and prints what happened.
 pub fn doctor(catalog: &Catalog) -> Outcome {

@@ -2,13 +2,14 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::Failure;
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
 use ordalia_store::plan::unknown;
 
-use crate::Catalog;
 use crate::commands::list;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::stdout;
 
 const GLOSSARY: &str = include_str!("../../../docs/glossary.md");

@@ -1,11 +1,11 @@
 //! Ctrl-C: the first one stops the command cleanly, the second one exits at once.
 
 use anyhow::Context;
+use ordalia::test::runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 use crate::streams::note;
-use crate::test::runtime;
 
 /// A flag that becomes true at the first Ctrl-C. `what` is printed then and says what happens.
 pub fn flag(what: &'static str) -> anyhow::Result<watch::Receiver<bool>> {

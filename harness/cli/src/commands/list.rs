@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::ENSEMBLE;
+use ordalia::requests::request_types;
 use ordalia_checker::linearizable::MODELS;
 use ordalia_nemesis::{FaultKind, presets};
 use ordalia_node::{BugInfo, InvariantInfo};
 
-use crate::Catalog;
 use crate::args::{ClaimsArgs, ListArgs, Listing};
-use crate::catalog::ENSEMBLE;
 use crate::commands::table::table;
-use crate::exit::{Failure, Outcome};
-use crate::requests::request_types;
+use crate::exit::Outcome;
 use crate::streams::stdout;
 
 /// Prints a list.

@@ -6,9 +6,9 @@ use std::path::Path;
 use anyhow::Context;
 use clap::Command;
 use clap_complete::Shell;
+use ordalia::Catalog;
 
 use super::list;
-use crate::Catalog;
 use crate::args::parser;
 use crate::exit::Outcome;
 use crate::streams::stdout;

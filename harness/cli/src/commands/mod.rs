@@ -29,9 +29,9 @@ mod up;
 mod verdict;
 mod verify;
 
+use ordalia::Catalog;
 use ordalia_store::record::history_file;
 
-use crate::Catalog;
 use crate::args::{Command, NewCommand, TargetCommand};
 use crate::exit::Outcome;
 use crate::view::waiting;

@@ -2,15 +2,15 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::mutants::{Found, Mutant, Row, Search};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_store::plan::Mode;
 
-use crate::Catalog;
 use crate::args::MutantsArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::mutants::{Found, Mutant, Row, Search};
 use crate::streams::stdout;
 use crate::view::{Tally, View};
 

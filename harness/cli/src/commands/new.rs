@@ -4,9 +4,10 @@ use std::fs::File;
 use std::io::{ErrorKind, Write};
 
 use anyhow::Context;
+use ordalia::Catalog;
+use ordalia::Failure;
 
-use crate::Catalog;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::stdout;
 
 /// Writes `NAME.toml`, unless it exists.

@@ -3,12 +3,12 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
+use ordalia::{Catalog, store};
 use ordalia_store::record::{ConfinedPath, RunDirectory};
 
 use crate::args::OpenArgs;
 use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::{Catalog, store};
 
 /// Prints the path of the page, and starts `$BROWSER` or the desktop's browser with it.
 pub fn open(catalog: &Catalog, args: &OpenArgs) -> Outcome {

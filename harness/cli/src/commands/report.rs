@@ -2,18 +2,18 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::test::{info_of, plan_of};
 use ordalia_checker::TestVerdict;
 use ordalia_generator::WorkloadSettings;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RunDirectory, RunInfo, judge_directory};
 
-use crate::Catalog;
 use crate::args::ReportArgs;
 use crate::commands::verdict::print_json;
 use crate::exit::Outcome;
 use crate::interactive::Interactive;
 use crate::streams::{stdout, wrapped};
-use crate::test::{info_of, plan_of};
 
 /// Checks a stored run and writes its report.
 pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {

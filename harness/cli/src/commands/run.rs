@@ -1,18 +1,19 @@
 //! `ordalia run`: one test with real processes.
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::test::{RealTest, repeated};
 use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::{Command, TestPlan};
 use ordalia_store::record::read_json;
 use tokio::sync::watch;
 
-use crate::Catalog;
 use crate::args::RunArgs;
 use crate::commands::report::show;
 use crate::commands::{consent, interrupt};
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::note;
-use crate::test::{RealTest, repeated};
 use crate::view::{View, waiting};
 
 /// Runs one test, or with `--test-count` several. The verdict is that of the last one.

@@ -6,19 +6,21 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::Startable;
+use ordalia::test::{RealTest, runtime};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::{Observer, Order, Orders, Progress, Remote};
 use ordalia_store::plan::{Command, Mode, TestPlan};
 use tokio::sync::watch;
 
 use crate::args::{TestArgs, UpArgs};
-use crate::catalog::Startable;
 use crate::commands::{interrupt, report};
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
+use crate::http;
 use crate::interactive::{Interactive, Operator, Socket, router};
 use crate::streams::{lock, note, stdout};
-use crate::test::{RealTest, runtime};
-use crate::{Catalog, http};
 
 /// A forgotten cluster ends before its records fill the disk.
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);

@@ -10,6 +10,7 @@ use std::fmt;
 use std::io::Write;
 
 use anyhow::{Context, anyhow};
+use ordalia::Failure;
 use ordalia_checker::certificate::{Fingerprint, Proved, Refusal};
 use ordalia_checker::transactions::{Level, Order, Transactions};
 use ordalia_checker::{Certificate, History, Verdict};
@@ -21,7 +22,7 @@ use super::check::input::{self, Input};
 use super::check::ties::untie;
 use super::check::{self, transactions, writes};
 use crate::args::VerifyArgs;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
 /// Verifies a certificate.

@@ -8,12 +8,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use ordalia::Failure;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixListener;
 
 use super::{Operator, Reply};
 use crate::args::Action;
-use crate::exit::Failure;
 
 const MOST_BYTES: u64 = 1 << 20;
 

@@ -20,12 +20,12 @@ use axum::routing::{MethodRouter, get};
 use axum::{Router, middleware};
 use layout::Problem;
 use maud::Markup;
+use ordalia::store::{StoredRun, results_directory};
 use ordalia_store::record::ConfinedPath;
 
 use crate::args::ServeArgs;
 use crate::exit::Outcome;
 use crate::http;
-use crate::store::{StoredRun, results_directory};
 use crate::streams::stdout;
 
 struct Site {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use maud::{Markup, html};
+use ordalia::store::StoredRun;
+use ordalia::test::info_of;
 use ordalia_history::FaultPhase;
 use ordalia_history::verdict::text::{shorten, time};
 use ordalia_history::verdict::{TestVerdict, Verdict};
@@ -12,8 +14,6 @@ use serde::de::DeserializeOwned;
 
 use super::layout::{encoded, frame, pill, table};
 use super::{Asked, Page, Problem, Site, history};
-use crate::store::StoredRun;
-use crate::test::info_of;
 
 pub(super) const STATES: [&str; 6] = ["invalid", "unknown", "valid", "running", "unfinished", "damaged"];
 

@@ -1,10 +1,10 @@
 //! Any two runs beside each other.
 
 use maud::html;
+use ordalia::store::Differences;
 
 use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};
-use crate::store::Differences;
 
 /// A request may not make the server load a larger history.
 const MOST_BYTES: u64 = 16 << 20;

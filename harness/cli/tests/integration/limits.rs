@@ -132,12 +132,12 @@ const PANICKING: [&str; 5] = ["print!(", "println!(", "io::stdout()", "thread::s
 fn no_code_prints_or_starts_threads_in_a_way_that_panics() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..").canonicalize().unwrap();
     let mut files = Vec::new();
-    for directory in ["harness", "harness/cli/src", "targets", "workloads"] {
+    for directory in ["harness", "targets", "workloads"] {
         sources(&root.join(directory), &mut files);
     }
     files.retain(|file| {
         file.extension().is_some_and(|end| end == "rs")
-            && !["ordalia/src/streams.rs", "view/terminal.rs", "view/screen.rs"]
+            && !["cli/src/streams.rs", "view/terminal.rs", "view/screen.rs"]
                 .iter()
                 .any(|owner| file.ends_with(owner))
     });

@@ -1,6 +1,6 @@
 //! The harness must not name targets, or terms that belong to one workload. They come from the catalog.
 //!
-//! The test reads the sources of all crates in `harness/`, with their comments, except for `cli`, which has the catalog.
+//! The test reads the sources of all crates in `harness/`, with their comments, except for the catalog of the program.
 //! It skips tests, examples and documents.
 
 use std::fs;
@@ -16,7 +16,7 @@ const SPECIFIC_TERMS: [&str; 9] =
 
 /// Exceptions: a term, the path where it may occur, and the reason.
 const ALLOWED: [(&str, &str, &str); 10] = [
-    ("gateway", "ordalia/src/interactive/endpoints.rs", "a status of HTTP"),
+    ("gateway", "cli/src/interactive/endpoints.rs", "a status of HTTP"),
     ("maelstrom", "", "its protocol is that of all nodes, and its flags are understood"),
     ("chain", "", "iterators and errors have chains"),
     ("ring", "nemesis/src/", "a partition can have this shape"),
@@ -24,7 +24,7 @@ const ALLOWED: [(&str, &str, &str); 10] = [
     ("raft", "node/src/invariant.rs", "the paper is the example of an invariant's source"),
     ("raft", "nemesis/src/", "Figure 8 of the paper is a schedule of faults"),
     ("etcd", "history/src/porcupine/", "Porcupine's histories are logs of Jepsen's etcd test"),
-    ("etcd", "ordalia/src/args/check.rs", "the same"),
+    ("etcd", "cli/src/args/check.rs", "the same"),
     ("broadcast", "checker/src/properties/convergence.rs", "the property is that of Maelstrom's workload"),
 ];
 
@@ -70,6 +70,7 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
         names.iter().map(String::as_str).chain(SPECIFIC_TERMS).map(|name| (name, spaced(name))).collect();
     let mut files = Vec::new();
     sources(&harness, &mut files);
+    files.retain(|file| !file.ends_with("cli/src/catalog.rs") && !file.ends_with("cli/Cargo.toml"));
     assert!(files.len() > 200, "{}", files.len());
     let mut found = Vec::new();
     for file in &files {

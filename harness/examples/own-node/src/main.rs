@@ -51,5 +51,5 @@ impl Workload for Generate {
 }
 
 fn main() -> std::process::ExitCode {
-    ordalia::main(Catalog::default().target::<Ids>().workload(INFO))
+    ordalia_cli::main(Catalog::default().target::<Ids>().workload(INFO))
 }

@@ -17,7 +17,7 @@ use ordalia_store::record::{
 use tokio::sync::watch;
 
 use super::Campaign;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::{RealTest, SimTest, SimTests, keep, shrink};
 
 /// How many simulated runs of one cell are stored. For the others, the summary has the verdict, reason and command.

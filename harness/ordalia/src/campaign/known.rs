@@ -5,7 +5,7 @@ use std::path::Path;
 use ordalia_store::plan::{Mode, PlanError, TestPlan};
 
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::{RealTest, SimTests};
 
 impl ordalia_store::campaign::PlanCatalog for Catalog {

@@ -16,7 +16,7 @@ use ordalia_store::record::DirectoryLock;
 use tokio::sync::watch;
 
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 
 /// Reads and checks the file of a campaign.
 ///

@@ -6,14 +6,14 @@ use ordalia_generator::unsupported;
 use ordalia_node::OptionInfo;
 
 use super::{Catalog, TargetEntry};
-use crate::exit::Failure;
+use crate::Failure;
 
 impl Catalog {
     /// Checks that there is a target, that names are unique, and that everything they refer to exists.
     ///
     /// # Errors
     /// The message says what is wrong.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
+    pub fn check(&self) -> Result<(), Failure> {
         let wrong = |why: String| Failure::usage(format!("the catalog of this program: {why}"));
         if self.infos().next().is_none() {
             return Err(wrong("expected at least one target".to_owned()));
@@ -72,13 +72,11 @@ fn twice<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use std::process::ExitCode;
 
     use ordalia_node::NodeInfo;
     use ordalia_runner::target::{Samples, System, Target};
 
     use super::*;
-    use crate::exit::code;
 
     #[test]
     fn a_duplicate_name_is_found() {
@@ -114,7 +112,7 @@ mod tests {
     fn two_targets_with_the_same_name_are_an_error() {
         let failure = Catalog::default().system(&Kv).system(&Kv).check().unwrap_err();
         assert_eq!(failure.to_string(), "the catalog of this program: two targets are named \"kv\"");
-        assert_eq!(code(Err(failure)), ExitCode::from(254));
+        assert!(matches!(failure, Failure::Usage(_)));
     }
 
     #[test]

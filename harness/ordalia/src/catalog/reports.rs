@@ -11,11 +11,12 @@ use crate::test::{info_of, repeat_command, repeated};
 
 impl Catalog {
     /// Writes the report of a run, and returns the path of its page.
-    pub(crate) fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
+    pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         self.reporter(run).draw(run)
     }
 
-    pub(crate) fn reporter(&self, run: &RunDirectory) -> Reporter<'_> {
+    /// The reporter for a run, with the promises of its checkers and the commands that repeat it.
+    pub fn reporter(&self, run: &RunDirectory) -> Reporter<'_> {
         let info = info_of(run).ok();
         let own = info
             .as_ref()
@@ -30,8 +31,7 @@ impl Catalog {
             .chain(invariants)
             .collect();
         let mut commands = Vec::new();
-        let interactive =
-            info.as_ref().is_some_and(|info| info.workload == crate::interactive::Interactive::NAME);
+        let interactive = info.as_ref().is_some_and(|info| info.workload == crate::test::INTERACTIVE);
         if info.is_some_and(|info| info.simulated) {
             let repeat = repeat_command(self, run.root());
             commands.extend([("repeat", repeat.clone()), ("shrink", repeat + " --shrink")]);

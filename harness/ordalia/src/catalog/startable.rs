@@ -8,16 +8,16 @@ use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
 use super::{Catalog, ENSEMBLE, MixedEntry, SystemEntry, TargetEntry, check_bugs, unknown};
-use crate::exit::Failure;
+use crate::Failure;
 
 /// Whether a missing external system is an error. By default it is skipped.
-pub(crate) fn is_required() -> bool {
+pub fn is_required() -> bool {
     std::env::var_os("ORDALIA_DEMAND_REAL").is_some()
 }
 
 /// A target that can run as real processes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Startable {
+pub enum Startable {
     /// A target whose nodes are part of this program.
     Own(TargetEntry),
     /// An external system.

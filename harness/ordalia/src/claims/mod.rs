@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 pub use testing::Tester;
 
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::TargetEntry;
-use crate::exit::Failure;
 
 /// A claim of a target, with its results if there are any.
 #[derive(Clone, Debug)]

@@ -11,7 +11,7 @@ use ordalia_store::plan::TestPlan;
 
 use super::{Example, Outcome, Row, Tested};
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::SimTests;
 
 /// The length of each load.

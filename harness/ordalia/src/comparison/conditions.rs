@@ -6,7 +6,7 @@ use ordalia_store::plan::{Mode, TestPlan, span};
 
 use super::side::Side;
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::{check_schedule, random_schedule, resolve, wrong_faults};
 
 /// The conditions that all sides share.

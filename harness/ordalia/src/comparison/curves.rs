@@ -13,8 +13,8 @@ use tokio::sync::watch;
 use super::conditions::Conditions;
 use super::side::{self, Side};
 use super::{By, Directory, Sides};
-use crate::args::processors;
-use crate::exit::Failure;
+use crate::Failure;
+use crate::sweep::processors;
 
 /// The comparison for one value of the setting.
 struct Step {

@@ -12,7 +12,7 @@ use ordalia_store::record::{
     ConfinedPath, DirectoryLock, RunDirectory, create_directory, link_latest, write_json,
 };
 
-use crate::exit::Failure;
+use crate::Failure;
 
 /// The directory of one comparison.
 pub struct Directory {

@@ -28,7 +28,7 @@ pub use stored::stored;
 use tokio::sync::watch;
 
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::info_of;
 
 /// The sides to compare, and how.

@@ -11,7 +11,7 @@ use tokio::sync::watch;
 use super::Sides;
 use super::conditions::Conditions;
 use super::side::Side;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::{RealTest, SimTest, SimTests, keep};
 
 impl Sides<'_> {

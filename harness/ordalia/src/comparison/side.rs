@@ -7,8 +7,8 @@ use ordalia_store::plan::{Mode, TestPlan};
 
 use super::Sides;
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::{Startable, is_required};
-use crate::exit::Failure;
 use crate::test::{real_scope, resolve, simulated_scope};
 
 /// One side: a target with its options.

@@ -9,7 +9,7 @@ use ordalia_store::record::{RunDirectory, RunInfo, TargetSettings};
 
 use super::{Directory, Runs, entry};
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::{info_of, target_of};
 
 /// Compares stored runs that have a verdict.

@@ -10,7 +10,7 @@ use ordalia_store::record::{RunDirectory, read_json};
 use serde::Serialize;
 use serde_json::{Map, Value};
 
-use crate::exit::Failure;
+use crate::Failure;
 use crate::store::named;
 use crate::test::info_of;
 
@@ -42,7 +42,8 @@ struct Difference {
 
 /// How two runs differ.
 #[derive(Debug, Serialize)]
-pub(crate) struct Differences {
+pub struct Differences {
+    /// The names of the two runs.
     pub runs: [String; 2],
     settings: Vec<Difference>,
     verdicts: Vec<Difference>,

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-pub(crate) use differences::Differences;
+pub use differences::Differences;
 use ordalia_checker::Verdict;
 use ordalia_store::record::{
     ConfinedPath, RecordError, RunInfo, TargetSettings, directories, each_line, read_json,
@@ -17,7 +17,7 @@ use ordalia_store::record::{
 pub use removal::{remove, repair_links};
 use serde::{Deserialize, Serialize};
 
-use crate::exit::Failure;
+use crate::Failure;
 use crate::test::target_of;
 
 /// The directories in the results directory that have no runs.

@@ -9,7 +9,7 @@ use ordalia_store::record::{ConfinedPath, DirectoryLock, append_line, directorie
 use serde::Serialize;
 
 use super::{bytes_of, runs};
-use crate::exit::Failure;
+use crate::Failure;
 
 /// A line of `removed.jsonl`.
 #[derive(Debug, Serialize)]

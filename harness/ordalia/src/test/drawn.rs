@@ -10,8 +10,8 @@ use ordalia_store::plan::{Concurrency, Rate, TestPlan};
 
 use super::SimTests;
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::Startable;
-use crate::exit::Failure;
 
 /// The most nodes of a cluster whose size is drawn.
 const MOST_NODES: u16 = 5;

@@ -9,7 +9,7 @@ use ordalia_store::record::{RunDirectory, judge_directory};
 
 use super::SimTest;
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 
 /// A simulated run that was stored.
 pub struct Kept {

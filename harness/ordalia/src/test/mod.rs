@@ -18,18 +18,17 @@ pub use keep::{Kept, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Subject, generate_for};
 use ordalia_store::plan::{TestPlan, span, unknown};
-pub(crate) use rate::with_usual_rate;
-pub use real::RealTest;
-pub(crate) use real::{as_usage, block_on, runtime};
+pub use rate::with_usual_rate;
+pub use real::{RealTest, as_usage, block_on, runtime};
 pub(crate) use resolve::{Resolved, resolve};
 pub(crate) use scope::{check_schedule, real as real_scope, simulated as simulated_scope};
 pub use searching::Searched;
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
-pub use stored::{info_of, plan_of, repeated};
-pub(crate) use stored::{read_info, target_of};
+pub(crate) use stored::target_of;
+pub use stored::{INTERACTIVE, info_of, plan_of, read_info, repeated};
 
-use crate::exit::Failure;
+use crate::Failure;
 
 /// The error for a wrong list of faults.
 pub(crate) fn wrong_faults(error: &ProfileError) -> Failure {

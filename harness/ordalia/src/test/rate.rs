@@ -12,6 +12,6 @@ pub(super) fn limit(plan: &TestPlan, workload: &WorkloadInfo) -> Option<f64> {
 }
 
 /// The plan with the usual rate of the workload, unless it gives a number.
-pub(crate) fn with_usual_rate(plan: TestPlan, workload: &WorkloadInfo) -> TestPlan {
+pub fn with_usual_rate(plan: TestPlan, workload: &WorkloadInfo) -> TestPlan {
     TestPlan { rate: limit(&plan, workload).map(|rate| Rate(Some(rate))).or(plan.rate), ..plan }
 }

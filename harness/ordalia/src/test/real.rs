@@ -17,19 +17,16 @@ use tokio::sync::watch;
 use super::drawn::{draw, possible};
 use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, with_usual_rate, wrong_faults};
 use crate::Catalog;
-use crate::exit::Failure;
+use crate::Failure;
 
 /// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
 /// processors, and switching between threads costs more than it gains.
-pub(crate) fn runtime() -> anyhow::Result<Runtime> {
+pub fn runtime() -> anyhow::Result<Runtime> {
     ordalia_host::runtime().context("cannot create the async runtime")
 }
 
 /// Runs the work with a cluster of this target. A thread cannot leave the network of namespaces, so there it gets its own.
-pub(crate) fn block_on<T: Send>(
-    target: &dyn Target,
-    work: impl AsyncFnOnce() -> T + Send,
-) -> anyhow::Result<T> {
+pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
     let run = || Ok(runtime()?.block_on(work()));
     if target.wiring().transport != Transport::Packets {
         return run();
@@ -100,7 +97,7 @@ impl RealTest {
     }
 
     /// The same test with a workload that is not in the catalog.
-    pub(crate) fn with_workload(self, workload: Box<dyn Workload>) -> Self {
+    pub fn with_workload(self, workload: Box<dyn Workload>) -> Self {
         Self { workload, ..self }
     }
 
@@ -114,7 +111,8 @@ impl RealTest {
         self.note.or(self.target.note()).filter(|_| self.settings.schedule.nodes > 1)
     }
 
-    pub(crate) fn target(&self) -> &dyn Target {
+    /// The system under test.
+    pub fn target(&self) -> &dyn Target {
         self.target.as_ref()
     }
 
@@ -142,7 +140,7 @@ impl RealTest {
 
 /// Contradictory settings are wrong usage, and so is a node that panics when it starts. Everything else is a failure of
 /// the harness.
-pub(crate) fn as_usage(error: ordalia_runner::RunError) -> Failure {
+pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
     use ordalia_runner::NotReady::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Settings, Target, Unsupported};
     match error {
@@ -221,13 +219,12 @@ mod tests {
     use ordalia_runner::RunError;
 
     use super::*;
-    use crate::exit::code;
 
     #[test]
     fn a_node_that_panics_when_it_starts_is_wrong_usage() {
         let log_tail = vec!["expected a name".to_owned()];
         let failure = as_usage(RunError::Panicked { node: NodeId::new(2), log_tail });
         assert!(failure.to_string().contains("node n2 panicked as it started"), "{failure}");
-        assert_eq!(code(Err(failure)), std::process::ExitCode::from(254));
+        assert!(matches!(failure, Failure::Usage(_)));
     }
 }

@@ -10,8 +10,8 @@ use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::Startable;
-use crate::exit::Failure;
 
 /// A plan whose names were looked up.
 pub(crate) struct Resolved {

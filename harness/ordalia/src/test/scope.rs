@@ -6,8 +6,8 @@ use ordalia_node::{Group, NodeConfig, NodeId};
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
+use crate::Failure;
 use crate::catalog::TargetEntry;
-use crate::exit::Failure;
 
 /// The faults that a target can have in the simulator.
 pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {

@@ -6,7 +6,7 @@ use ordalia_checker::{Budget, TestVerdict};
 use ordalia_sim::{Corpus, SimRun, Watch};
 
 use super::SimTests;
-use crate::exit::Failure;
+use crate::Failure;
 
 /// What a search has reached so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

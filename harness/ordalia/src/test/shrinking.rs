@@ -7,7 +7,7 @@ use ordalia_nemesis::TimedFault;
 use ordalia_sim::{ShrinkBudget, Shrunk, SimRun, SimSettings, Tried, Watch};
 
 use super::SimTest;
-use crate::exit::Failure;
+use crate::Failure;
 
 /// Shrinks a failing test, as long as one of these checkers fails in the same way as before. The search normally ends
 /// at a limit of simulated events; `time` is an additional limit.

@@ -22,8 +22,8 @@ use super::{
     wrong_faults,
 };
 use crate::Catalog;
+use crate::Failure;
 use crate::catalog::{Startable, TargetEntry};
-use crate::exit::Failure;
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]

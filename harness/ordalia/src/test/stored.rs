@@ -7,7 +7,10 @@ use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{ConfinedPath, RecordError, RunDirectory, RunInfo, TargetSettings, read_json};
 use serde::Deserialize;
 
-use crate::exit::Failure;
+use crate::Failure;
+
+/// The name of the workload of a run whose operations were made by a person.
+pub const INTERACTIVE: &str = "interactive";
 
 /// The member that every version of `run.json` has.
 #[derive(Deserialize)]
@@ -24,7 +27,7 @@ pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Failure> {
 }
 
 /// Reads and checks a `run.json`, as [`info_of`] does.
-pub(crate) fn read_info(file: &ConfinedPath) -> Result<RunInfo, Failure> {
+pub fn read_info(file: &ConfinedPath) -> Result<RunInfo, Failure> {
     let own = env!("CARGO_PKG_VERSION");
     let info = read_json(file, "the settings of a run");
     if let Ok(Versioned { version }) = read_json(file, "a version")
@@ -52,7 +55,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     TestPlan {
         mode: if info.simulated { Mode::Sim } else { Mode::Real },
         // Faults by hand are repeated under the usual load.
-        workload: Some(info.workload.clone()).filter(|name| name != crate::interactive::Interactive::NAME),
+        workload: Some(info.workload.clone()).filter(|name| name != INTERACTIVE),
         nodes: Some(info.nodes),
         concurrency: Some(Concurrency::Total(info.concurrency)),
         rate: Some(Rate(info.rate)),

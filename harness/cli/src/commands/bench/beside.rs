@@ -6,16 +6,17 @@
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::{Startable, SystemEntry, is_required};
 use ordalia_node::NodeInfo;
 use ordalia_store::plan::{TestPlan, unknown};
 use serde::Serialize;
 
 use super::halves::Halves;
 use super::{Metrics, conditions, measure_target, median, row, typical};
-use crate::Catalog;
 use crate::args::BenchArgs;
-use crate::catalog::{Startable, SystemEntry, is_required};
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
 
 /// The share of a measurement that is ignored as warm-up.

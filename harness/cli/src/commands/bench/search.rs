@@ -7,19 +7,21 @@ use std::io::Write;
 use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::mutants::{Mutant, ROUND, run_seed};
+use ordalia::sweep::processors;
+use ordalia::test::{Searched, SimTests};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_sim::{Go, sweep};
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 use serde_json::json;
 
-use crate::Catalog;
-use crate::args::{BenchArgs, processors};
+use crate::args::BenchArgs;
 use crate::commands::table::table;
-use crate::exit::{Failure, Outcome};
-use crate::mutants::{Mutant, ROUND, run_seed};
+use crate::exit::Outcome;
 use crate::streams::stdout;
-use crate::test::{Searched, SimTests};
 use crate::view::{Tally, View};
 
 /// One search: for a planted bug, until it is found or the events are used up, or for states if there is none.

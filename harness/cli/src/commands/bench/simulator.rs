@@ -6,17 +6,19 @@ use std::io::Write;
 use std::sync::atomic::AtomicBool;
 use std::time::{Duration, Instant};
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::sweep::processors;
+use ordalia::test::SimTests;
 use ordalia_checker::{Budget, Verdict};
 use ordalia_sim::{Effort, Go, sweep};
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 
 use super::{conditions, median};
-use crate::Catalog;
-use crate::args::{BenchArgs, processors};
-use crate::exit::{Failure, Outcome};
+use crate::args::BenchArgs;
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::test::SimTests;
 
 /// One measurement.
 #[derive(Clone, Copy, Debug, Default, Serialize)]

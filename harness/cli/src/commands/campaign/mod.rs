@@ -6,11 +6,11 @@ mod summary;
 use std::time::{Duration, Instant};
 
 pub use display::Display;
+use ordalia::Catalog;
+use ordalia::campaign::{Campaign, read};
 use ordalia_store::campaign::Limits;
 
-use crate::Catalog;
 use crate::args::CampaignArgs;
-use crate::campaign::{Campaign, read};
 use crate::commands::interrupt;
 use crate::exit::Outcome;
 

@@ -1,5 +1,6 @@
 //! Chooses the model for a history: the given one, or the one that its operations fit.
 
+use ordalia::Failure;
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
@@ -7,7 +8,6 @@ use ordalia_history::{Event, EventType, Operation, Value};
 
 use super::transactions::is_model;
 use crate::args::CheckArgs;
-use crate::exit::Failure;
 use crate::streams::note;
 
 /// The model for histories without operations. Their verdict is unknown with every model.

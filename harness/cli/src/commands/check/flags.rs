@@ -3,13 +3,13 @@
 //! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::of`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
 
+use ordalia::Failure;
 use ordalia_checker::transactions::{Isolation, Transactions};
 use ordalia_checker::{Checker, Inputs};
 use ordalia_history::{Format, Reading, Setting, Value};
 
 use super::properties::{BANK, with_linearizable};
 use crate::args::{CheckArgs, ImportArgs};
-use crate::exit::Failure;
 
 /// A flag that only some checkers use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

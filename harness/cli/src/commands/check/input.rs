@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use anyhow::anyhow;
+use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
@@ -10,7 +11,6 @@ use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Stre
 use ordalia_store::record::type_processes;
 
 use super::flags;
-use crate::exit::Failure;
 use crate::streams::note;
 
 /// The events of clients among which a transaction must be, for a history to be taken for one of transactions.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use ordalia::Failure;
 use ordalia_history::{Dropped, Operation, Recorded, Value};
-
-use crate::exit::Failure;
 
 /// How many keys an error message names.
 const NAMED: usize = 8;

@@ -20,13 +20,14 @@ pub mod writes;
 pub(super) use choice::model;
 pub(super) use flags::for_reading;
 use input::Input;
+use ordalia::Catalog;
+use ordalia::Failure;
 use ordalia_checker::linearizability_checker;
 use ordalia_checker::linearizable::LinearizabilityChecker;
 use ordalia_history::Value;
 
-use crate::Catalog;
 use crate::args::CheckArgs;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::view::waiting;
 
 /// Checks a history.

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use ordalia::Catalog;
+use ordalia::Failure;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
 use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
@@ -13,11 +15,10 @@ use super::ties::{Untied, untie};
 use super::{
     account, choice, draw, flags, hints, input, keys, make, observation, output, progress, properties, writes,
 };
-use crate::Catalog;
 use crate::args::CheckArgs;
 use crate::commands::interrupt;
 use crate::commands::proof::CheckedHistory;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::note;
 
 /// The selected checkers, and what they need.

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
+use ordalia::Catalog;
+use ordalia::Failure;
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::Bank;
 use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Recorded, Value};
 use ordalia_store::plan::unknown;
 
-use crate::Catalog;
 use crate::args::CheckArgs;
-use crate::exit::Failure;
 use crate::streams::note;
 
 /// The only checker with models and algorithms.

@@ -5,12 +5,12 @@ use std::mem::discriminant;
 use std::path::Path;
 
 use anyhow::anyhow;
+use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{Operation, Outcome, Recorded, Value};
 
 use super::input::notice;
-use crate::exit::Failure;
 
 /// The models in which a write returns nothing, and that have `swap`.
 pub const MODELS: [&str; 4] = ["register", "cas-register", "kv", "kv-append"];

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::args::processors;
+use ordalia::sweep::processors;
 
 /// The number and model of the processors, and eight digits that identify this machine.
 pub fn machine() -> String {

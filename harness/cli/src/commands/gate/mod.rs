@@ -8,18 +8,19 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use machine::machine;
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::campaign::{Campaign, read};
 use ordalia_checker::Verdict;
 use ordalia_store::campaign::gate::order::order;
 use ordalia_store::campaign::gate::{Baseline, BaselineError, GateReport, compare};
 use ordalia_store::campaign::{Job, Limits, Plan, StopEarly, Summary};
 use ordalia_store::plan::unknown;
 
-use crate::Catalog;
 use crate::args::GateArgs;
-use crate::campaign::{Campaign, read};
 use crate::commands::campaign::{Display, INTERRUPTED};
 use crate::commands::interrupt;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::note;
 
 /// The number of rounds whose median decides whether real runs are slower. A busy moment of the machine makes all runs

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::campaign::read;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_store::campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
@@ -10,10 +13,8 @@ use ordalia_store::campaign::{CellSummary, Job, Plan, Summary};
 use ordalia_store::plan::Mode;
 
 use super::machine::machine;
-use crate::Catalog;
 use crate::args::GateArgs;
-use crate::campaign::read;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::note;
 
 /// Runs the campaign, its real tests several times, and writes the baseline.

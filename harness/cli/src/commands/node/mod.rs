@@ -5,6 +5,9 @@ mod stdio;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::check_bugs;
 use ordalia_host::HostSettings;
 use ordalia_node::{NodeConfig, NodeId};
 use ordalia_runner::placement::{PortReservation, reserve_port};
@@ -13,10 +16,8 @@ use tracing_subscriber::fmt;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use crate::Catalog;
 use crate::args::NodeArgs;
-use crate::catalog::check_bugs;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 
 /// Runs a node until it ends.
 pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {

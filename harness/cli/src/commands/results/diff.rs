@@ -3,9 +3,10 @@
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::store::Differences;
+
 use crate::args::DiffArgs;
 use crate::exit::Outcome;
-use crate::store::Differences;
 use crate::streams::stdout;
 
 /// Prints how two runs differ.

@@ -6,13 +6,14 @@ use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::Failure;
+use ordalia::store::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_store::record::RunDirectory;
 
 use crate::args::GcArgs;
-use crate::exit::{Failure, Outcome};
-use crate::store::{StoredRun, bytes_of, references, remove, repair_links, results_directory, runs};
+use crate::exit::Outcome;
 use crate::streams::stdout;
 
 /// What is to be done with the stored runs.

@@ -3,15 +3,15 @@
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::store::{Row, StoredRun, results_directory, runs};
+use ordalia::test::read_info;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{count, many};
 
 use crate::args::{ListResultsArgs, VerdictFilter};
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::store::{Row, StoredRun, results_directory, runs};
 use crate::streams::{note, stdout};
-use crate::test::read_info;
 
 /// The row of a run. If its settings cannot be read, a note says why.
 fn row_or_note(run: &StoredRun) -> Option<Row> {

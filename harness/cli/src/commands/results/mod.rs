@@ -10,7 +10,7 @@ use crate::args::{ResultsArgs, ResultsCommand};
 use crate::exit::Outcome;
 
 /// Executes a subcommand of `results`.
-pub fn results(catalog: &crate::Catalog, args: &ResultsArgs) -> Outcome {
+pub fn results(catalog: &ordalia::Catalog, args: &ResultsArgs) -> Outcome {
     let results = &args.results;
     match &args.what {
         ResultsCommand::List(args) => list::list(results, args),

@@ -3,13 +3,14 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
+use ordalia::Failure;
+use ordalia::store::{StoredRun, references, remove, repair_links, resolve, results_directory};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::bytes;
 use ordalia_store::record::DirectoryLock;
 
 use crate::args::RmArgs;
-use crate::exit::{Failure, Outcome};
-use crate::store::{StoredRun, references, remove, repair_links, resolve, results_directory};
+use crate::exit::Outcome;
 use crate::streams::stdout;
 
 /// A directory to remove.

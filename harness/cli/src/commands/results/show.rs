@@ -3,6 +3,8 @@
 use std::io::Write;
 use std::path::Path;
 
+use ordalia::store::{bytes_of, named, references};
+use ordalia::test::info_of;
 use ordalia_history::verdict::text::{bytes, one_line};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::record::{RunDirectory, read_json};
@@ -10,12 +12,10 @@ use serde_json::{Value, json};
 
 use crate::args::ShowArgs;
 use crate::exit::Outcome;
-use crate::store::{bytes_of, named, references};
 use crate::streams::{stdout, wrapped};
-use crate::test::info_of;
 
 /// Shows one run.
-pub fn show(catalog: &crate::Catalog, results: &Path, args: &ShowArgs) -> Outcome {
+pub fn show(catalog: &ordalia::Catalog, results: &Path, args: &ShowArgs) -> Outcome {
     let run = named(results, &args.run)?;
     let directory = RunDirectory::open(&run.root)?;
     let info = info_of(&directory)?;

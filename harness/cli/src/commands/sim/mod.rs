@@ -7,6 +7,9 @@ mod sweeping;
 
 use std::io::Write;
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::test::{Kept, RealTest, SimTest, SimTests, keep, repeat_command, repeated};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
@@ -14,12 +17,10 @@ use ordalia_store::campaign::complaints;
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
-use crate::Catalog;
 use crate::args::SimArgs;
 use crate::commands::report::show;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::test::{Kept, RealTest, SimTest, SimTests, keep, repeat_command, repeated};
 
 /// Runs tests in the simulator.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {

@@ -6,6 +6,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::sweep::{DETERMINISM, Sweep, Swept};
+use ordalia::test::{SimTest, SimTests, fault_lines, shrink};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_node::Assertions;
 use ordalia_report::Story;
@@ -14,13 +18,10 @@ use ordalia_store::plan::span;
 use ordalia_store::record::read_json;
 
 use super::{record, repeat};
-use crate::Catalog;
 use crate::args::SimArgs;
 use crate::commands::interrupt;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::{note, stdout};
-use crate::sweep::{DETERMINISM, Sweep, Swept};
-use crate::test::{SimTest, SimTests, fault_lines, shrink};
 use crate::view::{Tally, View, waiting};
 
 /// How many failing seeds are listed for each checker.

@@ -7,6 +7,10 @@ use std::io::Write;
 use std::time::{Duration, Instant};
 
 use diagnosis::{Problem, describe, fits, is_definite_failure};
+use ordalia::Catalog;
+use ordalia::Failure;
+use ordalia::catalog::Startable;
+use ordalia::test::{RealTest, as_usage, block_on};
 use ordalia_generator::Reply;
 use ordalia_history::verdict::Verdict;
 use ordalia_history::verdict::text::many;
@@ -17,12 +21,9 @@ use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::RunDirectory;
 use tokio::time::sleep;
 
-use crate::Catalog;
 use crate::args::{TargetArgs, TestArgs};
-use crate::catalog::Startable;
-use crate::exit::{Failure, Outcome};
+use crate::exit::Outcome;
 use crate::streams::stdout;
-use crate::test::{RealTest, as_usage, block_on};
 
 /// The time-out of a request, unless that of the clients is longer.
 const TIMEOUT: Duration = Duration::from_secs(3);

@@ -222,7 +222,7 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
         "harness/report",
         "harness/store/src/metrics",
         "harness/store/src/campaign",
-        "harness/ordalia/src/serve",
+        "harness/cli/src/serve",
         "workloads/src/sections",
     ] {
         sources(&Path::new(ROOT).join(directory), &mut all);

@@ -132,13 +132,13 @@ pub fn processes_of(directory: &Path) -> Vec<u32> {
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).filter(names_directory).collect()
 }
 
-/// Finds the sources in a directory of this repository, without the program `cli` and without tests.
+/// Finds the sources in a directory of this repository, without tests.
 pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
         if path.is_dir() {
-            if !["cli", "docs", "examples", "tests", "benches", "target"].contains(&name) {
+            if !["docs", "examples", "tests", "benches", "target"].contains(&name) {
                 sources(&path, found);
             }
         } else if !["tests.rs", "fixtures.rs", "build.rs"].contains(&name) && !name.ends_with(".md") {

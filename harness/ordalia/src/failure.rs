@@ -1,0 +1,66 @@
+//! The error of this crate.
+
+use std::fmt;
+
+use ordalia_store::plan::PlanError;
+
+/// Why a test or a command has no verdict.
+#[derive(Debug)]
+pub enum Failure {
+    /// Wrong usage: the settings are wrong, or do not fit together.
+    Usage(PlanError),
+    /// The harness failed.
+    Harness(anyhow::Error),
+}
+
+impl<E: Into<anyhow::Error>> From<E> for Failure {
+    fn from(error: E) -> Self {
+        Failure::Harness(error.into())
+    }
+}
+
+impl Failure {
+    /// Wrong usage, with a message.
+    pub fn usage(text: impl Into<String>) -> Self {
+        Failure::Usage(PlanError::together(text))
+    }
+
+    /// Wrong usage, with the setting that is wrong and a message.
+    pub fn wrong(setting: &'static str, text: impl Into<String>) -> Self {
+        Failure::Usage(PlanError::new(setting, text))
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Failure::Usage(error) => error.fmt(f),
+            Failure::Harness(error) => f.write_str(&with_causes(error)),
+        }
+    }
+}
+
+/// An error with its causes. A cause that the text already contains is not repeated.
+fn with_causes(error: &anyhow::Error) -> String {
+    error.chain().map(ToString::to_string).fold(String::new(), |text, cause| match text.as_str() {
+        "" => cause,
+        so_far if so_far.contains(&cause) => text,
+        _ => format!("{text}: {cause}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use anyhow::anyhow;
+
+    use super::*;
+
+    #[test]
+    fn causes_are_printed_once() {
+        assert_eq!(
+            with_causes(&anyhow!("disk full").context("cannot write x: disk full")),
+            "cannot write x: disk full"
+        );
+        assert_eq!(with_causes(&anyhow!("disk full").context("cannot write x")), "cannot write x: disk full");
+    }
+}
