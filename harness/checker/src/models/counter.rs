@@ -11,7 +11,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::words::ParseContext;
 use crate::Checker;
-use crate::linearizable::registry::{ModelError, ModelInfo, checker};
+use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
     CounterRules, DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, Values,
 };

@@ -11,7 +11,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::mutex::found_held;
 use super::value_set::EverHeld;
 use super::words::ParseContext;
-use crate::linearizable::registry::{ModelError, ModelInfo, Words, checker};
+use crate::linearizable::model_info::{ModelError, ModelInfo, Words, checker};
 use crate::linearizable::{
     DecisionProcedure, Dependency, Holds, Model, Parsed, Reachable, Unsupported, ValueId, Values,
 };

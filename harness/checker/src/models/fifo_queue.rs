@@ -4,7 +4,7 @@ use super::buffer::{Buffer, Discipline};
 use super::persistent::Sequence;
 use super::words::brief;
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, checker, list};
+use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{DecisionProcedure, Linearizable, QueueRules, ValueId, Values};
 
 /// For the command line and for lists.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, checker, nothing};
+use crate::linearizable::model_info::{ModelInfo, checker, nothing};
 use crate::linearizable::{
     BudgetTracker, Decision, DecisionProcedure, Dependency, Limit, Linearizable, Model, Parsed, Task,
     Unsupported, ValueId, Values,

@@ -13,7 +13,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use serde_json::Map;
 
 use super::value_set::ValueSet;
-use crate::linearizable::registry::{ModelError, ModelInfo, checker};
+use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{Dependency, Model, Parsed, Reachable, Unsupported, ValueId, Values};
 
 /// For the command line and for lists.

@@ -9,7 +9,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::fenced_lock::gives_tokens;
 use super::words::ParseContext;
-use crate::linearizable::registry::{ModelError, ModelInfo, checker};
+use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{Dependency, Model, Parsed, Unsupported, Values};
 
 /// For the command line and for lists.

@@ -8,7 +8,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::{EverHeld, ValueSet};
 use super::words::is_contradicted;
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, any, checker};
+use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
     DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values,
     Zones,

@@ -13,7 +13,7 @@ use super::persistent::Multiset;
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief};
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, checker, list};
+use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
     DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, SetRules, Unsupported, ValueId,
     Values,

@@ -3,7 +3,7 @@
 use super::buffer::{Buffer, Discipline};
 use super::persistent::Sequence;
 use super::words::brief;
-use crate::linearizable::registry::{ModelInfo, checker, list};
+use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{DecisionProcedure, StackRules, ValueId, Values};
 
 /// For the command line and for lists.

@@ -9,7 +9,7 @@
 use super::buffer::{Buffer, Discipline};
 use super::persistent::Multiset;
 use super::words::brief;
-use crate::linearizable::registry::{ModelInfo, checker, list};
+use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{BagRules, DecisionProcedure, ValueId, Values};
 
 /// For the command line and for lists.

@@ -13,7 +13,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::ValueSet;
 use super::words::ParseContext;
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, any, checker};
+use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
     DecisionProcedure, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values, VersionRules,
 };

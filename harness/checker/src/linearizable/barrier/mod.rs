@@ -29,7 +29,7 @@ use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Outcome, Value};
 use serde_json::json;
 
-use super::registry::{ModelError, ModelInfo};
+use super::model_info::{ModelError, ModelInfo};
 use super::{
     BudgetTracker, Examination, Limit, LinearizabilityChecker, Progress, UnknownAlgorithm, Unsupported,
     ValueId, Values,

@@ -23,7 +23,7 @@ pub use text::Text;
 
 use super::words::is_contradicted;
 use crate::Checker;
-use crate::linearizable::registry::{ModelInfo, any, checker};
+use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values};
 
 /// `kv` for the command line and for lists.

@@ -1,0 +1,167 @@
+//! The checker of linearizability: splits a history by key, and checks the keys in parallel.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+
+use ordalia_history::Operation;
+use ordalia_history::verdict::{
+    EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, Progress, Shrunk, Unsupported,
+    Visualization, examine_with_evidence,
+};
+use rayon::iter::{ParallelBridge, ParallelIterator};
+use rayon::{ThreadPool, ThreadPoolBuilder};
+
+use super::algorithm::{Algorithm, Finding};
+use super::model::Model;
+use super::partition::{KeyTask, partition};
+use super::portfolio::Auto;
+use super::tracker::{BudgetTracker, Limit};
+use super::verify::verify;
+use super::{judgement, shrink, visualization};
+use crate::certificate::{Proved, Refusal};
+use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Scope, Verdict, View};
+
+/// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
+static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());
+
+/// Checks that each key's history is linearizable.
+pub struct Linearizable<M: Model> {
+    model: M,
+    algorithm: Box<dyn Algorithm<M>>,
+}
+
+impl<M: Model> Linearizable<M> {
+    /// A checker with [`Auto`], which is the best choice for most histories.
+    pub fn new(model: M) -> Self {
+        Self::with_algorithm(model, Box::new(Auto))
+    }
+
+    /// A checker with the given algorithm.
+    pub fn with_algorithm(model: M, algorithm: Box<dyn Algorithm<M>>) -> Self {
+        Self { model, algorithm }
+    }
+
+    /// The result for each key, and the algorithm that decided it, in the order of the tasks.
+    fn decide(&self, keys: &[KeyTask<M>], tracker: &BudgetTracker) -> Vec<(Finding<M::State>, &'static str)> {
+        let mut largest_first: Vec<usize> = (0..keys.len()).collect();
+        largest_first.sort_by_key(|at| std::cmp::Reverse(keys[*at].task.calls.len()));
+        let search = |at: usize| self.algorithm.decide(&self.model, &keys[at].task, tracker);
+        let numbered = |at: usize| (at, search(at));
+        let keys_by_size = largest_first.into_iter();
+        let mut findings: Vec<(usize, _)> = match &*THREADS {
+            Some(threads) => threads.install(|| keys_by_size.par_bridge().map(numbered).collect()),
+            None => keys_by_size.map(numbered).collect(),
+        };
+        findings.sort_by_key(|(at, _)| *at);
+        let mut findings: Vec<_> = findings.into_iter().map(|(_, finding)| finding).collect();
+        // The keys are checked in parallel and share the memory. A key that ran out of memory is checked
+        // again alone, so that the result does not depend on a race.
+        for (at, finding) in findings.iter_mut().enumerate().filter(|_| keys.len() > 1) {
+            if matches!(finding.0, Finding::Exhausted { limit: Limit::Memory(_), .. }) {
+                *finding = search(at);
+            }
+        }
+        findings
+    }
+
+    /// Checks the operations of clients. Results name operations by their position in `operations`.
+    fn examine_all(
+        &self,
+        operations: &[Operation],
+        budget: &Budget,
+        progress: &Arc<Progress>,
+    ) -> Examination {
+        let model = &self.model;
+        let mut judgement = Judgement::new(Verdict::Valid);
+        judgement.detail("model", model.name());
+        judgement.detail("object", model.object());
+        judgement.detail("algorithm", self.algorithm.name());
+        let keys = match partition(model, operations) {
+            Ok(keys) => keys,
+            Err(unsupported) => {
+                judgement.add(unsupported.finding());
+                return Examination { judgement: judgement.of_property(self.name()), keys: Vec::new() };
+            }
+        };
+        progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
+        let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
+        let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
+        judgement::conclude(model, operations, &keys, &findings, &mut judgement);
+        judgement.detail("decided_by", tally(&deciders));
+        let failures = judgement::failures(model, operations, &keys, &findings);
+        let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
+        let keys = keys.map(|(((key, finding), algorithm), failure)| KeyExamination {
+            failure,
+            ..found(key, finding, algorithm)
+        });
+        Examination { judgement: judgement.of_property(self.name()), keys: keys.collect() }
+    }
+}
+
+impl<M: Model> Checker for Linearizable<M> {
+    fn name(&self) -> &str {
+        "linearizable"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { budget: true, ..Inputs::default() }
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        self.examine_all(&seen.operations, budget, &Arc::default()).judgement
+    }
+
+    fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
+        examine_with_evidence(self, history, budget)
+    }
+}
+
+impl<M: Model> LinearizabilityChecker for Linearizable<M> {
+    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
+        self.examine_all(&history.operations, budget, progress)
+    }
+
+    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
+        partition(&self.model, operations).map(drop)
+    }
+
+    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
+        match partition(&self.model, &history.operations) {
+            Ok(keys) => visualization::visualize(&self.model, &keys, examination),
+            Err(_) => Visualization::without_words(examination),
+        }
+    }
+
+    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
+        shrink::shrink(&self.model, &history.operations, found, budget)
+    }
+
+    fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
+        verify(&self.model, history, certificate)
+    }
+}
+
+/// How many keys each algorithm decided.
+fn tally(deciders: &[&'static str]) -> BTreeMap<&'static str, usize> {
+    let mut tally = BTreeMap::new();
+    deciders.iter().for_each(|name| *tally.entry(*name).or_default() += 1);
+    tally
+}
+
+/// The result for one key, with calls replaced by positions of recorded operations.
+fn found<M: Model>(key: &KeyTask<M>, finding: Finding<M::State>, algorithm: &'static str) -> KeyExamination {
+    let (verdict, order, stuck) = match finding {
+        Finding::Linearizable { order } => (Verdict::Valid, order, None),
+        Finding::NotLinearizable(counterexample) => {
+            (Verdict::Invalid, counterexample.prefix, Some(counterexample.stuck))
+        }
+        Finding::Exhausted { .. } => (Verdict::Unknown, Vec::new(), None),
+    };
+    let order = order.into_iter().map(|call| key.sources[call]).collect();
+    let stuck = stuck.map(|call| key.sources[call]);
+    KeyExamination { key: key.key.clone(), verdict, algorithm, order, stuck, failure: None }
+}

@@ -1,0 +1,118 @@
+//! What a model declares so that it can be chosen by name, and the readers of its initial value.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::{Operation, Outcome, Value};
+use thiserror::Error;
+
+use super::checker::Linearizable;
+use super::{LinearizabilityChecker, Model, UnknownAlgorithm, algorithm};
+use crate::clients;
+
+/// A model on the command line and in lists.
+#[derive(Clone, Copy, Debug)]
+pub struct ModelInfo {
+    /// The name on the command line.
+    pub name: &'static str,
+    /// A short description: its state and its operations.
+    pub about: &'static str,
+    /// Makes its checker from the value that each object has at first (`None`: the model's own) and the name
+    /// of an algorithm.
+    pub make: MakeChecker,
+    /// Whether a history is taken for one of this model where none is named.
+    pub fits: fn(&Words<'_>) -> bool,
+}
+
+/// Makes the checker of a model.
+pub type MakeChecker = fn(Option<&Value>, &str) -> Result<Box<dyn LinearizabilityChecker>, ModelError>;
+
+/// The names of a history's operations, and what they returned.
+#[derive(Debug)]
+pub struct Words<'a> {
+    names: BTreeSet<&'a str>,
+    operations: &'a [Operation],
+}
+
+impl<'a> Words<'a> {
+    /// Those of the clients' operations.
+    pub fn of(operations: &'a [Operation]) -> Self {
+        let names = clients(operations).map(|(_, operation)| operation.f.as_str()).collect();
+        Self { names, operations }
+    }
+
+    /// The names.
+    pub fn names(&self) -> &BTreeSet<&'a str> {
+        &self.names
+    }
+
+    /// Whether there is one of `some`, and none but these and `others`.
+    pub fn has(&self, some: &[&str], others: &[&str]) -> bool {
+        some.iter().any(|name| self.names.contains(name))
+            && self.names.iter().all(|name| some.contains(name) || others.contains(name))
+    }
+
+    /// Whether an operation of that name was ok and is like that.
+    pub fn returned(&self, f: &str, is: fn(&Operation) -> bool) -> bool {
+        self.operations.iter().any(|one| one.f == f && one.outcome == Outcome::Ok && is(one))
+    }
+}
+
+/// Why there is no such checker.
+#[derive(Clone, Debug, PartialEq, Eq, Error)]
+pub enum ModelError {
+    /// There is no model of that name.
+    #[error("there is no model {name:?}; known are {known}")]
+    UnknownModel {
+        /// The name that was asked for.
+        name: String,
+        /// The names of all models, separated by commas.
+        known: String,
+    },
+    /// The model has no such algorithm.
+    #[error(transparent)]
+    Algorithm(#[from] UnknownAlgorithm),
+    /// The initial value is not valid for this model.
+    #[error("the model {model} begins with {expected}, found {found}")]
+    Initial {
+        /// The model.
+        model: &'static str,
+        /// The valid initial values.
+        expected: &'static str,
+        /// What was given.
+        found: String,
+    },
+}
+
+/// The checker of a model with the algorithm of that name.
+pub(crate) fn checker<M: Model + 'static>(
+    model: M,
+    name: &str,
+) -> Result<Box<dyn LinearizabilityChecker>, ModelError> {
+    let algorithm = algorithm(&model, name)?;
+    Ok(Box::new(Linearizable::with_algorithm(model, algorithm)))
+}
+
+/// Any value will do; null stands for nothing.
+pub(crate) fn any(initial: Option<&Value>) -> Value {
+    initial.cloned().unwrap_or(Value::Null)
+}
+
+/// A list of what is held at first: the empty one for nothing, and for the empty text.
+pub(crate) fn list(model: &'static str, initial: Option<&Value>) -> Result<Vec<Value>, ModelError> {
+    match initial {
+        None | Some(Value::Null) => Ok(Vec::new()),
+        Some(Value::String(text)) if text.is_empty() => Ok(Vec::new()),
+        Some(Value::Array(list)) => Ok(list.clone()),
+        Some(other) => Err(ModelError::Initial { model, expected: "a list", found: other.to_string() }),
+    }
+}
+
+/// Such objects all begin in one way.
+pub(crate) fn nothing<M>(name: &'static str, initial: Option<&Value>, model: M) -> Result<M, ModelError> {
+    match initial {
+        None | Some(Value::Null) => Ok(model),
+        Some(other) => {
+            Err(ModelError::Initial { model: name, expected: "nothing", found: other.to_string() })
+        }
+    }
+}
