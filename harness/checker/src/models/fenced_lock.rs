@@ -8,9 +8,8 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::mutex::found_held;
 use super::value_set::EverHeld;
-use super::words::ParseContext;
+use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, Words, checker};
 use crate::linearizable::{
     DecisionProcedure, Dependency, Holds, Model, Parsed, Reachable, Unsupported, ValueId, Values,

@@ -8,7 +8,7 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::fenced_lock::gives_tokens;
-use super::words::ParseContext;
+use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{Dependency, Model, Parsed, Unsupported, Values};
 
@@ -50,12 +50,6 @@ pub enum MutexOp {
     Release,
     /// An acquire was refused, because the lock was held.
     Refused,
-}
-
-/// Whether an acquire failed because somebody held the lock.
-pub(super) fn found_held(operation: &Operation) -> bool {
-    let held = |kind: &str| matches!(kind, "held" | "already-held");
-    operation.outcome == Outcome::Fail && operation.error.as_ref().is_some_and(|error| held(&error.kind))
 }
 
 impl Model for Mutex {

@@ -4,6 +4,12 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use crate::linearizable::{Unsupported, ValueId, Values};
 
+/// Whether an acquire failed because somebody held the lock.
+pub(super) fn found_held(operation: &Operation) -> bool {
+    let held = |kind: &str| matches!(kind, "held" | "already-held");
+    operation.outcome == Outcome::Fail && operation.error.as_ref().is_some_and(|error| held(&error.kind))
+}
+
 /// The number of values that are shown from each end of a long state.
 const SHOWN: usize = 4;
 

@@ -8,8 +8,9 @@ use ordalia_history::Outcome;
 use ordalia_history::verdict::{Budget, Verdict};
 use serde::{Deserialize, Serialize};
 
+use super::edge_kind::Kind;
 use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step};
-use crate::transactions::graph::{Edges, Graph, Kind, View};
+use crate::transactions::graph::{Edges, Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions};

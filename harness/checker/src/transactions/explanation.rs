@@ -4,8 +4,8 @@ use ordalia_history::verdict::{Message, wording};
 use ordalia_history::{Process, fault_windows};
 use serde::{Deserialize, Serialize};
 
+use super::edge_kind::Kind;
 use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step, Subject};
-use crate::transactions::graph::Kind;
 use crate::transactions::history::{Access, Op};
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Id, NONE};

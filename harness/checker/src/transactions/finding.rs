@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::transactions::graph::Kind;
+use super::edge_kind::Kind;
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
 
 /// The examples that are kept of each anomaly and level.

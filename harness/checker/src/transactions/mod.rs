@@ -16,6 +16,7 @@
 
 mod analysis;
 mod certificate;
+mod edge_kind;
 mod explanation;
 mod facts;
 mod finding;

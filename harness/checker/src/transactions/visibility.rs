@@ -4,9 +4,10 @@
 //! other one must have committed first. The level holds if these edges and the dependencies have no cycle. The levels differ in
 //! what is visible. The first two take O(n^1.5) steps for n operations, and causal O(n·k) for k sessions.
 
+use super::edge_kind::Kind;
 use crate::transactions::facts::Facts;
 use crate::transactions::finding::{Case, Evidence, Finding, Subject};
-use crate::transactions::graph::{Edges, Graph, Hop, Kind, Paths, View};
+use crate::transactions::graph::{Edges, Graph, Hop, Paths, View};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Base, Id, Level, NONE, Order};
 

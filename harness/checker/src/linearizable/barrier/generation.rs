@@ -1,10 +1,45 @@
 //! One generation of a barrier.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::{Operation, Outcome, Value};
 
-use super::{ValueId, Visit};
+use crate::linearizable::ValueId;
+
+/// The part of an operation in a generation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Visit {
+    pub(super) generation: ValueId,
+    pub(super) party: ValueId,
+    pub(super) arrives: bool,
+    pub(super) passes: bool,
+}
+
+/// The operations at one barrier.
+pub(super) struct KeyVisits {
+    pub(super) key: Option<Value>,
+    /// The generations, in order of their first operation.
+    pub(super) generations: Vec<(ValueId, Generation)>,
+    pub(super) at: HashMap<ValueId, usize>,
+    pub(super) completed: usize,
+    pub(super) crashed: usize,
+}
+
+impl KeyVisits {
+    pub(super) fn new(key: Option<Value>) -> Self {
+        Self { key, generations: Vec::new(), at: HashMap::new(), completed: 0, crashed: 0 }
+    }
+
+    pub(super) fn add(&mut self, visit: Visit, at: usize, operation: &Operation) {
+        let generation = *self.at.entry(visit.generation).or_insert(self.generations.len());
+        if generation == self.generations.len() {
+            self.generations.push((visit.generation, Generation::default()));
+        }
+        let certain = operation.outcome == Outcome::Ok;
+        *(if certain { &mut self.completed } else { &mut self.crashed }) += 1;
+        self.generations[generation].1.add(visit, at, operation);
+    }
+}
 
 /// The operations of one generation, named by their position in the history.
 #[derive(Clone, Debug, Default)]

@@ -24,15 +24,16 @@ mod report;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use generation::Generation;
+use generation::{KeyVisits, Visit};
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Outcome, Value};
+use report::NAME;
 use serde_json::json;
 
 use super::model_info::{ModelError, ModelInfo};
 use super::{
     BudgetTracker, Examination, Limit, LinearizabilityChecker, Progress, UnknownAlgorithm, Unsupported,
-    ValueId, Values,
+    Values,
 };
 use crate::{Budget, Checker, History, Judgement, Scope, View, clients};
 
@@ -75,28 +76,6 @@ fn barrier_checker(
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Barrier {
     parties: Option<u64>,
-}
-
-/// The name of the model, and of the only algorithm for it beside `auto`.
-const NAME: &str = "barrier";
-
-/// The part of an operation in a generation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Visit {
-    generation: ValueId,
-    party: ValueId,
-    arrives: bool,
-    passes: bool,
-}
-
-/// The operations at one barrier.
-struct KeyVisits {
-    key: Option<Value>,
-    /// The generations, in order of their first operation.
-    generations: Vec<(ValueId, Generation)>,
-    at: HashMap<ValueId, usize>,
-    completed: usize,
-    crashed: usize,
 }
 
 /// The most memory for an operation, in bytes.
@@ -168,22 +147,6 @@ impl Barrier {
             }
         }
         Ok(keys)
-    }
-}
-
-impl KeyVisits {
-    fn new(key: Option<Value>) -> Self {
-        Self { key, generations: Vec::new(), at: HashMap::new(), completed: 0, crashed: 0 }
-    }
-
-    fn add(&mut self, visit: Visit, at: usize, operation: &Operation) {
-        let generation = *self.at.entry(visit.generation).or_insert(self.generations.len());
-        if generation == self.generations.len() {
-            self.generations.push((visit.generation, Generation::default()));
-        }
-        let certain = operation.outcome == Outcome::Ok;
-        *(if certain { &mut self.completed } else { &mut self.crashed }) += 1;
-        self.generations[generation].1.add(visit, at, operation);
     }
 }
 

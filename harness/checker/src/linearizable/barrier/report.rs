@@ -6,10 +6,12 @@ use serde_json::json;
 
 use super::super::judgement::also_failing;
 use super::super::{Examination, Failure, KeyExamination, Limit, Unsupported, ValueId, Values};
-use super::generation::{Generation, TooEarly, Why};
-use super::{KeyVisits, NAME};
+use super::generation::{Generation, KeyVisits, TooEarly, Why};
 use crate::wording::{describe, of_key, wrong};
 use crate::{Judgement, Message, Verdict, message};
+
+/// The name of the model, and of the only algorithm for it beside `auto`.
+pub(super) const NAME: &str = "barrier";
 
 /// The kind of all violations of a barrier.
 const KIND: &str = "early-pass";

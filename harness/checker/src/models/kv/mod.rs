@@ -14,9 +14,11 @@
 //! Not supported: stores in which a delete of a missing key fails. A successful delete says nothing about the
 //! value before it.
 
+mod op;
 mod reachable;
 mod text;
 
+pub use op::{Datum, Held, KvOp};
 use ordalia_history::{Operation, Outcome, Value};
 use reachable::EverHeld;
 pub use text::Text;
@@ -51,41 +53,6 @@ fn empty(initial: Option<&Value>) -> Value {
 #[derive(Clone, Debug, Default)]
 pub struct Kv {
     initial: Value,
-}
-
-/// The state of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Held {
-    /// A string.
-    Text(Text),
-    /// Any other value; nil if the key is missing.
-    Other(ValueId),
-}
-
-/// A value from the history, and the state that it stands for.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Datum {
-    id: ValueId,
-    held: Held,
-}
-
-/// An operation on a key.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum KvOp {
-    /// The key held that value.
-    Get(Datum),
-    /// The key holds that value afterwards.
-    Put(Datum),
-    /// The key held a string or was missing, and has this string at its end afterwards.
-    Append(Text),
-    /// The key held the first value, and holds the second afterwards.
-    Cas(Datum, Datum),
-    /// A cas from the first to the second was refused, so the key did not hold the first.
-    Refused(Datum, Datum),
-    /// The key is missing afterwards, and reads as this value.
-    Delete(Datum),
-    /// An operation found the key missing, which reads as this value.
-    Missing(Datum),
 }
 
 /// The most bytes of a string that are shown.

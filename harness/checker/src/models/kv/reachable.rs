@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashSet};
 use std::sync::Arc;
 
-use super::{Datum, Held, KvOp};
+use super::op::{Datum, Held, KvOp};
 use crate::linearizable::{Reachable, ValueId};
 use crate::models::value_set::ValueSet;
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_history::Operation;
 
-use super::Guarantee;
+use super::guarantee::Guarantee;
 use super::traces::{Access, Step, Traces};
 use crate::linearizable::{BudgetTracker, Limit};
 

@@ -34,49 +34,18 @@
 //! session reads from.
 
 mod constraints;
+mod guarantee;
 mod order;
 mod traces;
 
 use constraints::constraints;
+pub use guarantee::Guarantee;
 use ordalia_history::Value;
 use order::judge;
 use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
 use crate::{Budget, Checker, Findings, Inputs, Judgement, Scope, View};
-
-/// One of the four guarantees.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Guarantee {
-    /// A read sees the earlier writes of its session.
-    ReadYourWrites,
-    /// A read sees at least what earlier reads of its session saw.
-    MonotonicReads,
-    /// The writes of a session are seen in their order.
-    MonotonicWrites,
-    /// A write is seen after the writes that its session had read.
-    WritesFollowReads,
-}
-
-impl Guarantee {
-    /// All four.
-    pub const ALL: [Guarantee; 4] = [
-        Guarantee::ReadYourWrites,
-        Guarantee::MonotonicReads,
-        Guarantee::MonotonicWrites,
-        Guarantee::WritesFollowReads,
-    ];
-
-    /// The name of its checker.
-    pub fn name(self) -> &'static str {
-        match self {
-            Guarantee::ReadYourWrites => "read-your-writes",
-            Guarantee::MonotonicReads => "monotonic-reads",
-            Guarantee::MonotonicWrites => "monotonic-writes",
-            Guarantee::WritesFollowReads => "writes-follow-reads",
-        }
-    }
-}
 
 /// Checks one guarantee.
 #[derive(Clone, Debug)]

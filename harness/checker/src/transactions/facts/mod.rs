@@ -6,8 +6,8 @@ mod replay;
 use ordalia_history::verdict::text::{count, many};
 use ordalia_history::{Outcome, Value};
 
+use super::edge_kind::Kind;
 use crate::transactions::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
-use crate::transactions::graph::Kind;
 use crate::transactions::groups::Groups;
 use crate::transactions::history::Access;
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};

@@ -3,7 +3,8 @@
 //! Whether there is a G0, a G1c or a G-single is decided exactly, and so is each level. A milder shape beside a worse one is
 //! reported if it turns up; to decide that is NP-complete.
 
-use super::{Graph, Hop, Kind, Paths, View};
+use super::{Graph, Hop, Paths, View};
+use crate::transactions::edge_kind::Kind;
 use crate::transactions::finding::{EXAMPLES, Edge, Proof, Shape};
 use crate::transactions::{Base, Id, Level, NONE, Order};
 

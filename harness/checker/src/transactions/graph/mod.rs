@@ -8,40 +8,12 @@ mod view;
 
 pub(crate) use cycles::cycles;
 use ordalia_history::Outcome;
-use serde::{Deserialize, Serialize};
 pub(crate) use view::{Hop, Paths, View};
 
+use super::edge_kind::Kind;
 use crate::transactions::facts::Facts;
 use crate::transactions::groups::Groups;
-use crate::transactions::{Id, NONE, Order};
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Kind {
-    /// The second overwrote the first.
-    Ww,
-    /// The second read from the first.
-    Wr,
-    /// The first did not see a write of the second: an anti-dependency.
-    Rw,
-    Process,
-    Realtime,
-    /// The rest of an edge, after a junction.
-    Onward,
-}
-
-const KINDS: [Kind; 8] =
-    [Kind::Ww, Kind::Wr, Kind::Rw, Kind::Process, Kind::Realtime, Kind::Onward, Kind::Onward, Kind::Onward];
-
-impl Kind {
-    pub fn order(self) -> Order {
-        match self {
-            Kind::Process => Order::Session,
-            Kind::Realtime => Order::RealTime,
-            _ => Order::Any,
-        }
-    }
-}
+use crate::transactions::{Id, NONE};
 
 /// The transactions, and after them the junctions.
 pub(crate) struct Graph {

@@ -6,7 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
 
-use super::{Graph, KINDS, Kind};
+use super::Graph;
+use crate::transactions::edge_kind::{KINDS, Kind};
 use crate::transactions::finding::Edge;
 use crate::transactions::{Base, Id, Level, NONE};
 

@@ -12,9 +12,10 @@ use std::time::Instant;
 use ordalia_history::Outcome;
 use order::Sorted;
 
+use super::edge_kind::Kind;
 use crate::transactions::facts::Facts;
 use crate::transactions::finding::{Edge, Proof, Step};
-use crate::transactions::graph::{Hop, Kind, View};
+use crate::transactions::graph::{Hop, View};
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 

@@ -1,7 +1,6 @@
 //! The latest time at which each level can begin.
 
-use super::Stop;
-use super::levels::{Level, Levels, NEVER, Span};
+use super::levels::{Level, Levels, NEVER, Span, Stop};
 
 /// For each level the latest time at which it can begin, just before that event. The times never decrease;
 /// the first level began before all events.

@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::Stop;
 use super::bounds::Bounds;
-use super::levels::{Level, Levels, Span};
+use super::levels::{Level, Levels, Span, Stop};
 use crate::linearizable::ValueId;
 
 /// The crashed writes of one value.

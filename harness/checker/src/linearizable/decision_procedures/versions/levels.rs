@@ -2,9 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Stop;
 use crate::linearizable::{Call, Task, ValueId};
 use crate::models::{VersionedOp, VersionedRegister};
+
+/// Why there is no legal order.
+pub(super) enum Stop {
+    Abstain(&'static str),
+    /// These observations and all writes have no legal order.
+    Illegal(Vec<usize>),
+}
 
 /// A call and its interval. Times are event indices plus 1; 0 is before all events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -25,7 +25,7 @@ mod fill;
 mod levels;
 
 use bounds::Bounds;
-use levels::Levels;
+use levels::{Levels, Stop};
 
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::{VersionedOp, VersionedRegister};
@@ -36,13 +36,6 @@ pub struct VersionRules;
 
 /// An upper estimate of the memory for each call, in bytes.
 const BYTES_PER_CALL: usize = 256;
-
-/// Why there is no legal order.
-pub(super) enum Stop {
-    Abstain(&'static str),
-    /// These observations and all writes have no legal order.
-    Illegal(Vec<usize>),
-}
 
 impl DecisionProcedure<VersionedRegister> for VersionRules {
     fn name(&self) -> &'static str {

@@ -1,0 +1,33 @@
+//! The kinds of dependency between two transactions.
+
+use serde::{Deserialize, Serialize};
+
+use crate::transactions::Order;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Kind {
+    /// The second overwrote the first.
+    Ww,
+    /// The second read from the first.
+    Wr,
+    /// The first did not see a write of the second: an anti-dependency.
+    Rw,
+    Process,
+    Realtime,
+    /// The rest of an edge, after a junction.
+    Onward,
+}
+
+pub(super) const KINDS: [Kind; 8] =
+    [Kind::Ww, Kind::Wr, Kind::Rw, Kind::Process, Kind::Realtime, Kind::Onward, Kind::Onward, Kind::Onward];
+
+impl Kind {
+    pub fn order(self) -> Order {
+        match self {
+            Kind::Process => Order::Session,
+            Kind::Realtime => Order::RealTime,
+            _ => Order::Any,
+        }
+    }
+}
