@@ -12,6 +12,7 @@
 //! This crate knows nothing of processes, networks, checkers or targets.
 
 mod answer;
+mod detect;
 pub mod edn;
 mod event;
 mod faults;
@@ -34,10 +35,11 @@ mod source;
 pub mod verdict;
 mod zstd;
 
+pub use detect::detect;
 pub use event::{Event, EventType, OpError};
 pub use faults::{FaultPhase, FaultWindow, fault_event_value, fault_windows};
-pub use format::{Format, detect, read, read_auto, read_with};
-pub use import::{FIELDS, Import, Streamed, coerce};
+pub use format::Format;
+pub use import::{FIELDS, Import, Streamed, coerce, read, read_auto, read_with};
 pub use lines::Lines;
 pub use name::Name;
 pub use numbering::{NumberedBy, Numbering};

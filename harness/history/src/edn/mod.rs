@@ -28,18 +28,8 @@ pub(crate) use operations::Operations;
 pub(crate) use parser::Parser;
 pub use writer::write_event;
 
+pub use crate::import::Keys;
 use crate::{Event, Format, Import, ParseError};
-
-/// How keys are written.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Keys {
-    /// A tagged vector is a key and a value: `#jepsen.independent/tuple [key value]`.
-    #[default]
-    Tagged,
-    /// Every client value that is a vector of two elements is a key and a value, as Jepsen prints independent
-    /// tuples. The value of a cas on a single register looks the same, so this is not the default.
-    Plain,
-}
 
 /// Reads a history with tagged keys; see [`parse_with`].
 ///

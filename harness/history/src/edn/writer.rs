@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use serde_json::Value;
 
-use super::Keys;
+use crate::import::Keys;
 use crate::{Event, EventType, OpError, Process};
 
 /// Writes one event as an operation map, and a newline.

@@ -6,9 +6,8 @@ use std::ops::BitOr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Import;
+use super::settings::{Import, Keys};
 use super::words::text;
-use crate::edn::Keys;
 use crate::{Event, EventType, Process, Recorded, Setting};
 
 /// Makes the changes, and remembers which settings have changed something.

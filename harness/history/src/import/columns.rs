@@ -9,8 +9,8 @@ use foldhash::fast::FixedState;
 use foldhash::{HashMap, HashSet};
 use serde_json::Value;
 
-use super::Import;
 use super::fields::{FIELDS, Field};
+use super::settings::Import;
 use super::words::{Suggests, folded, is_failure, kind, text};
 use crate::read_error::excerpt;
 use crate::{EventType, Name, ParseError, Reading, Setting};

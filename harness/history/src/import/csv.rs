@@ -6,7 +6,9 @@ use std::io::BufRead;
 use csv_core::{ReadFieldResult, Reader, ReaderBuilder};
 use serde_json::Value;
 
-use super::{Entries, Entry, Field, Import};
+use super::Field;
+use super::entry::{Entries, Entry};
+use super::settings::Import;
 use crate::ParseError;
 use crate::edn::Parser;
 use crate::read_error::excerpt;

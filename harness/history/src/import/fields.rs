@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 use foldhash::HashMap;
 use serde_json::{Map, Value};
 
-use super::Import;
 use super::columns::{Column, Columns};
+use super::settings::Import;
 use super::words::folded;
 use crate::ParseError;
 

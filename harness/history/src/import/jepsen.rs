@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use serde_json::Value;
 
-use super::{Entries, Entry};
+use super::entry::{Entries, Entry};
 use crate::ParseError;
 use crate::edn::Parser;
 use crate::read_error::excerpt;

@@ -5,12 +5,14 @@
 mod adjust;
 mod columns;
 mod csv;
+mod entry;
 mod fields;
 mod jepsen;
 mod order;
 mod outcome;
 mod processes;
 mod records;
+mod settings;
 mod time;
 mod words;
 
@@ -20,51 +22,20 @@ use std::path::Path;
 use adjust::Effects;
 pub use adjust::coerce;
 pub(crate) use csv::is_header;
+use entry::Events;
+pub(crate) use entry::{Entries, Entry};
 pub use fields::FIELDS;
 pub(crate) use fields::Field;
 pub(crate) use jepsen::{has_more_than_registers, is_jepsen};
 use order::Collector;
 use records::Records;
-use serde_json::{Map, Value};
+pub use settings::{Import, Keys};
 use time::Time;
 
-use crate::edn::{Keys, Operations};
+use crate::edn::Operations;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
-
-/// How a file is read.
-#[derive(Clone, Debug, Default)]
-pub struct Import {
-    /// `None` to detect it.
-    pub format: Option<Format>,
-    /// How keys are written.
-    pub keys: Keys,
-    /// Pairs of one of our [`FIELDS`] and its name in the file. Several fields together can be the key.
-    pub fields: Vec<(String, String)>,
-    /// The names of fields in the file that are not used, whatever they look like.
-    pub ignored: Vec<String>,
-    /// Pairs of the name of an operation in the file and its new name, or of a word for an outcome and `ok`, `fail` or `info`.
-    pub renames: Vec<(String, String)>,
-    /// Whether names of operations are turned to lower case.
-    pub fold_case: bool,
-    /// Whether `"812"` becomes 812.
-    pub coerce: bool,
-    /// The most memory for the events, in bytes.
-    pub most_bytes: Option<u64>,
-}
-
-/// A part of a file.
-pub(crate) enum Entry {
-    Record(Map<String, Value>),
-    /// One that has our own form already, with the fields that we do not know.
-    Event(Event, Vec<(String, Value)>),
-}
-
-/// Takes an entry with its line.
-pub(crate) type Entries<'a> = &'a mut dyn FnMut(Entry, u64) -> Result<(), ParseError>;
-/// Takes an event with its time, if the file has one, and its line.
-type Events<'a> = &'a mut dyn FnMut(Event, Option<Time>, u64) -> Result<(), ParseError>;
 
 /// What [`Import::stream`] hands over.
 #[derive(Debug)]
@@ -201,4 +172,30 @@ impl Import {
         recorded.reading.idle.extend(effects.idle());
         Ok(recorded)
     }
+}
+
+/// Reads a history in a known format.
+///
+/// # Errors
+/// The file cannot be read, or has another format. The message names the file, and the line if there is one.
+pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
+    read_with(path, Some(format), Keys::Tagged)
+}
+
+/// Reads a history, and detects its format.
+///
+/// Porcupine's key-value logs are read as EDN, with the same result. An empty file has no events.
+///
+/// # Errors
+/// The errors of [`read`], or the format is unknown.
+pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
+    read_with(path, None, Keys::Tagged)
+}
+
+/// Reads a history in a known format, or detects the format. `keys` says how keys are written in EDN.
+///
+/// # Errors
+/// The errors of [`read`] and [`read_auto`].
+pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Recorded, ReadError> {
+    Import { format, keys, ..Import::default() }.read(path)
 }

@@ -3,13 +3,15 @@
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
+use super::Time;
 use super::adjust::Effects;
 use super::columns::{Columns, Success};
+use super::entry::{Entry, Events};
 use super::fields::{FIELDS, Field, Fields};
 use super::outcome::{Outcome, READS, Silences, WRITES};
 use super::processes::{Origin, Processes};
+use super::settings::Import;
 use super::words::{is_one_of, kind, text};
-use super::{Entry, Events, Import, Time};
 use crate::name::Names;
 use crate::numbering::Numbers;
 use crate::read_error::excerpt;

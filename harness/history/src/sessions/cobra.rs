@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use super::{SessionTxn, Txns, bytes};
+use super::txn::{SessionTxn, Txns, bytes};
 use crate::ParseError;
 
 /// The writes that stand for an initial value, and for a key that does not exist.

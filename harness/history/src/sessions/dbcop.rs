@@ -5,7 +5,7 @@ use std::io::{self, BufRead, Read};
 use memchr::memmem;
 use serde_json::Value;
 
-use super::{SessionTxn, Txns, bytes};
+use super::txn::{SessionTxn, Txns, bytes};
 use crate::ParseError;
 use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;

@@ -4,7 +4,7 @@ use std::io::BufRead;
 
 use foldhash::HashMap;
 
-use super::{SessionTxn, Txns};
+use super::txn::{SessionTxn, Txns};
 use crate::ParseError;
 use crate::read_error::excerpt;
 use crate::source::read_line;

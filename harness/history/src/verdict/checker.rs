@@ -7,7 +7,16 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{EvidenceFile, History, Judgement, Measured, Metric, Scope, Verdict, View};
+use crate::verdict::{History, Judgement, Measured, Metric, Scope, Verdict, View};
+
+/// A file in the directory of a run, for a person or for a section of the report.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EvidenceFile {
+    /// Its name there.
+    pub name: &'static str,
+    /// What it holds. `None` where there is nothing to show: then one of an earlier verdict is removed.
+    pub content: Option<Vec<u8>>,
+}
 
 /// The limits of a check. If they are reached, the verdict is unknown, with the reason.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,22 +3,15 @@
 use std::sync::Arc;
 
 use crate::jsonl;
-use crate::verdict::{Budget, Examination, History, Judgement, LinearizabilityChecker, Verdict};
+use crate::verdict::{
+    Budget, EvidenceFile, Examination, History, Judgement, LinearizabilityChecker, Verdict,
+};
 
 /// What a picture of a history that is not linearizable needs beside the history: a [`Visualization`](crate::verdict::Visualization).
 pub const LINEARIZATION: &str = "linearization.json";
 
 /// The few operations that a failure comes down to, as a history of their own.
 pub const MINIMAL: &str = "minimal.jsonl";
-
-/// A file in the directory of a run, for a person or for a section of the report.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct EvidenceFile {
-    /// Its name there.
-    pub name: &'static str,
-    /// What it holds. `None` where there is nothing to show: then one of an earlier verdict is removed.
-    pub content: Option<Vec<u8>>,
-}
 
 /// The longest history whose keys are all kept for a picture; of longer ones the failing keys are.
 const MAX_DEPICTED: usize = 200_000;

@@ -1,15 +1,10 @@
 //! The detailed result of a linearizability check, for proofs and pictures.
 
-use std::sync::Arc;
-
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use crate::verdict::certificate::{Certificate, Proved, Refusal};
-use crate::verdict::{
-    Budget, Checker, Finding, History, Judgement, Progress, Shrunk, Verdict, Visualization, message, wording,
-};
-use crate::{Operation, Value};
+use crate::Value;
+use crate::verdict::{Finding, History, Judgement, Verdict, message, wording};
 
 /// A judgement with the detailed result for each key.
 #[derive(Clone, Debug)]
@@ -68,44 +63,6 @@ pub struct Failure {
 impl Failure {
     /// The kind of a finding that has no simple reason, such as a stale read has. Only a minimal history explains it.
     pub const UNEXPLAINED: &str = "not-linearizable";
-}
-
-/// A checker that also gives detailed results, smaller failing histories, and certificates.
-pub trait LinearizabilityChecker: Checker {
-    /// Checks a history, and returns the detailed result.
-    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination;
-
-    /// Shrinks the failure of one key to the operations that matter. `None` if the key did not fail, or this
-    /// checker cannot shrink failures.
-    fn shrink(&self, history: &History, found: &KeyExamination, budget: &Budget) -> Option<Shrunk> {
-        let _ = (history, found, budget);
-        None
-    }
-
-    /// Verifies a certificate against the history and the model alone. The caller must make sure that the
-    /// certificate names this model.
-    ///
-    /// # Errors
-    /// The certificate is not a proof, for the given reason.
-    fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
-        let _ = (history, certificate);
-        Err(Refusal::Uncertified(self.name().to_owned()))
-    }
-
-    /// Checks whether the model supports the history.
-    ///
-    /// # Errors
-    /// The first operation that it does not support.
-    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
-        let _ = operations;
-        Ok(())
-    }
-
-    /// The result with the texts of the model, for a picture. Without a model there are no texts.
-    fn visualize(&self, history: &History, examination: &Examination) -> Visualization {
-        let _ = history;
-        Visualization::without_words(examination)
-    }
 }
 
 /// A recorded operation that a model does not support.
