@@ -27,6 +27,7 @@ mod assertions;
 mod compress;
 mod confined;
 mod directory;
+mod error;
 mod evidence;
 mod fits;
 mod history;
@@ -47,9 +48,9 @@ pub use assertions::read_assertions;
 pub use compress::{Saved, append_line, plain_or_compressed};
 pub use confined::ConfinedPath;
 pub use directory::{
-    RecordError, RunDirectory, create_directory, directories, inside, write_history, write_json,
-    write_json_lines,
+    RunDirectory, create_directory, directories, inside, write_history, write_json, write_json_lines,
 };
+pub use error::RecordError;
 pub use evidence::judge_faults;
 pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 pub use history::{history_file, read_history, type_processes};

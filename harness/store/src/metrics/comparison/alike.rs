@@ -1,10 +1,51 @@
 //! Checks whether runs can be compared.
 
+use ordalia_history::verdict::TestVerdict;
 use ordalia_history::verdict::text::many;
+use ordalia_nemesis::Schedule;
+use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-use super::{Conditions, Entry};
+use crate::metrics::Metrics;
 use crate::record::RunInfo;
+
+/// One run of one side.
+#[derive(Clone, Debug)]
+pub struct Entry {
+    /// The side, by its position.
+    pub side: usize,
+    /// Its settings.
+    pub info: RunInfo,
+    /// Its faults.
+    pub schedule: Schedule,
+    /// The verdict.
+    pub verdict: TestVerdict,
+    /// Its metrics.
+    pub metrics: Metrics,
+    /// Its directory, as the page and `compare.json` name it.
+    pub directory: String,
+}
+
+/// The common settings of all runs of a comparison.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Conditions {
+    /// The workload.
+    pub workload: String,
+    /// The number of nodes.
+    pub nodes: u16,
+    /// The number of clients.
+    pub concurrency: usize,
+    /// Operations per second. `None` for no rate limit.
+    pub rate: Option<f64>,
+    /// The length of the load, in milliseconds.
+    pub time_limit_ms: u64,
+    /// How long a client waits for a reply, in milliseconds.
+    pub client_timeout_ms: u64,
+    /// Whether the runs were simulated.
+    pub simulated: bool,
+    /// The seeds. For each seed, all sides have the same fault schedule and the same operations.
+    pub seeds: Vec<u64>,
+}
 
 /// Why runs cannot be compared.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]

@@ -6,36 +6,17 @@
 mod alike;
 mod table;
 
-pub use alike::Unlike;
+pub use alike::{Conditions, Entry, Unlike};
 pub use ordalia_history::verdict::{Better, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
-use ordalia_nemesis::Schedule;
 use serde::{Deserialize, Serialize};
-pub use table::{METRICS, MetricInfo};
+pub use table::{METRICS, MetricInfo, Middle, Row};
 
 use crate::metrics::Metrics;
-use crate::metrics::statistics::{Difference, median};
-use crate::record::{RunInfo, TargetSettings};
+use crate::record::TargetSettings;
 
 /// The version of `compare.json`.
 pub const COMPARISON_VERSION: u32 = 1;
-
-/// One run of one side.
-#[derive(Clone, Debug)]
-pub struct Entry {
-    /// The side, by its position.
-    pub side: usize,
-    /// Its settings.
-    pub info: RunInfo,
-    /// Its faults.
-    pub schedule: Schedule,
-    /// The verdict.
-    pub verdict: TestVerdict,
-    /// Its metrics.
-    pub metrics: Metrics,
-    /// Its directory, as the page and `compare.json` name it.
-    pub directory: String,
-}
 
 /// The comparison of several sides: `compare.json`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -60,27 +41,6 @@ pub struct Comparison {
     pub after_faults: Vec<Row>,
     /// Notes for the reader, such as excluded faults and skipped sides.
     pub notes: Vec<String>,
-}
-
-/// The common settings of all runs of a comparison.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Conditions {
-    /// The workload.
-    pub workload: String,
-    /// The number of nodes.
-    pub nodes: u16,
-    /// The number of clients.
-    pub concurrency: usize,
-    /// Operations per second. `None` for no rate limit.
-    pub rate: Option<f64>,
-    /// The length of the load, in milliseconds.
-    pub time_limit_ms: u64,
-    /// How long a client waits for a reply, in milliseconds.
-    pub client_timeout_ms: u64,
-    /// Whether the runs were simulated.
-    pub simulated: bool,
-    /// The seeds. For each seed, all sides have the same fault schedule and the same operations.
-    pub seeds: Vec<u64>,
 }
 
 /// One side.
@@ -121,48 +81,6 @@ pub struct ComparedRun {
     pub repeat: String,
     /// Its metrics.
     pub metrics: Metrics,
-}
-
-/// One metric of all sides.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Row {
-    /// Its name: `ok_per_s`, `unavailable_ms/kill/start`, …
-    pub metric: String,
-    /// The title.
-    pub title: String,
-    /// Its unit.
-    pub unit: Unit,
-    /// Whether higher or lower values are better.
-    pub better: Better,
-    /// The summary of each side's runs, in the order of the sides.
-    pub sides: Vec<Middle>,
-    /// The difference between each further side and the first, in their order.
-    pub differences: Vec<Difference>,
-}
-
-/// A summary of the runs of one side.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Middle {
-    /// The number of runs that have the metric.
-    pub runs: usize,
-    /// The median. `None` if no run has the metric.
-    pub median: Option<f64>,
-    /// The minimum.
-    pub least: Option<f64>,
-    /// The maximum.
-    pub greatest: Option<f64>,
-}
-
-impl Middle {
-    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
-        let values: Vec<f64> = values.collect();
-        Self {
-            runs: values.len(),
-            median: median(&values),
-            least: values.iter().copied().reduce(f64::min),
-            greatest: values.iter().copied().reduce(f64::max),
-        }
-    }
 }
 
 /// Compares runs. `names` are the names of the sides, in their order. The caller sets `made` and `command`.

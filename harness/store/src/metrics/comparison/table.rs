@@ -3,11 +3,55 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::{Better, Metric};
+use serde::{Deserialize, Serialize};
 
-use super::{Entry, Middle, Row, Unit};
+use super::Unit;
+use super::alike::Entry;
 use crate::metrics::faults::Mark;
-use crate::metrics::statistics::{median, paired_difference};
+use crate::metrics::statistics::{Difference, median, paired_difference};
 use crate::metrics::{AfterFault, Metrics, Quantiles};
+
+/// One metric of all sides.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Row {
+    /// Its name: `ok_per_s`, `unavailable_ms/kill/start`, …
+    pub metric: String,
+    /// The title.
+    pub title: String,
+    /// Its unit.
+    pub unit: Unit,
+    /// Whether higher or lower values are better.
+    pub better: Better,
+    /// The summary of each side's runs, in the order of the sides.
+    pub sides: Vec<Middle>,
+    /// The difference between each further side and the first, in their order.
+    pub differences: Vec<Difference>,
+}
+
+/// A summary of the runs of one side.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Middle {
+    /// The number of runs that have the metric.
+    pub runs: usize,
+    /// The median. `None` if no run has the metric.
+    pub median: Option<f64>,
+    /// The minimum.
+    pub least: Option<f64>,
+    /// The maximum.
+    pub greatest: Option<f64>,
+}
+
+impl Middle {
+    pub(crate) fn of(values: impl Iterator<Item = f64>) -> Self {
+        let values: Vec<f64> = values.collect();
+        Self {
+            runs: values.len(),
+            median: median(&values),
+            least: values.iter().copied().reduce(f64::min),
+            greatest: values.iter().copied().reduce(f64::max),
+        }
+    }
+}
 
 /// A metric with a row in the comparison.
 #[derive(Clone, Copy, Debug)]

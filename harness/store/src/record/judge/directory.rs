@@ -10,7 +10,8 @@ use ordalia_history::{PairError, ReadError};
 use ordalia_nemesis::Schedule;
 use thiserror::Error;
 
-use super::{Recorded, conclude};
+use super::conclude;
+use super::recorded::Recorded;
 use crate::record::directory::write_bytes;
 use crate::record::{
     FaultRecord, RecordError, RunDirectory, RunInfo, merge_node_events, read_history, read_json,

@@ -7,7 +7,7 @@ use ordalia_history::verdict::wording::{describe, listed, of_key, span};
 use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
 use ordalia_history::{Operation, Value};
 
-use super::LIVENESS;
+use super::names::LIVENESS;
 use super::probe::judge_probe;
 use crate::record::{HealInfo, RunInfo};
 

@@ -8,61 +8,23 @@ mod answers;
 mod blame;
 mod directory;
 mod liveness;
+mod names;
 mod probe;
+mod recorded;
 mod run;
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 pub use directory::{JudgeError, judge_directory};
+use names::ANSWERS;
+pub use names::{ASSERTIONS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY};
 use ordalia_history::fault_windows;
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Metric, TestVerdict, Verdict};
-use ordalia_nemesis::Schedule;
 use ordalia_node::Assertions;
+pub use recorded::Recorded;
 
-use crate::record::{FaultRecord, RunInfo, judge_faults};
-
-/// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
-pub const JUDGEMENTS: [(&str, &str); 5] = [
-    (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
-    (
-        ASSERTIONS,
-        "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
-    ),
-    ("faults", "each fault is shown to have taken effect; of randomly drawn ones, some may miss"),
-    ("run", "the run came to its end, no node ended by itself, and the network was healed"),
-    (
-        LIVENESS,
-        "once all faults are healed, the cluster agrees on a leader, and each node serves each kind of operation again within a time limit",
-    ),
-];
-
-/// The name of the judgement of liveness.
-pub const LIVENESS: &str = "liveness";
-
-/// The name of the judgement of malformed answers; only in runs that have some.
-const ANSWERS: &str = "answers";
-
-/// The property that a share of all requests is served; only in runs that violate it.
-pub const REQUIRED_AVAILABILITY: &str = "required-availability";
-
-/// The name of the judgement of what nodes assert; only in runs whose nodes assert something.
-pub const ASSERTIONS: &str = "assertions";
-
-/// The record that a run is judged by.
-#[derive(Clone, Copy, Debug)]
-pub struct Recorded<'a> {
-    /// The settings of the run, and how it went.
-    pub info: &'a RunInfo,
-    /// The planned faults.
-    pub schedule: &'a Schedule,
-    /// What each fault did.
-    pub faults: &'a [FaultRecord],
-    /// The operations of clients and the events of nodes.
-    pub history: &'a History,
-    /// Whether the last line of the history is cut off, because its writer was killed.
-    pub is_torn: bool,
-}
+use crate::record::{RunInfo, judge_faults};
 
 /// Judges a run: its history with the checkers of the workload, and whether the run itself went as planned.
 pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget) -> TestVerdict {

@@ -14,8 +14,9 @@ use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
 
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
+use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
+use super::recorded::Recorded;
 use super::run::NETWORK_NOT_HEALED;
-use super::{LIVENESS, REQUIRED_AVAILABILITY, Recorded};
 
 /// What a finding about time rests on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

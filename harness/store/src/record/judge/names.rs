@@ -1,0 +1,28 @@
+//! The names under which the judgements of every run appear in its verdict.
+
+/// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
+pub const JUDGEMENTS: [(&str, &str); 5] = [
+    (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
+    (
+        ASSERTIONS,
+        "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
+    ),
+    ("faults", "each fault is shown to have taken effect; of randomly drawn ones, some may miss"),
+    ("run", "the run came to its end, no node ended by itself, and the network was healed"),
+    (
+        LIVENESS,
+        "once all faults are healed, the cluster agrees on a leader, and each node serves each kind of operation again within a time limit",
+    ),
+];
+
+/// The name of the judgement of liveness.
+pub const LIVENESS: &str = "liveness";
+
+/// The name of the judgement of malformed answers; only in runs that have some.
+pub(super) const ANSWERS: &str = "answers";
+
+/// The property that a share of all requests is served; only in runs that violate it.
+pub const REQUIRED_AVAILABILITY: &str = "required-availability";
+
+/// The name of the judgement of what nodes assert; only in runs whose nodes assert something.
+pub const ASSERTIONS: &str = "assertions";

@@ -1,0 +1,21 @@
+//! The input of the judge.
+
+use ordalia_history::verdict::History;
+use ordalia_nemesis::Schedule;
+
+use crate::record::{FaultRecord, RunInfo};
+
+/// The record that a run is judged by.
+#[derive(Clone, Copy, Debug)]
+pub struct Recorded<'a> {
+    /// The settings of the run, and how it went.
+    pub info: &'a RunInfo,
+    /// The planned faults.
+    pub schedule: &'a Schedule,
+    /// What each fault did.
+    pub faults: &'a [FaultRecord],
+    /// The operations of clients and the events of nodes.
+    pub history: &'a History,
+    /// Whether the last line of the history is cut off, because its writer was killed.
+    pub is_torn: bool,
+}
