@@ -18,18 +18,21 @@ mod campaign;
 mod comparison;
 mod debug_text;
 pub mod drawing;
+mod error;
 mod finding;
 pub mod format;
 mod isolation;
 mod linearization;
 mod load;
 mod logs;
+mod markup;
 mod names;
 mod packing;
 mod page;
 pub mod palette;
 mod plots;
 mod quantiles;
+mod reporter;
 mod scatter;
 mod section;
 mod spacetime;
@@ -40,54 +43,21 @@ mod texts;
 mod throughput;
 mod violation;
 
-use std::io;
 use std::path::PathBuf;
 
 pub use campaign::draw_campaign;
 pub use comparison::{draw as draw_comparison, draw_curves};
+pub use error::ReportError;
+use error::write;
 pub use finding::Story;
 pub use isolation::isolation_page;
+use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
 use load::Loaded;
-use ordalia_store::record::{ConfinedPath, RunDirectory};
+use ordalia_store::record::RunDirectory;
 pub use plots::Plot;
+pub use reporter::Reporter;
 pub use section::{Drawn, Run, Section};
-use thiserror::Error;
-
-/// Why a report could not be drawn.
-#[derive(Debug, Error)]
-pub enum ReportError {
-    /// A file of the report cannot be written.
-    #[error("{}: {source}", path.display())]
-    Write {
-        /// The file or directory.
-        path: PathBuf,
-        /// The error of the operating system.
-        source: io::Error,
-    },
-    /// A plot cannot be drawn.
-    #[error("plot {plot}: {message}")]
-    Plot {
-        /// The plot's file.
-        plot: &'static str,
-        /// The error of the plotting library.
-        message: String,
-    },
-}
-
-/// The file of the page on linearizability.
-const LINEARIZATION: &str = "linearization.html";
-
-/// What a program adds to the report of a run.
-#[derive(Debug, Default)]
-pub struct Reporter<'a> {
-    /// Those are drawn for which the run has data.
-    pub sections: &'a [Section],
-    /// What each checker and invariant demands, by its name.
-    pub promises: std::collections::BTreeMap<&'a str, &'a str>,
-    /// What can be done with a finding: a verb, and the command.
-    pub commands: Vec<(&'a str, String)>,
-}
 
 impl Reporter<'_> {
     /// Draws the report of a stored run and returns the path of its page, `report/index.html`.
@@ -110,7 +80,7 @@ impl Reporter<'_> {
         }
         if let Some(visualization) = &loaded.visualization {
             let page = LinearizationPage {
-                title: &page::title(&loaded),
+                title: &markup::title(&loaded),
                 visualization,
                 operations: &loaded.operations,
                 faults: &loaded.windows,
@@ -159,10 +129,5 @@ impl Reporter<'_> {
 
 /// The style sheet of reports, with both colour schemes.
 pub fn style() -> String {
-    palette::style(page::STYLE)
-}
-
-/// Writes a file.
-fn write(path: &ConfinedPath, text: &str) -> Result<(), ReportError> {
-    path.write(text).map_err(|source| ReportError::Write { path: path.path().to_owned(), source })
+    palette::style(markup::STYLE)
 }

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use ordalia_store::campaign::{CellSummary, Finding, Summary};
 
-use super::{appearance, report_of};
+use super::runs::{appearance, report_of};
 use crate::format;
 
 /// The most seeds listed for a finding.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use ordalia_store::campaign::{CellSummary, JobResult, Summary};
 
-use super::{appearance, report_of};
+use super::runs::{appearance, report_of};
 use crate::format;
 
 /// The most squares drawn. In larger campaigns each row shows the number of seeds.

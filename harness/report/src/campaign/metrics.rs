@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use ordalia_store::campaign::{CellSummary, Spread, Summary};
 
-use crate::page::scrolling;
+use crate::markup::scrolling;
 
 /// A metric's name in the summary, its heading, and its number format.
 struct Column {

@@ -3,27 +3,25 @@
 mod findings;
 mod grid;
 mod metrics;
+mod runs;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
-use ordalia_history::verdict::Verdict;
 use ordalia_store::campaign::{Summary, Totals};
 use ordalia_store::record::ConfinedPath;
+use runs::appearance;
 
-use crate::page::{SCRIPT, STYLE};
+use crate::markup::{SCRIPT, STYLE};
 use crate::{ReportError, format, palette};
 
 /// The style sheet of this page alone.
 const OWN_STYLE: &str = include_str!("style.css");
-
-/// The relative path from a campaign's directory to the results directory.
-const TO_RESULTS: &str = "../../..";
 
 /// Writes a campaign's page. Its links to runs are relative to `results/campaigns/NAME/STAMP/`.
 ///
 /// # Errors
 /// The page cannot be written.
 pub fn draw_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
-    crate::write(path, &render(summary).into_string())
+    crate::error::write(path, &render(summary).into_string())
 }
 
 /// The whole page.
@@ -74,15 +72,6 @@ fn header(summary: &Summary) -> Markup {
     }
 }
 
-/// The CSS class and the sign of a verdict.
-fn appearance(verdict: Verdict) -> (&'static str, &'static str) {
-    match verdict {
-        Verdict::Valid => ("valid", "✓"),
-        Verdict::Invalid => ("invalid", "✕"),
-        Verdict::Unknown => ("unknown", "?"),
-    }
-}
-
 /// The verdict in large letters, with its reason and the totals.
 fn banner(summary: &Summary) -> Markup {
     let (class, sign) = appearance(summary.verdict);
@@ -125,9 +114,4 @@ fn because(summary: &Summary) -> String {
         (0, 0) if done < jobs => format!("All finished runs are valid.{left}"),
         (0, 0) => "All runs are valid.".to_owned(),
     }
-}
-
-/// The address of a run's report, relative to the campaign's page.
-fn report_of(directory: &str) -> String {
-    format!("{TO_RESULTS}/{directory}/report/index.html")
 }

@@ -8,7 +8,7 @@ use ordalia_store::record::ConfinedPath;
 
 use super::page::{command, document};
 use super::table::swatch;
-use crate::page::scrolling;
+use crate::markup::scrolling;
 use crate::plots::comparison::ink;
 use crate::plots::curve::{self, Point, Scale, Series};
 use crate::{ReportError, format};
@@ -34,7 +34,7 @@ pub fn draw_curves(all: &Curves, path: &ConfinedPath) -> Result<(), ReportError>
         @for curve in &all.curves { (section(all, curve)?) }
         (command(&all.command))
     };
-    crate::write(path, &document(&format!("{} · {title}", all.verdict), &body, "").into_string())
+    crate::error::write(path, &document(&format!("{} · {title}", all.verdict), &body, "").into_string())
 }
 
 /// The verdict, and the first run of each side that is not valid.

@@ -29,7 +29,7 @@ pub fn draw(
     for seed in &comparison.conditions.seeds {
         seeds.insert(*seed, of_seed(comparison, runs, *seed)?);
     }
-    crate::write(path, &page::render(comparison, &seeds).into_string())
+    crate::error::write(path, &page::render(comparison, &seeds).into_string())
 }
 
 /// The plots of one seed. The bands show the faults of the first side. Roles are resolved when a fault starts, so `kill

@@ -9,7 +9,7 @@ use ordalia_store::metrics::comparison::{ComparedRun, Comparison, Side, Unit};
 use super::recoveries;
 use super::table::{swatch, table};
 use crate::plots::comparison::Picture;
-use crate::{format, page, palette};
+use crate::{format, markup, palette};
 
 /// The style sheet of this page alone.
 const STYLE: &str = include_str!("comparison.css");
@@ -41,7 +41,7 @@ pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>
 
 /// A page of a comparison with this content.
 pub(super) fn document(title: &str, body: &Markup, script: &'static str) -> Markup {
-    let rules = format!("{}{STYLE}", page::STYLE);
+    let rules = format!("{}{STYLE}", markup::STYLE);
     html! {
         (DOCTYPE)
         html lang="en" {
@@ -54,7 +54,7 @@ pub(super) fn document(title: &str, body: &Markup, script: &'static str) -> Mark
             }
             body {
                 main { (body) }
-                script { (PreEscaped(script)) (PreEscaped(page::SCRIPT)) }
+                script { (PreEscaped(script)) (PreEscaped(markup::SCRIPT)) }
             }
         }
     }

@@ -10,7 +10,7 @@ use ordalia_store::record::Happened;
 use super::Explanation;
 use crate::format;
 use crate::logs::Logs;
-use crate::page::scrolling;
+use crate::markup::scrolling;
 
 /// The lines of each node at each moment, and the messages.
 const LINES: usize = 5;

@@ -8,7 +8,7 @@ use ordalia_history::verdict::{Judgement, Verdict};
 use serde::Deserialize;
 
 use crate::names::Names;
-use crate::{format, page, palette};
+use crate::{format, markup, palette};
 
 const STYLE: &str = include_str!("style.css");
 /// The most transactions of an example, and the most operations of one that force no edge.
@@ -35,7 +35,7 @@ pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { (judgement.valid) " · " (title) " · Ordalia" }
-                style { (PreEscaped(palette::style(page::STYLE))) }
+                style { (PreEscaped(palette::style(markup::STYLE))) }
             }
             body { main {
                 p.under { (title) }

@@ -17,6 +17,9 @@ use ordalia_history::{FaultWindow, Numbering, Operation};
 use crate::format;
 use crate::names::Names;
 
+/// The file of the page on linearizability.
+pub(crate) const LINEARIZATION: &str = "linearization.html";
+
 /// The data of the page.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizationPage<'a> {
@@ -56,10 +59,5 @@ impl LinearizationPage<'_> {
     fn client(&self, operation: &Operation) -> String {
         let name = self.numbering.and_then(|numbering| numbering.name(operation.process));
         name.map_or_else(|| self.names().client(operation.process), text::named_process)
-    }
-
-    /// The page as HTML.
-    pub fn render(&self) -> String {
-        page::render(self).into_string()
     }
 }

@@ -24,8 +24,15 @@ const BEFORE: usize = 12;
 /// How many operations concurrent with the failing one the table lists.
 const CONCURRENT: usize = 12;
 
+impl LinearizationPage<'_> {
+    /// The page as HTML.
+    pub fn render(&self) -> String {
+        render(self).into_string()
+    }
+}
+
 /// The whole page.
-pub(super) fn render(page: &LinearizationPage<'_>) -> Markup {
+fn render(page: &LinearizationPage<'_>) -> Markup {
     let key = first_to_show(page.visualization, page.operations).map(|at| &page.visualization.keys[at]);
     html! {
         (DOCTYPE)

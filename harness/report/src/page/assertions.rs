@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 use ordalia_node::{Assertion, Assertions};
 
-use super::scrolling;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 
 /// What the nodes asserted; `None` if they asserted nothing.
 pub(super) fn of(loaded: &Loaded) -> Option<&Assertions> {

@@ -5,8 +5,8 @@ use ordalia_history::FaultWindow;
 use ordalia_store::record::{FaultRecord, HealInfo};
 use serde_json::Value;
 
-use super::{or_dash, scrolling};
 use crate::load::Loaded;
+use crate::markup::{or_dash, scrolling};
 use crate::summary::{Recovery, recoveries};
 use crate::{format, palette};
 

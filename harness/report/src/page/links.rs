@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use maud::{Markup, html};
 use ordalia_store::record::LinkTotals;
 
-use super::scrolling;
 use crate::format;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 
 /// A matrix of senders and receivers. A darker colour means more bytes.
 pub(super) fn section(loaded: &Loaded) -> Markup {

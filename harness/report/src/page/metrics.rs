@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use super::scrolling;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 
 /// A table of the metrics; nothing if there are none.
 pub(super) fn section(loaded: &Loaded) -> Markup {

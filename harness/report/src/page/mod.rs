@@ -17,15 +17,10 @@ use ordalia_checker::transactions::Isolation;
 
 use crate::finding::{self, Explanation};
 use crate::load::Loaded;
+use crate::markup::{SCRIPT, STYLE, title};
 use crate::plots::Plot;
 use crate::section::Shown;
 use crate::{format, palette};
-
-/// The style sheet. The palette declares the variables of its colours.
-pub(crate) const STYLE: &str = include_str!("style.css");
-
-/// The script of the copy buttons.
-pub(crate) const SCRIPT: &str = include_str!("script.js");
 
 /// The file of the plot that is shown under the finding.
 const VIOLATION_PLOT: &str = "violation.svg";
@@ -94,14 +89,6 @@ pub(crate) fn render(
     }
 }
 
-/// The target and the workload.
-pub(crate) fn title(loaded: &Loaded) -> String {
-    match &loaded.info {
-        Some(info) => format!("{} · {}", info.target.name, info.workload),
-        None => "unknown target and workload".to_owned(),
-    }
-}
-
 /// The heading of the page.
 fn header(loaded: &Loaded, title: &str) -> Markup {
     const MOST_OPTIONS: usize = 3;
@@ -157,14 +144,4 @@ fn footer(loaded: &Loaded) -> Markup {
             "times count from the start of the load; the last recorded time is " (format::time(loaded.end_ns))
         }
     }
-}
-
-/// A table that scrolls horizontally on a narrow page.
-pub(crate) fn scrolling(table: &Markup) -> Markup {
-    html! { div.scroll role="region" tabindex="0" { (table) } }
-}
-
-/// The text, or a dash if there is none.
-fn or_dash(text: Option<String>) -> String {
-    text.unwrap_or_else(|| "–".to_owned())
 }

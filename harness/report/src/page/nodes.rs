@@ -4,10 +4,10 @@ use maud::{Markup, html};
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::NodeDeath;
 
-use super::{or_dash, scrolling};
 use crate::format;
 use crate::load::Loaded;
 use crate::logs::Logs;
+use crate::markup::{or_dash, scrolling};
 use crate::plots::Plot;
 use crate::terms::{Leadership, Outage, State, leaderships, outages, segments, terms_with_several_leaders};
 

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use ordalia_store::record::RunInfo;
 
-use super::scrolling;
 use crate::format;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 
 /// The section with the command, the settings and the phases.
 pub(super) fn section(loaded: &Loaded) -> Markup {

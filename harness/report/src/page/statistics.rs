@@ -2,9 +2,9 @@
 
 use maud::{Markup, html};
 
-use super::scrolling;
 use crate::format;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 use crate::quantiles::Quantiles;
 use crate::statistics::{OperationStatistics, by_name};
 

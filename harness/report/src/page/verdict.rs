@@ -43,7 +43,7 @@ pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
             div.word {
                 span.sign aria-hidden="true" { (sign) }
                 span { (word(loaded)) }
-                @if loaded.visualization.is_some() { a href=(crate::LINEARIZATION) { "All operations" } }
+                @if loaded.visualization.is_some() { a href=(crate::linearization::LINEARIZATION) { "All operations" } }
                 @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram" } }
             }
             @if let Some(finding) = finding {

@@ -3,9 +3,9 @@
 use maud::{Markup, html};
 use ordalia_history::Operation;
 
-use super::scrolling;
 use crate::format;
 use crate::load::Loaded;
+use crate::markup::scrolling;
 use crate::violation::Violation;
 
 /// How many operations are listed from the end of the longest linearization.
@@ -34,7 +34,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 @if let Some(keys) = others(&violation) { (fact("Failing keys", &html! { (keys) })) }
             }
             @if loaded.visualization.is_some() {
-                p.note { a href=(crate::LINEARIZATION) { "Timeline of all operations, with their linearization and the state after each" } }
+                p.note { a href=(crate::linearization::LINEARIZATION) { "Timeline of all operations, with their linearization and the state after each" } }
             }
             @if loaded.minimal.is_some() {
                 p.note {

@@ -10,7 +10,7 @@ use plotters::coord::ranged1d::{KeyPointHint, NoDefaultFormatting, ValueFormatte
 use plotters::coord::types::RangedCoordf64;
 use plotters::prelude::*;
 
-use super::Plot;
+use super::plot::Plot;
 use crate::bands::{Rows, Span, stagger, text_width};
 use crate::palette::{self, Ink};
 use crate::quantiles::round_step;

@@ -2,8 +2,8 @@
 
 use plotters::prelude::*;
 
-use super::Plot;
 use super::frame::{Chart, Drawn, Frame, Mark, legend};
+use super::plot::Plot;
 use super::raw_latency::{logarithm, span};
 use crate::load::Loaded;
 use crate::palette::{self, Ink};

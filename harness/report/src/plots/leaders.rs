@@ -2,8 +2,8 @@
 
 use maud::{Markup, html};
 
-use super::Plot;
 use super::frame::{Axis, Frame, LEFT, Mark, SMALL, px, with_legend};
+use super::plot::Plot;
 use crate::bands::text_width;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};

@@ -6,7 +6,7 @@ use ordalia_store::record::ConfinedPath;
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
 
-use super::Plot;
+use super::plot::Plot;
 use crate::ReportError;
 
 /// Common fonts, the best first.

@@ -3,8 +3,8 @@
 use maud::{Markup, html};
 use ordalia_history::Outcome;
 
-use super::Plot;
 use super::frame::{Axis, Frame, Mark, RIGHT, cross, legend, px, triangle};
+use super::plot::Plot;
 use crate::finding::Explanation;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};

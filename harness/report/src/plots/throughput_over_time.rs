@@ -3,8 +3,8 @@
 use maud::html;
 use plotters::prelude::*;
 
-use super::Plot;
 use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend, px};
+use super::plot::Plot;
 use crate::load::{Loaded, number};
 use crate::palette::{self, Ink};
 use crate::quantiles::window_ns;

@@ -18,18 +18,14 @@ use causality::Clocks;
 use data::Data;
 use diagram::Diagram;
 use ordalia_store::record::RunDirectory;
+pub(crate) use page::PAGE;
+use page::SHIVIZ;
 use window::{cut, focus};
 
 use crate::format::many;
 use crate::load::Loaded;
 use crate::packing::packed;
 use crate::{ReportError, write};
-
-/// The file of the diagram.
-pub(crate) const PAGE: &str = "space-time.html";
-
-/// The file for ShiViz.
-const SHIVIZ: &str = "shiviz.log";
 
 /// The most events on a page, and the most numbers in their vector clocks.
 const MOST_EVENTS: usize = 40_000;

@@ -7,12 +7,18 @@ use ordalia_history::verdict::Verdict;
 
 use super::data::extent;
 use super::diagram::Diagram;
+use super::shiviz;
 use super::window::Focus;
-use super::{PAGE, SHIVIZ, shiviz};
 use crate::finding::{Explanation, Story};
 use crate::format::{self, many};
 use crate::load::Loaded;
 use crate::palette;
+
+/// The file of the diagram.
+pub(crate) const PAGE: &str = "space-time.html";
+
+/// The file for ShiViz.
+pub(super) const SHIVIZ: &str = "shiviz.log";
 
 /// The style sheet: that of the page on linearizability, and additions.
 const STYLE: &str = concat!(include_str!("../linearization/view.css"), include_str!("spacetime.css"));
@@ -37,7 +43,7 @@ pub(super) fn render(
     shown: &Range<usize>,
     packed: &str,
 ) -> Markup {
-    let title = crate::page::title(loaded);
+    let title = crate::markup::title(loaded);
     html! {
         (DOCTYPE)
         html lang="en" {

@@ -1,6 +1,6 @@
 //! The errors of reading and writing the files of a run.
 
-use std::io::{self};
+use std::io;
 use std::path::PathBuf;
 
 use ordalia_history::jsonl;

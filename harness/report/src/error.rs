@@ -1,0 +1,33 @@
+//! The errors of drawing a report, and the function that writes its files.
+
+use std::io;
+use std::path::PathBuf;
+
+use ordalia_store::record::ConfinedPath;
+use thiserror::Error;
+
+/// Why a report could not be drawn.
+#[derive(Debug, Error)]
+pub enum ReportError {
+    /// A file of the report cannot be written.
+    #[error("{}: {source}", path.display())]
+    Write {
+        /// The file or directory.
+        path: PathBuf,
+        /// The error of the operating system.
+        source: io::Error,
+    },
+    /// A plot cannot be drawn.
+    #[error("plot {plot}: {message}")]
+    Plot {
+        /// The plot's file.
+        plot: &'static str,
+        /// The error of the plotting library.
+        message: String,
+    },
+}
+
+/// Writes a file.
+pub(crate) fn write(path: &ConfinedPath, text: &str) -> Result<(), ReportError> {
+    path.write(text).map_err(|source| ReportError::Write { path: path.path().to_owned(), source })
+}

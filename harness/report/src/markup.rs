@@ -1,0 +1,29 @@
+//! The style sheet, the script and the small elements that several pages share.
+
+use maud::{Markup, html};
+
+use crate::load::Loaded;
+
+/// The style sheet. The palette declares the variables of its colours.
+pub(crate) const STYLE: &str = include_str!("style.css");
+
+/// The script of the copy buttons.
+pub(crate) const SCRIPT: &str = include_str!("script.js");
+
+/// The target and the workload.
+pub(crate) fn title(loaded: &Loaded) -> String {
+    match &loaded.info {
+        Some(info) => format!("{} · {}", info.target.name, info.workload),
+        None => "unknown target and workload".to_owned(),
+    }
+}
+
+/// A table that scrolls horizontally on a narrow page.
+pub(crate) fn scrolling(table: &Markup) -> Markup {
+    html! { div.scroll role="region" tabindex="0" { (table) } }
+}
+
+/// The text, or a dash if there is none.
+pub(crate) fn or_dash(text: Option<String>) -> String {
+    text.unwrap_or_else(|| "–".to_owned())
+}

@@ -1,0 +1,37 @@
+//! A finished plot.
+
+use maud::{Markup, PreEscaped, html};
+
+use crate::palette;
+
+/// A plot, for the page and for its own file.
+#[derive(Debug)]
+pub struct Plot {
+    /// The name of its file.
+    pub(crate) file: &'static str,
+    /// Its heading.
+    pub(crate) title: &'static str,
+    /// Its caption, in one or two sentences.
+    pub(crate) caption: String,
+    pub(crate) svg: String,
+}
+
+impl Plot {
+    /// The content of the plot's file, in the light colours.
+    pub(crate) fn stand_alone(&self) -> String {
+        format!("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n{}\n", self.svg)
+    }
+
+    /// The plot for the page, in the page's colours, with heading, caption and a link to the plot's file.
+    pub fn figure(&self) -> Markup {
+        let svg = palette::with_variables(&self.svg);
+        html! {
+            figure {
+                h3 { (self.title) a.file href=(self.file) title="open the plot as a file" { "svg" } }
+                // The plots wrote this element, and they escape all text.
+                div.plot role="region" tabindex="0" aria-label=(self.title) { (PreEscaped(svg)) }
+                figcaption { (self.caption) }
+            }
+        }
+    }
+}
