@@ -1,8 +1,8 @@
-//! The places in this code that some run must reach, in the terms of Antithesis's SDK.
+//! The coverage points of this code, which some run must reach, in the terms of Antithesis's SDK.
 
 use ordalia_node::joined;
 
-/// Those in the members of the ensemble.
+/// The coverage points in the members of the ensemble.
 const MEMBERS: &[&str] = &[
     "a leader expired a session",
     "a multi failed half-way and was undone",
@@ -17,13 +17,13 @@ const MEMBERS: &[&str] = &[
     "watches went with their session",
 ];
 
-/// Those in the agents.
+/// The coverage points in the agents.
 const AGENTS: &[&str] = &["an agent turned to another member"];
 
-/// Those that a node reaches as a member of the ensemble, with the core's.
+/// The coverage points of a member of the ensemble, including those of the Raft core.
 pub const OF_MEMBERS: &[&str] = joined!(ordalia_raft::POINTS, MEMBERS);
 
-/// All.
+/// All coverage points of the service.
 pub const ALL: &[&str] = joined!(OF_MEMBERS, AGENTS);
 
 #[cfg(test)]

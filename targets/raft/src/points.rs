@@ -1,4 +1,4 @@
-//! The places in this code that some run must reach, in the terms of Antithesis's SDK.
+//! The coverage points of this code, which some run must reach, in the terms of Antithesis's SDK.
 
 /// The messages of [`Env::reachable`](ordalia_node::Env::reachable) and
 /// [`Env::sometimes`](ordalia_node::Env::sometimes) in the core, for

@@ -1,4 +1,4 @@
-//! What the nodes asserted, and which places in their code this run did not reach.
+//! What the nodes asserted, and which coverage points this run did not reach.
 
 use maud::{Markup, html};
 use ordalia_node::{Assertion, Assertions};
@@ -16,7 +16,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
     let Some(assertions) = of(loaded) else { return Markup::default() };
     let table = html! {
         table.narrow {
-            thead { tr { th { "place in the code" } th { "in this run" } } }
+            thead { tr { th { "coverage point" } th { "in this run" } } }
             tbody {
                 @for (message, assertion) in assertions.iter() {
                     tr { td { (message) } td { (outcome(assertion)) } }
@@ -27,7 +27,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
     html! {
         section #assertions {
             h2 { "Assertions" }
-            p.note { "A sweep of the simulator shows which places no run reaches." }
+            p.note { "A sweep of the simulator shows which coverage points no run reaches." }
             (scrolling(&table))
         }
     }
