@@ -12,7 +12,7 @@ use rand_chacha::ChaCha8Rng;
 use crate::keys::{Keys, key, rng};
 use crate::settings::{paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "counter";
 
 /// The types of request that a target must support.
@@ -21,7 +21,7 @@ pub(crate) const REQUIRES: &[&str] = &["add", "total"];
 /// The percentage of reads.
 const READS: u32 = 30;
 
-/// The workload.
+/// The generators and checkers of the workload `counter`.
 #[derive(Clone, Debug)]
 pub struct Counter {
     settings: WorkloadSettings,
@@ -29,7 +29,7 @@ pub struct Counter {
 }
 
 impl Counter {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::shaped(4, 300, settings) }
     }

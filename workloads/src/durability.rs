@@ -22,7 +22,7 @@ use crate::Register;
 use crate::properties::averages::mean;
 use crate::settings::{paced, reads_value, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "durability";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "cas"];
@@ -41,14 +41,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     make: |_| Box::new(Durable),
 }];
 
-/// The workload.
+/// The generators and checkers of the workload `durability`.
 #[derive(Clone, Copy, Debug)]
 pub struct Durability {
     settings: WorkloadSettings,
 }
 
 impl Durability {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -29,14 +29,14 @@ enum Answer {
     EchoOk { echo: Value },
 }
 
-/// The workload.
+/// The generators and checkers of the workload `echo`.
 #[derive(Clone, Copy, Debug)]
 pub struct Echoes {
     settings: WorkloadSettings,
 }
 
 impl Echoes {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -23,7 +23,7 @@ use crate::keys::{Keys, key, owner, rng};
 use crate::properties;
 use crate::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "election";
 
 /// The types of request that a target must support.
@@ -34,7 +34,7 @@ const ASKING: u32 = 75;
 /// The percentage of resignations by clients that lead.
 const RESIGNING: u32 = 40;
 
-/// The workload.
+/// The generators and checkers of the workload `election`.
 #[derive(Clone, Debug)]
 pub struct Election {
     settings: WorkloadSettings,

@@ -19,7 +19,7 @@ use crate::keys::{Keys, rng};
 use crate::properties;
 use crate::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "events";
 
 /// The types of request that a target must support.
@@ -45,7 +45,7 @@ const FINAL_OPERATIONS: u64 = 40;
 /// How long a request waits for an event. It is shorter than any client timeout.
 const WAIT_MS: u64 = 50;
 
-/// The workload.
+/// The generators and checkers of the workload `events`.
 #[derive(Clone, Debug)]
 pub struct Events {
     settings: WorkloadSettings,
@@ -53,7 +53,7 @@ pub struct Events {
 }
 
 impl Events {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::new(3, 300, settings) }
     }
@@ -86,9 +86,9 @@ struct Session {
     number: u64,
     /// The number of the last event received.
     seen: u64,
-    /// The nodes that it has watched.
+    /// The nodes that the session has watched.
     watched: BTreeSet<String>,
-    /// For how many more operations it is used.
+    /// For how many more operations the session is used.
     left: u64,
 }
 
@@ -166,7 +166,7 @@ impl Workload for Events {
         paced(&self.settings, self.clients(self.keys.begin()))
     }
 
-    /// The same operations with new sessions, so that some events are certainly checked.
+    /// Runs the operations of the load with new sessions, so that some events are certainly checked.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let operations = FINAL_OPERATIONS * self.settings.threads as u64;
         Box::new(generators::limit(operations, self.clients(self.keys.clone())))

@@ -37,7 +37,7 @@ impl Keys {
         Self { active, stay, newest: Arc::default() }
     }
 
-    /// The same objects for a new load.
+    /// Resets the objects for a new load, and returns a handle to them.
     pub(crate) fn begin(&self) -> Self {
         self.newest.store(0, Ordering::Relaxed);
         self.clone()

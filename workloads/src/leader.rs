@@ -42,14 +42,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     make: |_| Box::new(SameLeader),
 }];
 
-/// The workload.
+/// The generators and checkers of the workload `leader`.
 #[derive(Clone, Copy, Debug)]
 pub struct Leader {
     settings: WorkloadSettings,
 }
 
 impl Leader {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -17,13 +17,13 @@ use rand_chacha::ChaCha8Rng;
 use crate::keys::{Keys, key, owner, rng};
 use crate::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "lock";
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
 
-/// The workload.
+/// The generators and checkers of the workload `lock`.
 #[derive(Clone, Debug)]
 pub struct Lock {
     settings: WorkloadSettings,

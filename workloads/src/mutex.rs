@@ -20,7 +20,7 @@ use crate::properties::Fairness;
 use crate::settings::{MIN_TIMEOUT, is_gone, lenient_stats};
 use crate::{Lock, lock};
 
-/// The names on the command line.
+/// The names of these workloads on the command line.
 pub(crate) const MUTEX: &str = "mutex";
 pub(crate) const DEADLOCK: &str = "deadlock";
 
@@ -62,15 +62,15 @@ struct Client {
     takes_two: bool,
     /// The mean time between a release and the next acquire. Releases are never delayed by the rate.
     rest_ns: u64,
-    /// When it is slow next.
+    /// When the client is slow next, in nanoseconds.
     slow_ns: u64,
-    /// When its next operation is due.
+    /// When the client's next operation is due, in nanoseconds.
     due_ns: u64,
     /// The process with the open operation.
     open: Option<Process>,
     /// The releases of the locks that it holds.
     releases: Vec<Op>,
-    /// The lock that it takes next, if it is a second one.
+    /// The lock that the client takes next, if that is a second one.
     second: Option<u64>,
 }
 

@@ -20,14 +20,14 @@ use crate::keys::{Keys, key, rng};
 use crate::properties::Translated;
 use crate::settings::{SESSION_TIMEOUT_MS, key_text, paced, reads_value};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "nodes";
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] =
     &["open_session", "close_session", "create", "remove", "multi", "get", "GET", "DELETE"];
 
-/// The workload.
+/// The generators and checkers of the workload `nodes`.
 #[derive(Clone, Debug)]
 pub struct Nodes {
     settings: WorkloadSettings,
@@ -35,7 +35,7 @@ pub struct Nodes {
 }
 
 impl Nodes {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::new(4, 150, settings) }
     }

@@ -19,7 +19,7 @@ use serde_json::json;
 use crate::properties::averages::mean;
 use crate::settings::{lenient_stats, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "payments";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
@@ -42,14 +42,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     },
 ];
 
-/// The workload.
+/// The generators and checkers of the workload `payments`.
 #[derive(Clone, Copy, Debug)]
 pub struct Payments {
     settings: WorkloadSettings,
 }
 
 impl Payments {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }
@@ -131,7 +131,7 @@ fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
     read.output["payments"].as_array().into_iter().flatten().filter_map(payment)
 }
 
-/// `n2 at 1.200 s`
+/// Names the node and the time of an operation: `n2 at 1.200 s`.
 fn place(one: &Operation) -> Message {
     message!("{} at {}", one.node.as_deref().unwrap_or("a node"), at(one.invoked_ns)).with([describe(one)])
 }

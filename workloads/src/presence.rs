@@ -18,7 +18,7 @@ use crate::keys::{key, owner, rng};
 use crate::properties;
 use crate::settings::{has_elements, paced, request_key};
 
-/// The names on the command line.
+/// The names of these workloads on the command line.
 pub(crate) const EPHEMERAL: &str = "ephemeral";
 pub(crate) const MEMBERSHIP: &str = "membership";
 
@@ -37,7 +37,7 @@ const NAME_OPERATIONS: (u64, u64) = (20, 60);
 const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
-/// The workload.
+/// The generators and checkers of the workloads `ephemeral` and `membership`.
 #[derive(Clone, Copy, Debug)]
 pub struct Presence {
     settings: WorkloadSettings,

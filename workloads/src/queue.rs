@@ -13,7 +13,7 @@ use serde_json::json;
 use crate::keys::{Keys, key, rng};
 use crate::settings::{paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "queue";
 
 /// The types of request that a target must support.
@@ -25,7 +25,7 @@ const ENQUEUES: u32 = 48;
 /// The error of a dequeue from an empty queue. The checkers use it as an observation.
 const EMPTY: &str = "empty";
 
-/// The workload.
+/// The generators and checkers of the workload `queue`.
 #[derive(Clone, Debug)]
 pub struct Queue {
     settings: WorkloadSettings,
@@ -33,7 +33,7 @@ pub struct Queue {
 }
 
 impl Queue {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::shaped(4, 100, settings) }
     }

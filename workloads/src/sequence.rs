@@ -18,13 +18,13 @@ use crate::keys::{Keys, key, rng};
 use crate::properties::Translated;
 use crate::settings::{has_elements, key_text, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "sequence";
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["create", "remove", "children", "SET", "LIST"];
 
-/// The workload.
+/// The generators and checkers of the workload `sequence`.
 #[derive(Clone, Debug)]
 pub struct Sequence {
     settings: WorkloadSettings,
@@ -32,7 +32,7 @@ pub struct Sequence {
 }
 
 impl Sequence {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         // The time to check a set grows exponentially with the operations that change it at once.
         let parents = (settings.threads as u64 / 3).max(4);

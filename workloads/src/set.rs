@@ -16,7 +16,7 @@ use crate::Register;
 use crate::properties::outages::overlaps;
 use crate::settings::{paced, reads_value};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "set";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
@@ -32,7 +32,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     make: |_| Box::new(LostWrites),
 }];
 
-/// The workload.
+/// The generators and checkers of the workload `set`.
 #[derive(Clone, Copy, Debug)]
 pub struct Set(pub WorkloadSettings);
 

@@ -29,7 +29,7 @@ pub(crate) const TRANSFER: &str = "transfer";
 pub(crate) const STORE_REQUIRES: &[&str] = &["read", "write", "cas", "delete"];
 pub(crate) const TRANSFER_REQUIRES: &[&str] = KvRequest::TYPES;
 
-/// The workload.
+/// The generators and checkers of the workloads `store` and `transfer`.
 #[derive(Clone, Debug)]
 pub struct Store {
     settings: WorkloadSettings,

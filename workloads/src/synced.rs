@@ -21,7 +21,7 @@ use crate::keys::{key, rng};
 use crate::properties;
 use crate::settings::{key_text, paced, reads_value};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "synced";
 
 /// The types of request that a target must support.
@@ -37,14 +37,14 @@ const TRANSFERS: u32 = 1;
 /// How often each key is read at the end.
 const FINAL_READS: u64 = 2;
 
-/// The workload.
+/// The generators and checkers of the workload `synced`.
 #[derive(Clone, Copy, Debug)]
 pub struct Synced {
     settings: WorkloadSettings,
 }
 
 impl Synced {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

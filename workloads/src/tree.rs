@@ -1,8 +1,8 @@
 //! Random requests of all kinds on a few paths of a tree, so that they meet in every order: nodes with and without
 //! children, watches of all kinds on one path, sessions that end, repeated writes, and requests that must be refused.
 //!
-//! The history shows only that a version of a node has one value, which was written to it. The workload is meant for targets whose invariants or
-//! assertions check each command.
+//! The history shows only that a version of a node has one value, which was written to it. The workload is meant for
+//! targets whose invariants or assertions check each command.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -24,7 +24,7 @@ use serde_json::json;
 use crate::keys::rng;
 use crate::settings::paced;
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "tree";
 
 /// The types of request that a target must support.
@@ -48,14 +48,14 @@ const PATHS: &[&str] = &["/a", "/ab", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/
 /// Paths with which most requests are refused.
 const ODD_PATHS: &[&str] = &["/", "/a/", "a", "/none/x"];
 
-/// The workload.
+/// The generators and checkers of the workload `tree`.
 #[derive(Clone, Copy, Debug)]
 pub struct Tree {
     settings: WorkloadSettings,
 }
 
 impl Tree {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }
@@ -64,12 +64,12 @@ impl Tree {
 /// Generates the operations of one thread. The value of an operation is its request, and then its answer.
 struct Client {
     rng: ChaCha8Rng,
-    /// The last session that it opened, which may have ended.
+    /// The last session that the client opened, which may have ended.
     session: Option<SessionNumber>,
     /// The numbers of the last write and of the last event of this session.
     seq: u64,
     seen: u64,
-    /// The last node that it created. Without it no sequential node would be removed.
+    /// The last node that the client created. Without it no sequential node would be removed.
     created: Option<String>,
 }
 

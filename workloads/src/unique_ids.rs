@@ -8,14 +8,14 @@ use serde_json::json;
 
 use crate::settings::{lenient_stats, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "unique-ids";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["generate"];
 
 const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 
-/// The workload.
+/// The generators and checkers of the workload `unique-ids`.
 #[derive(Clone, Copy, Debug)]
 pub struct UniqueIds(pub WorkloadSettings);
 

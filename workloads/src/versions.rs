@@ -19,7 +19,7 @@ use serde_json::json;
 use crate::keys::{Keys, key, rng};
 use crate::settings::{key_text, paced, reads_value};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "versions";
 
 /// The types of request that a target must support.
@@ -29,7 +29,7 @@ pub(crate) const REQUIRES: &[&str] = &["get", "set", "multi", "SET"];
 const READS: u32 = 40;
 const WRITES: u32 = 30;
 
-/// The workload.
+/// The generators and checkers of the workload `versions`.
 #[derive(Clone, Debug)]
 pub struct Versions {
     settings: WorkloadSettings,
@@ -37,7 +37,7 @@ pub struct Versions {
 }
 
 impl Versions {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::shaped(8, 300, settings) }
     }
@@ -53,7 +53,7 @@ struct Client {
     done: u64,
     /// The last version seen of each object.
     seen: BTreeMap<String, u64>,
-    /// The object whose version it saw last.
+    /// The object whose version the client saw last.
     latest: Option<Value>,
 }
 

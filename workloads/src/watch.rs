@@ -19,7 +19,7 @@ use crate::keys::{Keys, key, owner, rng};
 use crate::properties;
 use crate::settings::{has_elements, key_text, paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "watch";
 
 /// The types of request that a target must support.
@@ -33,7 +33,7 @@ const WRITES: u32 = 35;
 const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
-/// The workload.
+/// The generators and checkers of the workload `watch`.
 #[derive(Clone, Debug)]
 pub struct Watch {
     settings: WorkloadSettings,

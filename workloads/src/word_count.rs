@@ -19,7 +19,7 @@ use serde_json::json;
 use crate::keys::rng;
 use crate::settings::{MIN_TIMEOUT, lenient_stats, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "word-count";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
@@ -35,14 +35,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     make: |_| Box::new(SequentialOutput),
 }];
 
-/// The workload.
+/// The generators and checkers of the workload `word-count`.
 #[derive(Clone, Copy, Debug)]
 pub struct WordCount {
     settings: WorkloadSettings,
 }
 
 impl WordCount {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -17,7 +17,7 @@ struct Account;
 enum AccountOp {
     Deposit(u64),
     Withdraw(u64),
-    /// A withdrawal was refused, so there was less money than that.
+    /// A withdrawal of this amount was refused, so the balance was lower.
     Refused(u64),
     Balance(u64),
 }

@@ -13,7 +13,7 @@ pub struct NoValue(String);
 /// empty string; or `x=0 y=0` for an object, with each value in the same form.
 ///
 /// # Errors
-/// It is none of these.
+/// Fails if the text has none of these forms.
 pub fn initial_value(text: &str) -> Result<Value, NoValue> {
     let unknown = || NoValue(text.to_owned());
     if let Some(value) = simple(text.trim()) {

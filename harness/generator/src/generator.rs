@@ -32,7 +32,7 @@ pub struct Context<'a> {
 pub enum Next {
     /// Invoke this operation now.
     Op {
-        /// The operation.
+        /// The operation to invoke.
         op: Op,
         /// The thread for the operation, which must be free.
         thread: Thread,

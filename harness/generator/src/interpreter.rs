@@ -18,7 +18,7 @@ pub enum Poll {
     Invoke(Box<Invocation>),
     /// Wait until an operation completes, or until the given time on the driver's clock, whichever is first.
     Wait {
-        /// In nanoseconds; `None` to wait for a completion only.
+        /// The end of the wait on the driver's clock, in nanoseconds; `None` to wait only for a completion.
         until: Option<u64>,
     },
     /// The phase is over, and there are no open operations.
@@ -28,11 +28,11 @@ pub enum Poll {
 /// The invocation of an operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Invocation {
-    /// The thread that carries it out.
+    /// The thread that performs the operation.
     pub thread: Thread,
     /// The current process of the thread.
     pub process: u64,
-    /// The operation.
+    /// The operation to invoke.
     pub op: Op,
     /// The event to record. The recorder sets its index and time.
     pub event: Event,
@@ -43,9 +43,9 @@ pub struct Invocation {
 /// A kind of operation that was invoked in a phase.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InvokedKind {
-    /// The name of its operations.
+    /// The name of the operations of this kind.
     pub f: &'static str,
-    /// The lowest thread that invoked it.
+    /// The lowest thread that invoked an operation of this kind.
     pub thread: Thread,
 }
 
@@ -75,9 +75,9 @@ impl Source<'_> {
 /// The state of a thread.
 #[derive(Clone, Debug)]
 struct ThreadState {
-    /// Its current process number in the history.
+    /// The current process number of the thread in the history.
     process: u64,
-    /// The open operation.
+    /// The operation that the thread has invoked and not completed, if there is one.
     open: Option<Op>,
 }
 

@@ -23,9 +23,9 @@ pub struct Routing {
 struct Route {
     /// The distance from the preferred node.
     offset: usize,
-    /// When it left its preferred node, in nanoseconds since the start of the load.
+    /// When the thread left its preferred node, in nanoseconds since the start of the load.
     left_ns: u64,
-    /// The node of its last request.
+    /// The node of the thread's last request; `None` before its first one.
     last: Option<NodeId>,
 }
 
@@ -44,12 +44,12 @@ impl Routing {
         *route.last.insert(self.nodes[(thread + route.offset) % self.nodes.len()])
     }
 
-    /// The same, or with `keeps_node` the node of its last request.
+    /// The node for the next request of a thread. With `keeps_node`, this is the node of its last request, if it has made one.
     pub fn node_for(&mut self, thread: Thread, now_ns: u64, keeps_node: bool) -> NodeId {
         self.threads[thread].last.filter(|_| keeps_node).unwrap_or_else(|| self.node(thread, now_ns))
     }
 
-    /// A request of the thread failed.
+    /// Records that a request of the thread failed.
     pub fn failed(&mut self, thread: Thread, now_ns: u64) {
         let route = &mut self.threads[thread];
         if route.offset == 0 {

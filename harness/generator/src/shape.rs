@@ -53,7 +53,7 @@ impl LoadShape {
     /// Checks a shape from the command line or from a file.
     ///
     /// # Errors
-    /// The first value that is not possible, with what was expected.
+    /// Fails at the first value that is not possible. The error says what was expected.
     pub fn check(&self) -> Result<(), String> {
         let within = |name: &str, value: Option<u64>, most: u64| match value {
             Some(found) if !(1..=most).contains(&found) => {

@@ -50,16 +50,16 @@ impl WorkloadSettings {
 /// A workload for the command line and for lists.
 #[derive(Clone, Copy, Debug)]
 pub struct WorkloadInfo {
-    /// The name on the command line.
+    /// The name of the workload on the command line.
     pub name: &'static str,
-    /// What it tests, in one line.
+    /// What the workload tests, in one line.
     pub about: &'static str,
     /// Creates the workload.
     pub make: fn(&WorkloadSettings) -> Box<dyn Workload>,
     /// The types of request that a target must support.
     pub requires: &'static [&'static str],
-    /// The checkers that it brings, beside those that there are for all: `ordalia check` finds them by their names. One
-    /// that several workloads share is named by one of them.
+    /// The checkers that the workload adds to the general ones. `ordalia check` finds them by their names. A checker that
+    /// several workloads share is listed by only one of them.
     pub checkers: &'static [CheckerInfo],
 }
 
@@ -112,7 +112,7 @@ impl Reply {
 /// How an operation ends in the history.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Completion {
-    /// `Ok`, `Fail` or `Info`.
+    /// The outcome of the operation: `Ok`, `Fail` or `Info`.
     pub kind: EventType,
     /// The result, in the format of the value of a completion.
     pub value: Value,
@@ -124,7 +124,7 @@ impl Completion {
     /// The kind of error of an operation whose answer the workload cannot read. Its text is the answer.
     pub const UNEXPECTED_ANSWER: &str = "unexpected-answer";
 
-    /// The operation took effect.
+    /// The completion of an operation that took effect.
     pub fn ok(value: Value) -> Self {
         Self { kind: EventType::Ok, value, error: None }
     }
@@ -134,7 +134,7 @@ impl Completion {
         Self { kind: EventType::Fail, value, error: Some(error) }
     }
 
-    /// The outcome is unknown.
+    /// The completion of an operation whose outcome is unknown.
     pub fn info(value: Value, error: OpError) -> Self {
         Self { kind: EventType::Info, value, error: Some(error) }
     }
@@ -172,7 +172,7 @@ fn refusal_error(code: ErrorCode, text: String) -> OpError {
 /// A workload: the operations of the clients, their requests, the meaning of the replies, and the checkers of the
 /// history. It does no I/O, so the runner and the simulator use the same workloads.
 pub trait Workload: Send + Sync {
-    /// The name on the command line.
+    /// The name of the workload on the command line.
     fn name(&self) -> &'static str;
 
     /// The types of request that a target must support.
@@ -190,7 +190,7 @@ pub trait Workload: Send + Sync {
         None
     }
 
-    /// Whether its final reads expect that replicas have had time to catch up.
+    /// Whether the final reads of the workload expect that replicas have had time to catch up.
     fn converges(&self) -> bool {
         false
     }
@@ -224,7 +224,7 @@ pub trait Workload: Send + Sync {
     /// The checkers that judge the history.
     fn checkers(&self) -> Vec<Box<dyn Checker>>;
 
-    /// Those for a target with these options, which may say what it claims, such as its isolation level.
+    /// The checkers for a target with these options. The options may say what the target claims, such as its isolation level.
     fn checkers_for(&self, _options: &std::collections::BTreeMap<String, String>) -> Vec<Box<dyn Checker>> {
         self.checkers()
     }

@@ -71,7 +71,7 @@ fn read(path: &Path) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// Millions per second.
+/// The rate of `count` items in `time`, in millions per second.
 fn rate(count: usize, time: std::time::Duration) -> f64 {
     count as f64 / time.as_secs_f64() / 1e6
 }

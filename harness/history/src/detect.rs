@@ -6,7 +6,7 @@ use crate::{Format, ParseError, edn, import, porcupine, sessions};
 /// Detects the format from the beginning of the content.
 ///
 /// # Errors
-/// The format is unknown; the message shows the beginning.
+/// Fails if the format is unknown. The message shows the beginning of the content.
 pub fn detect(head: &[u8]) -> Result<Format, ParseError> {
     if let Some(format) = sessions::detect(head) {
         return Ok(format);

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::{Name, Process};
 
-/// The type of an event.
+/// Whether an event invokes an operation, or with which outcome it completes one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EventType {
@@ -17,7 +17,7 @@ pub enum EventType {
     Ok,
     /// The operation certainly did not happen.
     Fail,
-    /// The outcome is unknown: it may have happened, or may still happen.
+    /// The outcome is unknown: the operation may have happened, or may still happen.
     Info,
 }
 
@@ -29,7 +29,7 @@ pub enum EventType {
 pub struct OpError {
     /// A short name from a small set, such as `timeout` or `precondition-failed`.
     pub kind: String,
-    /// The message of the system.
+    /// The message of the system under test; `None` if it gave none.
     pub text: Option<String>,
 }
 
@@ -96,9 +96,9 @@ pub struct Event {
     pub index: u64,
     /// Nanoseconds since the start of the load.
     pub time: u64,
-    /// The process.
+    /// The client, node or nemesis that the event belongs to.
     pub process: Process,
-    /// The type.
+    /// Whether the event is an invocation or a completion, and with which outcome.
     #[serde(rename = "type")]
     pub kind: EventType,
     /// The name of the operation: `read`, `write`, `cas`, …; for the nemesis the kind of the fault.

@@ -32,12 +32,12 @@ pub struct FaultWindow {
     pub kind: String,
     /// The name for reports: `kill n2`.
     pub label: String,
-    /// The nodes that it targets. Empty if it affects links, or was skipped.
+    /// The nodes that the fault targets. Empty if it affects links, or was skipped.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<String>,
-    /// When its injection began, in nanoseconds since the start of the load.
+    /// When the injection of the fault began, in nanoseconds since the start of the load.
     pub start_ns: u64,
-    /// When it was healed; `None` if it never was.
+    /// When the fault was healed, in nanoseconds since the start of the load; `None` if it never was.
     pub end_ns: Option<u64>,
 }
 

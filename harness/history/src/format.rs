@@ -23,7 +23,7 @@ pub enum Format {
 }
 
 impl Format {
-    /// Whether it has sessions of transactions, but no times.
+    /// Whether the format has sessions of transactions, but no times.
     pub fn has_only_sessions(self) -> bool {
         matches!(self, Format::Plume | Format::Dbcop | Format::Cobra)
     }

@@ -15,7 +15,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 pub struct Name(Arc<str>);
 
 impl Name {
-    /// The text.
+    /// The name as a string slice.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -19,7 +19,7 @@ pub enum NumberedBy {
 /// The number in the file of each event of a history. By default it is the index of the event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Numbering {
-    /// What the numbers are.
+    /// Whether the numbers are the file's indices or its lines.
     pub by: NumberedBy,
     /// The name in the file of each client that has no number there, by the number that it was given.
     pub names: BTreeMap<u64, String>,

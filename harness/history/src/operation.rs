@@ -10,21 +10,21 @@ use crate::{Event, EventType, Name, Numbering, OpError, Process};
 /// The outcome of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Outcome {
-    /// It took effect between its invocation and its completion.
+    /// The operation took effect between its invocation and its completion.
     Ok,
-    /// It certainly did not happen.
+    /// The operation certainly did not take effect.
     Fail,
-    /// Unknown: it may take effect at any time after its invocation, even after the last event of the
-    /// history. This is also the outcome of an invocation without a completion.
+    /// The outcome is unknown: the operation may take effect at any time after its invocation, even after the last event of
+    /// the history. This is also the outcome of an invocation without a completion.
     Info,
 }
 
 /// An operation: an invocation and its completion.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Operation {
-    /// The process.
+    /// The client process or node that performed the operation.
     pub process: Process,
-    /// The operation's name.
+    /// The name of the operation, such as `read` or `write`.
     pub f: Name,
     /// The object; `None` if the test has a single object.
     pub key: Option<Value>,
@@ -32,15 +32,15 @@ pub struct Operation {
     pub input: Value,
     /// The result: the value of the completion; `Null` if there is none.
     pub output: Value,
-    /// The outcome.
+    /// Whether the operation took effect, did not, or may have.
     pub outcome: Outcome,
-    /// Why it failed, or why its outcome is unknown.
+    /// Why the operation failed, or why its outcome is unknown.
     pub error: Option<OpError>,
     /// The node that was used, if known.
     pub node: Option<Name>,
     /// The time of the invocation, in nanoseconds since the start of the load.
     pub invoked_ns: u64,
-    /// When it should have started, if the rate was fixed.
+    /// When the operation should have started, in nanoseconds; `None` unless the rate was fixed.
     pub intended_ns: Option<u64>,
     /// The time of the completion; `None` if there was none.
     pub completed_ns: Option<u64>,
@@ -70,11 +70,11 @@ pub enum PairError {
         "event {index}: process {process} invokes {f} while its operation of event {open} is still open; expected a completion first"
     )]
     AlreadyOpen {
-        /// The index of the event.
+        /// The index of the offending event in the history.
         index: u64,
-        /// The process.
+        /// The process of the offending event.
         process: Process,
-        /// The new operation.
+        /// The name of the operation that was invoked while another one was open.
         f: Name,
         /// The index of the invocation without a completion.
         open: u64,
@@ -84,11 +84,11 @@ pub enum PairError {
         "event {index}: process {process} completes {f}, but it has no operation open; expected an invoke first"
     )]
     NothingOpen {
-        /// The index of the event.
+        /// The index of the offending event in the history.
         index: u64,
-        /// The process.
+        /// The process of the offending event.
         process: Process,
-        /// The completed operation.
+        /// The name of the operation in the completion.
         f: Name,
     },
     /// A completion names another operation than its invocation.
@@ -96,33 +96,33 @@ pub enum PairError {
         "event {index}: process {process} completes {f}, but its open operation of event {open} is {expected}"
     )]
     OtherOperation {
-        /// The index of the event.
+        /// The index of the offending event in the history.
         index: u64,
-        /// The process.
+        /// The process of the offending event.
         process: Process,
-        /// The completed operation.
+        /// The name of the operation in the completion.
         f: Name,
-        /// Index of the open invocation.
+        /// The index of the process's open invocation.
         open: u64,
-        /// The invoked operation.
+        /// The name of the operation in the open invocation.
         expected: Name,
     },
-    /// The time goes backwards.
+    /// An event has an earlier time than the event before it.
     #[error(
         "event {index}: time {time} ns is before the time of the event ahead of it, {previous} ns; events must be in time order"
     )]
     TimeBackwards {
-        /// The index of the event.
+        /// The index of the offending event in the history.
         index: u64,
-        /// Its time.
+        /// The time of the offending event, in nanoseconds.
         time: u64,
-        /// The time of the event before it.
+        /// The time of the event before the offending one, in nanoseconds.
         previous: u64,
     },
 }
 
 impl PairError {
-    /// The index of the event.
+    /// The index of the offending event in the history.
     pub fn index(&self) -> u64 {
         match self {
             PairError::AlreadyOpen { index, .. }
@@ -152,7 +152,7 @@ impl PairError {
 /// [`Outcome::Info`].
 ///
 /// # Errors
-/// The first error in the events: see [`PairError`].
+/// Fails at the first event that does not follow from the events before it; see [`PairError`].
 pub fn pair(events: &[Event]) -> Result<Vec<Operation>, PairError> {
     let mut operations: Vec<Operation> = Vec::with_capacity(events.len() / 2 + 1);
     let mut open = Open::default();

@@ -22,7 +22,7 @@ pub enum Process {
 }
 
 impl Process {
-    /// Whether it is a client.
+    /// Whether the process is a client.
     pub fn is_client(self) -> bool {
         matches!(self, Process::Client(_))
     }

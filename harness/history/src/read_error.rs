@@ -19,30 +19,30 @@ pub fn too_large(bytes: u64) -> String {
 /// Why a history could not be read.
 #[derive(Debug, Error)]
 pub enum ReadError {
-    /// The file is no history at all.
+    /// The file is not a history in any known format.
     #[error("{}: {EXPECTED}, found {found}", path.display())]
     Foreign {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
-        /// Its beginning.
+        /// The beginning of the file's content.
         found: String,
     },
     /// The content is well-formed, but cannot be used.
     #[error("{}:{line}: {why}", path.display())]
     Refused {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
-        /// The reason.
+        /// Why the content cannot be used.
         why: String,
     },
     /// The content can be read in several ways, and a flag must say which one is meant.
     #[error("{}:{line}: {why}", path.display())]
     Ambiguous {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
         /// What is unclear, and the flags that decide it.
         why: String,
@@ -50,17 +50,17 @@ pub enum ReadError {
     /// The file could not be opened, read or decompressed.
     #[error("{}: {source}", path.display())]
     Io {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
     },
-    /// The indices are not 0, 1, 2, ….
+    /// The indices of the events are not 0, 1, 2, ….
     #[error("{}:{line}: expected index {expected}, found {found}; events must be numbered from 0 without gaps", path.display())]
     Index {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
         /// The expected index.
         expected: u64,
@@ -70,13 +70,13 @@ pub enum ReadError {
     /// The content does not match the format, or the format is unknown.
     #[error("{}:{line}: expected {expected}, found {found}", path.display())]
     Form {
-        /// The file.
+        /// The path of the history file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
-        /// What was expected.
+        /// What the format requires at this line, in words.
         expected: String,
-        /// What was found.
+        /// What the line contains instead.
         found: String,
     },
 }
@@ -84,21 +84,21 @@ pub enum ReadError {
 /// Why an input without a name could not be read.
 #[derive(Debug, Error)]
 pub enum ParseError {
-    /// The input, which begins with this, is no history at all.
+    /// The input is not a history in any known format. The text is its beginning.
     #[error("{EXPECTED}, found {0}")]
     Foreign(String),
     /// The content is well-formed, but cannot be used.
     #[error("line {line}: {why}")]
     Refused {
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
-        /// The reason.
+        /// Why the content cannot be used.
         why: String,
     },
     /// The content can be read in several ways, and a flag must say which one is meant.
     #[error("line {line}: {why}")]
     Ambiguous {
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
         /// What is unclear, and the flags that decide it.
         why: String,
@@ -106,12 +106,12 @@ pub enum ParseError {
     /// The input could not be read.
     #[error(transparent)]
     Io(#[from] io::Error),
-    /// The indices are not 0, 1, 2, ….
+    /// The indices of the events are not 0, 1, 2, ….
     #[error(
         "line {line}: expected index {expected}, found {found}; events must be numbered from 0 without gaps"
     )]
     Index {
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
         /// The expected index.
         expected: u64,
@@ -121,11 +121,11 @@ pub enum ParseError {
     /// The content does not match the format.
     #[error("line {line}: expected {expected}, found {found}")]
     Form {
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: u64,
-        /// What was expected.
+        /// What the format requires at this line, in words.
         expected: String,
-        /// What was found.
+        /// What the line contains instead.
         found: String,
     },
 }
@@ -135,7 +135,7 @@ impl ParseError {
         ParseError::Form { line, expected: expected.into(), found: found.into() }
     }
 
-    /// Adds the name of the file.
+    /// Converts the error to a [`ReadError`] that names the file.
     pub(crate) fn of(self, path: &Path) -> ReadError {
         let path = path.to_owned();
         match self {

@@ -36,19 +36,19 @@ impl Reading {
 /// Why a record is not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Dropped {
-    /// It is the last line, and its writer was killed while writing it.
+    /// The record is the last line, and its writer was killed while writing it.
     Torn,
-    /// It is a line of Jepsen's table that is no operation.
+    /// The record is a line of Jepsen's table that is not an operation.
     NoOperation,
-    /// It is an event of the nemesis.
+    /// The record is an event of the nemesis.
     Nemesis,
-    /// It is an event of a node or a service, and the checkers see only clients.
+    /// The record is an event of a node or a service, and the checkers see only clients.
     NoClient,
-    /// It is no transaction, and the checker judges an isolation level.
+    /// The record is not a transaction, and the checker judges an isolation level.
     NoTransaction,
-    /// Its key was not selected.
+    /// The key of the record was not selected.
     OtherKey,
-    /// It is the result of a read of nil, which counts as unknown.
+    /// The record is the result of a read of nil, which counts as unknown.
     NilRead,
 }
 

@@ -25,7 +25,7 @@ impl Sink {
     /// `.zst`.
     ///
     /// # Errors
-    /// The file cannot be created.
+    /// Fails if the file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let output = BufWriter::new(Box::new(File::create(path)?) as Box<dyn Write>);
         let extension = path.extension().map(|extension| extension.to_string_lossy().to_ascii_lowercase());
@@ -49,7 +49,7 @@ impl Sink {
     /// Writes all remaining data.
     ///
     /// # Errors
-    /// The output failed.
+    /// Fails if the output returns an error.
     pub fn finish(self) -> io::Result<()> {
         match self.0 {
             Inner::Plain(output) => output,

@@ -31,7 +31,7 @@ pub(crate) type Rejoined<R> = io::Chain<Cursor<Vec<u8>>, R>;
 /// 256 MiB and more than 1,000 times its size.
 ///
 /// # Errors
-/// It cannot be opened.
+/// Fails if the file cannot be opened.
 pub fn open(path: &Path) -> Result<Box<dyn BufRead>, ReadError> {
     File::open(path).and_then(decompress).map_err(|source| ReadError::Io { path: path.to_owned(), source })
 }

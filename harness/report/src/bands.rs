@@ -13,10 +13,10 @@ pub(crate) struct Span {
     pub short: String,
 }
 
-/// The place of a label.
+/// The position of a label.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Placed {
-    /// Its row, from 0 at the top.
+    /// The row of the label, from 0 at the top.
     pub row: usize,
     /// Left end of the text.
     pub text_left: f64,

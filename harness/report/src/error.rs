@@ -12,7 +12,7 @@ pub enum ReportError {
     /// A file of the report cannot be written.
     #[error("{}: {source}", path.display())]
     Write {
-        /// The file or directory.
+        /// The path of the file or directory that caused the error.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -20,14 +20,14 @@ pub enum ReportError {
     /// A plot cannot be drawn.
     #[error("plot {plot}: {message}")]
     Plot {
-        /// The plot's file.
+        /// The name of the plot's file.
         plot: &'static str,
         /// The error of the plotting library.
         message: String,
     },
 }
 
-/// Writes a file.
+/// Writes a file of the report, and names its path in the error.
 pub(crate) fn write(path: &ConfinedPath, text: &str) -> Result<(), ReportError> {
     path.write(text).map_err(|source| ReportError::Write { path: path.path().to_owned(), source })
 }

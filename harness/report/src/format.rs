@@ -39,7 +39,7 @@ pub fn operation(operation: &Operation) -> String {
     operation_within(operation, 28)
 }
 
-/// The same, with at most so many characters.
+/// An operation as short text, such as `cas 1→2`, with at most `most` characters.
 pub(crate) fn operation_within(operation: &Operation, most: usize) -> String {
     let text = match (operation.f.as_str(), &operation.input) {
         ("cas", Value::Array(pair)) if pair.len() == 2 => {

@@ -1,8 +1,8 @@
 //! The report of a stored run: a self-contained page with plots, and a short summary in plain text.
 //!
-//! [`Reporter`] reads a run's directory ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG files. If the
-//! linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a space–time
-//! diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
+//! [`Reporter`] reads a run's directory ([`ordalia_store::record`]) and writes `report/index.html` and the plots as SVG
+//! files. If the linearizability checker recorded its result, [`LinearizationPage`] shows it. A simulated run also gets a
+//! space–time diagram, `report/space-time.html`, and its events for ShiViz, `report/shiviz.log`. It also gives the plain
 //! text. Both accept incomplete runs: a run that was killed before its verdict is drawn too, and the page lists what is
 //! missing.
 //!
@@ -65,7 +65,7 @@ impl Reporter<'_> {
     /// Files that cannot be read are left out, and the page lists them.
     ///
     /// # Errors
-    /// The report cannot be written, or a plot cannot be drawn.
+    /// Fails if the report cannot be written, or if a plot cannot be drawn.
     pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
         let mut loaded = Loaded::read(run);
         let plots = plots::all(&loaded)?;
@@ -104,7 +104,7 @@ impl Reporter<'_> {
     /// Writes the plots of a drawn report as PNG files too.
     ///
     /// # Errors
-    /// As for [`draw`](Self::draw), or no font is installed.
+    /// Fails if a file cannot be written, if a plot cannot be drawn, or if no font is installed.
     pub fn draw_png(&self, run: &RunDirectory) -> Result<(), ReportError> {
         let loaded = Loaded::read(run);
         let (plots, sections) = (plots::all(&loaded)?, section::Shown::all(&loaded, self.sections)?);

@@ -104,7 +104,8 @@ impl Loaded {
         processes.into_iter().map(|process| self.names().client(process)).collect::<HashSet<_>>().len()
     }
 
-    /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time on both.
+    /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time
+    /// on both.
     pub(crate) fn load_start(&self) -> u64 {
         let first =
             |is: fn(&Happened) -> bool| self.trace.iter().find(|event| is(&event.what)).map(|event| event.at);

@@ -10,7 +10,7 @@ pub(crate) const STYLE: &str = include_str!("style.css");
 /// The script of the copy buttons.
 pub(crate) const SCRIPT: &str = include_str!("script.js");
 
-/// The target and the workload.
+/// The title of a run's pages: its target and its workload.
 pub(crate) fn title(loaded: &Loaded) -> String {
     match &loaded.info {
         Some(info) => format!("{} · {}", info.target.name, info.workload),

@@ -16,7 +16,7 @@ impl Names {
         text::actor(process, None, self.concurrency)
     }
 
-    /// Who performed an operation: `client 3 at n2`, or a node itself.
+    /// Names the performer of an operation: `client 3 at n2`, or a node itself.
     pub fn actor(self, operation: &Operation) -> String {
         self.at(operation.process, operation.node.as_deref())
     }

@@ -3,10 +3,10 @@
 use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome};
 
-/// The start of a latency.
+/// The moment from which a latency is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Basis {
-    /// The invocation.
+    /// The latency is measured from the invocation.
     Invocation,
     /// The time at which the operation should have started at the fixed rate. This latency includes the wait for slow
     /// earlier operations, which a latency from the invocation omits (coordinated omission).
@@ -18,17 +18,17 @@ pub(crate) enum Basis {
 pub(crate) struct Quantiles {
     /// The number of latencies.
     pub count: usize,
-    /// The median.
+    /// The median latency, in nanoseconds.
     pub p50: u64,
-    /// The 90th percentile.
+    /// The 90th percentile of the latency, in nanoseconds.
     pub p90: u64,
-    /// The 95th percentile.
+    /// The 95th percentile of the latency, in nanoseconds.
     pub p95: u64,
-    /// The 99th percentile.
+    /// The 99th percentile of the latency, in nanoseconds.
     pub p99: u64,
-    /// The 99.9th percentile.
+    /// The 99.9th percentile of the latency, in nanoseconds.
     pub p999: u64,
-    /// The maximum.
+    /// The highest latency, in nanoseconds.
     pub max: u64,
 }
 

@@ -5,9 +5,9 @@ use std::collections::{HashMap, HashSet};
 /// A point of a series, in pixels.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Dot {
-    /// From the left.
+    /// The distance from the left edge, in pixels.
     pub x: f64,
-    /// From the top.
+    /// The distance from the top edge, in pixels.
     pub y: f64,
     /// The number of the series.
     pub series: usize,

@@ -11,9 +11,9 @@ use crate::{Plot, ReportError};
 /// A section of the page. It is drawn if the run has data for it, before the general plots.
 #[derive(Clone, Copy, Debug)]
 pub struct Section {
-    /// Its anchor on the page; unique.
+    /// The anchor of the section, which must be unique on the page.
     pub id: &'static str,
-    /// Its heading, and its link in the table of contents.
+    /// The heading of the section, and the text of its link in the table of contents.
     pub heading: &'static str,
     /// Draws the section; `None` if the run has no data for it.
     pub draw: fn(&Run<'_>) -> Result<Option<Drawn>, ReportError>,
@@ -30,7 +30,7 @@ pub struct Run<'a> {
     pub faults: &'a [FaultWindow],
     /// The verdict, if the run was judged.
     pub verdict: Option<&'a TestVerdict>,
-    /// The last recorded time.
+    /// The last recorded time, in nanoseconds since the start of the load.
     pub end_ns: u64,
 }
 

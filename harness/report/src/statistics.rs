@@ -9,11 +9,11 @@ use crate::quantiles::{Basis, Quantiles, ok_samples, quantiles};
 /// Operations by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Counts {
-    /// They took effect.
+    /// The number of operations that took effect.
     pub ok: u64,
-    /// They did not take effect.
+    /// The number of operations that did not take effect.
     pub fail: u64,
-    /// Their outcome is unknown.
+    /// The number of operations whose outcome is unknown.
     pub info: u64,
 }
 

@@ -13,7 +13,7 @@ use crate::load::{Loaded, number};
 use crate::quantiles::Basis;
 use crate::statistics;
 
-/// The whole text.
+/// Formats the summary of a run as plain text.
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
     let mut lines = Vec::new();
     let explanation = Explanation::of(loaded);
@@ -94,7 +94,7 @@ fn messages(loaded: &Loaded) -> Option<String> {
     Some(format!("messages    {nodes} between nodes, {services} with services, {clients} with clients"))
 }
 
-/// If few operations succeed, this usually says why.
+/// The most common error. If few operations succeed, it usually says why.
 fn commonest_error(loaded: &Loaded) -> Option<String> {
     let mut counts = BTreeMap::<String, u64>::new();
     for error in loaded.clients().iter().filter_map(|one| one.error.as_ref()) {
@@ -160,7 +160,7 @@ pub(crate) struct Recovery {
     pub fault: u64,
     /// The fault in words.
     pub label: String,
-    /// From the heal until each kind of operation worked again; `None` if that did not happen.
+    /// The time from the heal until each kind of operation worked again, in nanoseconds; `None` if that did not happen.
     pub recovery_ns: Option<u64>,
 }
 

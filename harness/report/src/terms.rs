@@ -8,22 +8,22 @@ use ordalia_store::record::{FaultRecord, StatusSample};
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// It reported this role.
+    /// The node reported this role.
     Role(String),
-    /// It did not report its status, and no fault explains that.
+    /// The node did not report its status, and no fault explains that.
     Silent,
-    /// It was paused by a fault.
+    /// The node was paused by a fault.
     Paused,
-    /// It was killed by a fault.
+    /// The node was killed by a fault.
     Killed,
 }
 
 /// A span in which a node's state and term did not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Segment {
-    /// Its start, in nanoseconds since the start of the load.
+    /// The start of the segment, in nanoseconds since the start of the load.
     pub start_ns: u64,
-    /// Its end.
+    /// The end of the segment, in nanoseconds since the start of the load.
     pub end_ns: u64,
     /// The node's state.
     pub state: State,
@@ -34,26 +34,26 @@ pub(crate) struct Segment {
 /// A span in which a fault kept a node from running.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Outage {
-    /// The node.
+    /// The node that the fault stopped.
     pub node: NodeId,
-    /// Killed or paused.
+    /// Whether the node was killed or paused.
     pub state: State,
     /// When the fault took effect.
     pub start_ns: u64,
-    /// When it was healed, or the end of the run.
+    /// When the fault was healed, or the end of the run.
     pub end_ns: u64,
 }
 
 /// A span in which a node reported that it was the leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Leadership {
-    /// The node.
+    /// The node that was the leader.
     pub node: NodeId,
     /// The term, if there is one.
     pub term: Option<u64>,
     /// The first sample in which it was the leader.
     pub start_ns: u64,
-    /// The next sample in which it was not.
+    /// The time of the next sample in which the node was not the leader.
     pub end_ns: u64,
 }
 

@@ -11,7 +11,7 @@ use crate::load::{Loaded, number};
 /// The name of the linearizability checker.
 pub(crate) const CHECKER: &str = "linearizable";
 
-/// The place at which a history stops being linearizable.
+/// The point at which a history stops being linearizable.
 #[derive(Debug)]
 pub(crate) struct Violation<'a> {
     /// The key whose operations are not linearizable; `None` if the test has no keys.

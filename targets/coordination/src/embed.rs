@@ -10,7 +10,7 @@ use crate::options;
 /// The members of the ensemble.
 ///
 /// # Errors
-/// The option `ensemble` is not a valid number of nodes.
+/// Fails if the option `ensemble` is not a valid number of nodes.
 pub fn members(config: &NodeConfig) -> Result<Vec<NodeId>, StartError> {
     Ok(options::members(&config.nodes, options::ensemble(&config.options)?).to_vec())
 }
@@ -58,7 +58,7 @@ pub fn groups(
 /// Checks that there are nodes outside of the ensemble, for a target that needs them.
 ///
 /// # Errors
-/// There are none; the message names the expected number of nodes.
+/// Fails if all nodes are members of the ensemble. The message names the expected number of nodes.
 pub fn check_others(nodes: u16, options: &BTreeMap<String, String>, other: &str) -> Result<(), String> {
     let ensemble = options::ensemble(options).unwrap_or(3);
     if u64::from(nodes) > ensemble {

@@ -11,13 +11,13 @@ use crate::{Answer, Request, Tree};
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "of", rename_all = "snake_case")]
 pub enum Message {
-    /// Between members.
+    /// A message of Raft, between members.
     Raft(ordalia_raft::message::Message<Tree>),
     /// A request to a member.
     Ask {
         /// The request's number.
         id: u64,
-        /// The request.
+        /// The request to execute.
         request: CoordinationRequest,
     },
     /// A member's answer to [`Ask`](Self::Ask).

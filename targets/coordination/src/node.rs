@@ -25,12 +25,12 @@ enum Part {
     Agent(Box<Agent>),
 }
 
-/// The timers.
+/// The timers of a node, which is a member of the ensemble or an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A member's.
+    /// A timer of a member of the ensemble.
     Member(ensemble::Timer),
-    /// An agent's.
+    /// A timer of an agent.
     Agent(agent::Timer),
 }
 

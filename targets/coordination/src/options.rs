@@ -41,7 +41,7 @@ pub fn members(nodes: &[NodeId], ensemble: u64) -> &[NodeId] {
 /// The number of members.
 ///
 /// # Errors
-/// The value of the option `ensemble` is not a positive number.
+/// Fails if the value of the option `ensemble` is not a positive number.
 pub fn ensemble(options: &BTreeMap<String, String>) -> Result<u64, StartError> {
     ENSEMBLE.read_number(options, 1..)
 }
@@ -49,7 +49,7 @@ pub fn ensemble(options: &BTreeMap<String, String>) -> Result<u64, StartError> {
 /// Reads the service's options and defects, and the core's, among those of a target.
 ///
 /// # Errors
-/// A value is invalid; the message names the expected values.
+/// Fails if a value is invalid. The message names the expected values.
 pub fn parse(config: &NodeConfig) -> Result<Settings, StartError> {
     Ok(Settings { core: ordalia_raft::options::parse(config)?, bugs: Bugs::among(&config.bugs) })
 }

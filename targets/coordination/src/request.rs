@@ -11,13 +11,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, try_from = "Body")]
 pub enum Request {
-    /// The tree as a key-value store.
+    /// A request to the tree as a key-value store.
     Kv(KvRequest),
-    /// About the leader of the ensemble.
+    /// A request about the leader of the cluster.
     Leader(LeaderRequest),
     /// The tree itself, with sessions and watches.
     Coordination(CoordinationRequest),
-    /// Recipes, which agents execute.
+    /// A request for a recipe, which an agent executes.
     Recipe(RecipeRequest),
 }
 
@@ -25,13 +25,13 @@ pub enum Request {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Answer {
-    /// To a [`Request::Kv`].
+    /// The answer to a [`Request::Kv`].
     Kv(KvAnswer),
-    /// To a [`Request::Leader`].
+    /// The answer to a [`Request::Leader`].
     Leader(LeaderAnswer),
-    /// To a [`Request::Coordination`].
+    /// The answer to a [`Request::Coordination`].
     Coordination(CoordinationAnswer),
-    /// To a [`Request::Recipe`].
+    /// The answer to a [`Request::Recipe`].
     Recipe(RecipeAnswer),
 }
 

@@ -40,7 +40,7 @@ fn grpc_address(listen: SocketAddr) -> SocketAddr {
 /// Runs a node with its sidecar, until the node ends. Its log has the gRPC address.
 ///
 /// # Errors
-/// The node or the sidecar cannot start, or the node fails.
+/// Fails if the node or the sidecar cannot start, or if the node fails.
 pub fn run(mut settings: HostSettings) -> Result<(), HostError> {
     let started = sidecar(&mut settings).and_then(|runtime| {
         std::thread::Builder::new().spawn(move || runtime.block_on(std::future::pending::<()>()))

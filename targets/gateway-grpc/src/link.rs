@@ -27,7 +27,8 @@ struct Line {
 }
 
 impl Link {
-    /// When a call ends, the node sees its connection close, and opens a new one.
+    /// Accepts the node's connections, and carries each over a gRPC call. When a call ends, the node sees its connection
+    /// close, and opens a new one.
     pub async fn serve(self, listener: TcpListener) {
         while let Ok((stream, _)) = listener.accept().await {
             if let Err(error) = self.carry(stream).await {

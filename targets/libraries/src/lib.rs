@@ -30,31 +30,31 @@ const TICK: Duration = Duration::from_millis(25);
 
 /// The adapter of a library.
 pub trait Library: Sized + 'static {
-    /// Its message.
+    /// A message between the nodes of the library.
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
-    /// A change of its storage.
+    /// A change of the library's storage.
     type Change: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
     /// The name of the target.
     const NAME: &str;
-    /// Its description.
+    /// A short description of the target.
     const ABOUT: &str;
-    /// Its options.
+    /// The options of the target.
     const OPTIONS: &[OptionInfo] = &[];
 
-    /// Starts it with the storage that these changes give.
+    /// Starts the library with the storage that results from these changes.
     ///
     /// # Errors
-    /// It refuses the configuration or the storage.
+    /// Fails if the library refuses the configuration or the storage.
     fn start(config: &NodeConfig, incarnation: u64, changes: Vec<Self::Change>) -> Result<Self, StartError>;
     /// Lets one tick pass.
     fn tick(&mut self, env: &mut Env);
-    /// Gives it a message.
+    /// Passes a peer's message to the library.
     fn receive(&mut self, from: NodeId, message: Self::Message);
     /// Proposes a command, which may be lost.
     fn propose(&mut self, command: Command);
-    /// Stores and sends what it has produced, and returns the next places of the log.
+    /// Stores and sends what the library has produced, and returns the next entries of the log.
     fn drain(&mut self, out: &mut Effects<Embedded<Self>>) -> Vec<Option<Command>>;
-    /// Its term, and the leader that it knows.
+    /// The library's current term, and the leader that it knows.
     fn leader(&self) -> (u64, Option<NodeId>);
 }
 
@@ -67,7 +67,7 @@ pub enum Record<C> {
     Changed(C),
 }
 
-/// The timer.
+/// The timer that lets one tick of the library pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tick;
 

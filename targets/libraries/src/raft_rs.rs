@@ -107,7 +107,7 @@ impl From<Fields> for Message {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Change(Vec<Entry>, [u64; 3]);
 
-/// The library.
+/// The adapter of the library raft-rs.
 pub struct Core {
     raw: RawNode<MemStorage>,
     election_ticks: usize,

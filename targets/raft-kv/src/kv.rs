@@ -61,7 +61,8 @@ impl Response {
     /// The answer to the client.
     ///
     /// # Errors
-    /// `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed`, which are definite.
+    /// Fails with `TxnConflict`, `KeyDoesNotExist` or `PreconditionFailed` if the command had no effect. These errors are
+    /// definite.
     pub fn into_answer(self) -> Result<Answer, Refusal> {
         match self {
             Response::Value(value) => Ok(Answer::Kv(KvAnswer::ReadOk { value })),

@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(try_from = "Body")]
 pub enum Request {
-    /// To the store.
+    /// A request to the key-value store.
     Kv(KvRequest),
     /// A transaction.
     Txn(Txn),
-    /// About the cluster.
+    /// A request about the leader of the cluster.
     Leader(LeaderRequest),
 }
 
@@ -22,11 +22,11 @@ pub enum Request {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum Answer {
-    /// To a [`Request::Kv`].
+    /// The answer to a [`Request::Kv`].
     Kv(KvAnswer),
-    /// To a [`Request::Txn`].
+    /// The answer to a [`Request::Txn`].
     Txn(TxnOk),
-    /// To a [`Request::Leader`].
+    /// The answer to a [`Request::Leader`].
     Leader(LeaderAnswer),
 }
 

@@ -45,7 +45,7 @@ enum Validation {
     Full,
     OfWrites,
     None,
-    /// As `Full`, with the bug.
+    /// Validates as `Full` does, but stores only the first key that a transaction writes. This is a planted bug.
     HalfCommit,
 }
 
@@ -64,7 +64,7 @@ pub struct Proposal {
 pub(crate) struct Proposer {
     validation: Validation,
     reads_locally: bool,
-    /// The last writes that it has proposed, if it shows them.
+    /// The last writes that this node has proposed, if it shows them.
     dirty: Option<Vec<MicroOp>>,
 }
 

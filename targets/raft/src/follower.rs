@@ -48,7 +48,7 @@ impl<S: StateMachine> Raft<S> {
         cx.out.send(to, Message::AppendResponse(AppendResponse { term, result }));
     }
 
-    /// The conflict at that index.
+    /// The response to an AppendEntries whose entry at `prev_index` does not match the log.
     fn conflict(&self, prev_index: u64) -> AppendResult {
         let conflict_term = self.log.term(prev_index);
         let conflict_index = match conflict_term {

@@ -22,7 +22,7 @@ pub(crate) struct Gateway<S: StateMachine> {
     session: SessionId,
     last_seq: u64,
     pending: BTreeMap<u64, Pending<S>>,
-    /// The commands among them.
+    /// The numbers of the unanswered requests that are commands.
     commands: BTreeSet<u64>,
     /// The last command whose client got the state machine's response, for the invariants; 0 if there is none.
     acknowledged: u64,

@@ -74,7 +74,7 @@ pub use session::Sessions;
 use settings::MAX_TERM_STEP;
 pub use settings::{MAX_COMMAND_BYTES, Reads, Settings};
 
-/// The timers.
+/// The timers of a Raft node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The election time-out.
@@ -125,7 +125,7 @@ pub struct Raft<S: StateMachine> {
     gateway: Gateway<S>,
     served: Vec<S::Query>,
     read_counts: ReadCounts,
-    /// Only while assertions are recorded, and until a rule is broken.
+    /// The monitor of the rules. It is present only while assertions are recorded, and until a rule is broken.
     monitor: Option<Box<Monitor>>,
 }
 
@@ -133,7 +133,7 @@ impl<S: StateMachine> Raft<S> {
     /// Starts a node, or restarts it from its storage.
     ///
     /// # Errors
-    /// The storage is corrupt.
+    /// Fails if the storage is corrupt.
     pub fn start(
         id: NodeId,
         peers: Vec<NodeId>,
@@ -227,7 +227,7 @@ impl<S: StateMachine> Raft<S> {
         self.term
     }
 
-    /// The vote in the current term.
+    /// The candidate that this node voted for in the current term, if it has voted.
     pub fn voted_for(&self) -> Option<NodeId> {
         self.voted_for
     }
@@ -247,7 +247,7 @@ impl<S: StateMachine> Raft<S> {
         self.leader
     }
 
-    /// The log.
+    /// The node's copy of the replicated log.
     pub fn log(&self) -> &Log<S::Command> {
         &self.log
     }
@@ -267,7 +267,7 @@ impl<S: StateMachine> Raft<S> {
         self.snapshot.index
     }
 
-    /// The state machine.
+    /// The state machine, with the entries that this node has applied.
     pub fn machine(&self) -> &S {
         &self.machine
     }
@@ -292,7 +292,7 @@ impl<S: StateMachine> Raft<S> {
         std::mem::take(&mut self.served)
     }
 
-    /// The settings.
+    /// The settings with which the node was started.
     pub fn settings(&self) -> &Settings {
         &self.settings
     }

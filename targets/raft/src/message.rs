@@ -12,7 +12,7 @@ use crate::StateMachine;
 /// One entry of the log. Its index is its position.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry<C> {
-    /// The term of the leader that appended it.
+    /// The term of the leader that appended the entry.
     #[serde(rename = "t")]
     pub term: u64,
     /// The command; `None` in the no-op with which a leader begins its term (§8).
@@ -40,39 +40,39 @@ pub struct SessionId {
 /// A command with its identity. Thanks to the identity it is applied once, however often it is sent (thesis §6.3).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal<C> {
-    /// The session.
+    /// The session that proposed the command.
     #[serde(rename = "i")]
     pub session: SessionId,
-    /// Its number in the session.
+    /// The number of the command in its session.
     #[serde(rename = "s")]
     pub seq: u64,
     /// The lowest number in the session that is still unanswered; responses below it can be discarded.
     #[serde(rename = "o")]
     pub oldest: u64,
-    /// What to apply.
+    /// The command for the state machine.
     #[serde(rename = "c")]
     pub command: C,
 }
 
-/// A message.
+/// A message between Raft nodes.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case", bound = "")]
 pub enum Message<S: StateMachine> {
     /// RequestVote or PreVote.
     RequestVote(RequestVote),
-    /// The response to it.
+    /// The response to a RequestVote or a PreVote.
     VoteResponse(VoteResponse),
     /// AppendEntries, with entries or to find where the logs match.
     AppendEntries(AppendEntries<S::Command>),
-    /// The response to it, and to the last chunk of a snapshot.
+    /// The response to an AppendEntries, and to the last chunk of a snapshot.
     AppendResponse(AppendResponse),
     /// Keeps followers from starting an election; the responses confirm that the sender still leads.
     Heartbeat(Heartbeat),
-    /// The response to it.
+    /// The response to a heartbeat.
     HeartbeatResponse(HeartbeatResponse),
     /// InstallSnapshot, with one chunk of the snapshot.
     InstallSnapshot(InstallSnapshot),
-    /// The response to a chunk.
+    /// The response to a chunk of a snapshot.
     InstallResponse(InstallResponse),
     /// The leader asks the receiver to start an election at once (thesis §3.10).
     TimeoutNow(TimeoutNow),
@@ -83,7 +83,7 @@ pub enum Message<S: StateMachine> {
 }
 
 impl<S: StateMachine> Message<S> {
-    /// Why it is sent. Heartbeats count as maintenance, also those that confirm reads.
+    /// Why the message is sent. Heartbeats count as maintenance, also those that confirm reads.
     pub fn purpose(&self) -> Purpose {
         match self {
             Self::RequestVote(_) | Self::VoteResponse(_) | Self::TimeoutNow(_) => Purpose::Election,
@@ -120,9 +120,9 @@ pub struct RequestVote {
     pub pre: bool,
     /// Whether the leader requested this election (leadership transfer). Then leader stickiness does not apply.
     pub transfer: bool,
-    /// The index of its last entry.
+    /// The index of the candidate's last entry.
     pub last_index: u64,
-    /// The term of its last entry.
+    /// The term of the candidate's last entry.
     pub last_term: u64,
 }
 
@@ -131,7 +131,7 @@ pub struct RequestVote {
 pub struct VoteResponse {
     /// The term of the request if the vote is granted, else the voter's own term.
     pub term: u64,
-    /// As in the request.
+    /// Whether this responds to a PreVote.
     pub pre: bool,
     /// Whether the vote was granted.
     pub granted: bool,
@@ -145,7 +145,7 @@ pub struct AppendEntries<C> {
     /// The index before the first entry.
     #[serde(rename = "pi")]
     pub prev_index: u64,
-    /// The term of the entry there.
+    /// The term of the entry at `prev_index`.
     #[serde(rename = "pt")]
     pub prev_term: u64,
     /// The leader's commit index.
@@ -177,7 +177,7 @@ pub enum AppendResult {
     Conflict {
         /// The `prev_index` of the request.
         prev_index: u64,
-        /// The term of the follower's entry there, if it has one.
+        /// The term of the follower's entry at `prev_index`, if it has one.
         conflict_term: Option<u64>,
         /// The first index of that term, or the index after the follower's last entry.
         conflict_index: u64,
@@ -216,13 +216,13 @@ pub struct InstallSnapshot {
     pub term: u64,
     /// The last index that the snapshot covers.
     pub index: u64,
-    /// The term of the entry there.
+    /// The term of the last entry that the snapshot covers.
     pub index_term: u64,
     /// Where the chunk begins, in bytes.
     pub offset: usize,
-    /// The chunk.
+    /// The part of the serialized snapshot that begins at `offset`.
     pub data: String,
-    /// Whether it is the last chunk.
+    /// Whether this is the last chunk.
     pub done: bool,
 }
 
@@ -233,7 +233,7 @@ pub struct InstallResponse {
     pub term: u64,
     /// The last index that the snapshot covers.
     pub index: u64,
-    /// How many bytes of it the follower has received.
+    /// How many bytes of the snapshot the follower has received.
     pub offset: usize,
 }
 

@@ -93,7 +93,7 @@ pub const INFO: &[OptionInfo] = &[
 /// Reads the core's options, and its bugs, among those of a target.
 ///
 /// # Errors
-/// A value is invalid; the message names the expected values.
+/// Fails if a value is invalid. The message names the expected values.
 pub fn parse(config: &NodeConfig) -> Result<Settings, StartError> {
     let options = &config.options;
     let snapshot_every = SNAPSHOT_EVERY.read_number(options, 1..)?;

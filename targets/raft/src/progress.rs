@@ -13,7 +13,7 @@ use crate::record::Snapshot;
 /// How the leader sends entries to the follower.
 #[derive(Clone, Debug)]
 pub(crate) enum Mode {
-    /// One message at a time.
+    /// The leader sends one message at a time.
     Probe,
     /// Several messages, without waiting for the responses.
     Replicate,
@@ -43,7 +43,7 @@ pub(crate) struct Progress {
     max_in_flight: usize,
     /// The last round of heartbeats that it answered.
     pub acked_round: u64,
-    /// When its last response of this term arrived.
+    /// When the follower's last response of this term arrived.
     pub last_contact: Time,
 }
 

@@ -32,7 +32,7 @@ pub(crate) struct Waiting<Q> {
     query: Q,
     /// The first round that is sent after the read arrived.
     pub round: u64,
-    /// Its number, in order of arrival.
+    /// The number of the read, in order of arrival.
     pub number: u64,
 }
 

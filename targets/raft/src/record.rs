@@ -16,10 +16,10 @@ pub enum Record<C> {
     /// The current term, and the vote in it.
     #[serde(rename = "h")]
     Hard {
-        /// The term.
+        /// The current term.
         #[serde(rename = "t")]
         term: u64,
-        /// The vote.
+        /// The candidate that got the node's vote in this term; `None` if it has not voted.
         #[serde(rename = "v")]
         vote: Option<NodeId>,
     },
@@ -29,17 +29,17 @@ pub enum Record<C> {
         /// The index.
         #[serde(rename = "i")]
         index: u64,
-        /// The term of the entry there.
+        /// The term of the entry at `index`.
         #[serde(rename = "t")]
         term: u64,
     },
     /// Entries from an index on. They replace all earlier entries from there on.
     #[serde(rename = "e")]
     Entries {
-        /// The index of the first.
+        /// The index of the first entry.
         #[serde(rename = "i")]
         first: u64,
-        /// The entries.
+        /// The entries, in order of index.
         #[serde(rename = "e")]
         entries: Vec<Arc<Entry<C>>>,
     },
@@ -48,9 +48,9 @@ pub enum Record<C> {
 /// A snapshot's content, stored and sent as JSON.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct State<M, R> {
-    /// The last index that it covers.
+    /// The index of the last entry that the snapshot covers.
     pub index: u64,
-    /// The term of the entry there.
+    /// The term of the last entry that the snapshot covers.
     pub term: u64,
     /// The state machine.
     pub machine: M,
@@ -86,7 +86,7 @@ impl<S: StateMachine> Stored<S> {
     /// Recovers the state from storage.
     ///
     /// # Errors
-    /// The storage is corrupt: a gap, a decreasing term, or an invalid snapshot.
+    /// Fails if the storage is corrupt: it has a gap, a decreasing term, or an invalid snapshot.
     pub fn recover(disk: Recovered<Record<S::Command>>) -> Result<Self, StartError> {
         let mut stored = Self::from_snapshot(disk.snapshot)?;
         for (place, record) in disk.records.into_iter().enumerate() {

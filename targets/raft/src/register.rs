@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::StateMachine;
 
-/// One number.
+/// A state machine that holds one number.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Register(pub u64);
 

@@ -14,7 +14,7 @@ struct Session<R> {
     id: SessionId,
     /// The lowest command that the session still waits for; lower numbers are late duplicates.
     oldest: u64,
-    /// The log index of its last command, for eviction.
+    /// The log index of the session's last command, for eviction.
     used: u64,
     responses: Vec<(u64, R)>,
 }

@@ -7,17 +7,17 @@ use crate::bugs::Bugs;
 /// How reads are served.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Reads {
-    /// By the leader, after a round of heartbeats confirmed that it still leads (thesis §6.4).
+    /// The leader serves reads after a round of heartbeats has confirmed that it still leads (thesis §6.4).
     ReadIndex,
-    /// By the leader at once, while its lease is valid (thesis §6.4.1).
+    /// The leader serves reads at once, while its lease is valid (thesis §6.4.1).
     Lease,
-    /// By any node from its applied state. Not linearizable. Queries that need the leader are still served as with
-    /// `ReadIndex`.
+    /// Any node serves reads from its applied state, which is not linearizable. Queries that need the leader are still
+    /// served as with `ReadIndex`.
     Local,
 }
 
 impl Reads {
-    /// The name on the command line.
+    /// The name of the read mode on the command line.
     pub const fn name(self) -> &'static str {
         match self {
             Reads::ReadIndex => "read-index",
@@ -106,9 +106,9 @@ pub const MAX_COMMAND_BYTES: usize = 1 << 20;
 pub(crate) const MAX_SESSIONS: usize = 256;
 /// The interval at which a node checks its unanswered requests.
 pub(crate) const GATEWAY_TICK: Duration = Duration::from_millis(50);
-/// After this time an unanswered request is sent to the leader again.
+/// The time after which an unanswered request is sent to the leader again.
 pub(crate) const RETRY_AFTER: Duration = Duration::from_millis(300);
-/// After this time a request that was never sent to a leader is refused.
+/// The time after which a request that was never sent to a leader is refused.
 pub(crate) const NO_LEADER_TIMEOUT: Duration = Duration::from_secs(1);
-/// After this time a request fails with an unknown outcome.
+/// The time after which a request fails with an unknown outcome.
 pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -13,7 +13,7 @@ use crate::options;
 use crate::sensor::{self, Sensor};
 use crate::sink::Sink;
 
-/// One node.
+/// A node of the target: a member of the ensemble, or a sensor.
 #[derive(Debug)]
 pub struct SensorBarrier {
     part: Part,
@@ -25,12 +25,12 @@ enum Part {
     Sensor(Box<Sensor>),
 }
 
-/// The timers.
+/// The timers of a node, which is a member of the ensemble or a sensor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// A member's.
+    /// A timer of a member of the ensemble.
     Member(ensemble::Timer),
-    /// A sensor's.
+    /// A timer of a sensor.
     Sensor(sensor::Timer),
 }
 

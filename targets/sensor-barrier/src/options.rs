@@ -59,7 +59,7 @@ pub const BUGS: &[BugInfo] = joined!(bugs::INFO, bugs::SERVICE);
 pub struct Settings {
     /// The session's time-out.
     pub session_timeout: Duration,
-    /// The default sampling period.
+    /// The default sampling period, in milliseconds.
     pub period_ms: u64,
     /// The default address of the API.
     pub api_url: String,
@@ -70,7 +70,7 @@ pub struct Settings {
 /// Reads the options of a sensor.
 ///
 /// # Errors
-/// A value is invalid; the message names the expected values.
+/// Fails if a value is invalid. The message names the expected values.
 pub fn sensor(config: &NodeConfig) -> Result<Settings, StartError> {
     let options = &config.options;
     let ms = |option: OptionInfo, bounds: RangeInclusive<u64>| {

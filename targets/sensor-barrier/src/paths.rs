@@ -2,28 +2,28 @@
 
 use ordalia_node::NodeId;
 
-/// The live sensors.
+/// The path under which the live sensors are listed.
 pub const SENSORS: &str = "/sensors";
-/// The candidates.
+/// The path under which the candidates are listed.
 pub const ELECTION: &str = "/election";
-/// The leader; its version fences the leader's writes.
+/// The path of the node that names the leader. Its version fences the leader's writes.
 pub const LEADER: &str = "/leader";
-/// All rounds.
+/// The path under which all rounds are stored.
 pub const ROUNDS: &str = "/rounds";
-/// The number of the current round.
+/// The path of the node that holds the number of the current round.
 pub const CURRENT: &str = "/current";
-/// The number of all passes.
+/// The path of the node that counts all passes.
 pub const COUNTER: &str = "/counter";
 
-/// The settings.
+/// The path under which the settings are stored.
 pub const CONFIG: &str = "/config";
 
-/// One round.
+/// The path of one round.
 pub fn round(number: u64) -> String {
     format!("{ROUNDS}/{number}")
 }
 
-/// One sensor's measurement.
+/// The path of one sensor's measurement in a round.
 pub fn measurement(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/{MEASURED}{sensor}")
 }
@@ -36,7 +36,7 @@ pub fn pass(number: u64, sensor: &str) -> String {
     format!("{ROUNDS}/{number}/p-{sensor}")
 }
 
-/// The round's mean.
+/// The path of a round's mean.
 pub fn mean(number: u64) -> String {
     format!("{ROUNDS}/{number}/mean")
 }
@@ -46,7 +46,7 @@ pub fn released(number: u64) -> String {
     format!("{ROUNDS}/{number}/released")
 }
 
-/// A setting.
+/// The path of one setting.
 pub fn config(name: &str) -> String {
     format!("{CONFIG}/{name}")
 }

@@ -19,7 +19,7 @@ use crate::target::{Zookeeper, client_address};
 
 /// A target with ZooKeeper as its ensemble.
 pub struct WithZookeeper {
-    /// The same target with its own ensemble.
+    /// The target as it runs with its own ensemble instead of ZooKeeper.
     own: Box<dyn Target>,
     servers: Zookeeper,
     /// The settings for the record of a run.
@@ -36,7 +36,7 @@ impl WithZookeeper {
     /// [`WithZookeeper::SERVERS`] nodes; `settings` are the settings for the record of a run.
     ///
     /// # Errors
-    /// ZooKeeper is not installed; the error says what is missing.
+    /// Fails if ZooKeeper is not installed. The error says what is missing.
     pub fn installed(own: Box<dyn Target>, settings: TargetSettings) -> Result<Self, String> {
         let servers = Zookeeper::installed()?;
         Ok(Self { own, servers, settings, endpoints: Mutex::default() })

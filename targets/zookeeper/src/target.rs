@@ -31,10 +31,10 @@ pub(crate) struct Zookeeper {
 }
 
 impl Zookeeper {
-    /// ZooKeeper, if it is installed.
+    /// Creates the target, if ZooKeeper is installed.
     ///
     /// # Errors
-    /// It is not installed; the error says what is missing.
+    /// Fails if ZooKeeper is not installed. The error says what is missing.
     pub fn installed() -> Result<Self, String> {
         let java = installed_program("java")
             .ok_or("ZooKeeper needs java, which is not installed (Debian: default-jre-headless)")?;

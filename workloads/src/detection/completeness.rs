@@ -3,8 +3,8 @@
 //! Source: *strong completeness* in Chandra and Toueg, *Unreliable Failure Detectors for Reliable Distributed Systems*,
 //! JACM 43(2), 1996, §2.3. A finite history cannot violate "eventually", so the detector names a bound.
 //!
-//! An answer is judged only if nothing but kills and pauses of other nodes happened within that bound. A restarted observer trusts
-//! everybody at first, and a delayed heartbeat may arrive after the crash of its sender.
+//! An answer is judged only if nothing but kills and pauses of other nodes happened within that bound. A restarted observer
+//! trusts everybody at first, and a delayed heartbeat may arrive after the crash of its sender.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -17,7 +17,7 @@ use serde_json::json;
 
 use crate::settings::paced;
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "detection";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
@@ -42,14 +42,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     },
 ];
 
-/// The workload.
+/// The generators and checkers of the workload `detection`.
 #[derive(Clone, Copy, Debug)]
 pub struct Detection {
     settings: WorkloadSettings,
 }
 
 impl Detection {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

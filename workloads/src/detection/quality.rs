@@ -15,13 +15,13 @@ use crate::properties::outages::Outages;
 /// What one observer believes of one node, compared with the truth.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Belief {
-    /// It runs and is trusted.
+    /// The node runs, and is trusted.
     Right,
-    /// It runs, but is suspected since this time.
+    /// The node runs, but has been suspected since this time.
     Mistaken(u64),
-    /// It is down, but still trusted.
+    /// The node is down, but still trusted.
     Late,
-    /// It has not been trusted since it last started.
+    /// The node has not been trusted since it last started.
     Absent,
 }
 

@@ -9,16 +9,16 @@ use crate::properties::outages::{Outages, overlaps};
 /// Messages and writes that a fault has delayed are still under way for this time after its end.
 const LINGER_NS: u64 = 2_000_000_000;
 
-/// One answer.
+/// One answer of a failure detector.
 pub(super) struct Query<'a> {
     pub operation: &'a Operation,
     /// The node that answered.
     pub observer: &'a str,
-    /// The nodes that it did not suspect, sorted.
+    /// The nodes that the observer did not suspect, sorted.
     pub trusted: Vec<&'a str>,
     pub invoked_ns: u64,
     pub completed_ns: u64,
-    /// The detection time that it promised.
+    /// The detection time that the observer promised, in nanoseconds.
     pub within_ns: u64,
     pub is_perfect: bool,
 }

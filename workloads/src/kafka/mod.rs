@@ -30,7 +30,7 @@ use serde_json::json;
 use crate::keys::rng;
 use crate::settings::{lenient_stats, paced};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "kafka";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["send", "poll", COMMIT, LIST];
@@ -64,7 +64,7 @@ enum Answer {
     ListCommittedOffsetsOk { offsets: Offsets },
 }
 
-/// The workload.
+/// The generators and checkers of the workload `kafka`.
 #[derive(Clone, Copy, Debug)]
 pub struct Kafka(pub WorkloadSettings);
 

@@ -74,7 +74,8 @@ impl Checker for MinimalMovement {
 
 /// Of the answers while exactly one node is down, the share that names another owner than the last answer.
 fn moved(run: &Measured<'_>) -> f64 {
-    /// By then the others have noticed the crash. Before it, requests for the keys that move are not answered.
+    /// The time after a crash by which the other nodes have noticed it. Until then, requests for the keys that move are not
+    /// answered.
     const NOTICED_NS: u64 = 600_000_000;
     let outages = Outages::of(&run.history.events);
     let is_one_down =

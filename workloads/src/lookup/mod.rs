@@ -17,13 +17,13 @@ use serde_json::json;
 use crate::keys::{key, rng};
 use crate::settings::{paced, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "lookup";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
 /// Operations per second, unless a rate is given. It is low because keys are never removed.
 const USUAL_RATE: f64 = 100.0;
-/// One in so many operations is an insert.
+/// One in this many operations is an insert.
 const INSERT_EVERY: u64 = 5;
 const REPAIR_NS: u64 = REPAIR_MS * 1_000_000;
 
@@ -41,14 +41,14 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
     },
 ];
 
-/// The workload.
+/// The generators and checkers of the workload `lookup`.
 #[derive(Clone, Copy, Debug)]
 pub struct Lookup {
     settings: WorkloadSettings,
 }
 
 impl Lookup {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

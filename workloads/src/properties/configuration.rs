@@ -38,7 +38,7 @@ pub struct Configuration {
 }
 
 impl Default for Configuration {
-    /// Ten seconds.
+    /// Allows ten seconds until a value must be in force.
     fn default() -> Self {
         Self { bound: Duration::from_secs(10) }
     }

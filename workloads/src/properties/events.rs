@@ -143,7 +143,7 @@ fn find<'a, 'b>(event: &Event, writes: &'b Writes<'a>) -> Option<&'b Write<'a>> 
     writes.get(event.path.as_str())?.iter().find(|write| write.zxid == event.zxid)
 }
 
-/// `created /a (version 0, zxid 7)`
+/// Formats an event: `created /a (version 0, zxid 7)`.
 fn shown(event: &Event) -> String {
     let what = format!("{:?}", event.what).to_lowercase();
     let version = event.version.map_or(String::new(), |version| format!("version {version}, "));
@@ -151,7 +151,7 @@ fn shown(event: &Event) -> String {
 }
 
 impl<'a> Session<'a> {
-    /// A watch was set or removed.
+    /// Records that a watch was set or removed.
     fn set(&mut self, one: &'a Operation, path: &'a str) {
         match (one.f.as_str(), one.outcome) {
             (_, Outcome::Fail) => {}

@@ -126,7 +126,7 @@ fn check_post(post: &Operation, findings: &mut Findings) {
     }
 }
 
-/// `n4 20.5, n5 21`
+/// Formats the values of an operation by sensor: `n4 20.5, n5 21`.
 fn shown(operation: &Operation) -> Message {
     listed(values(operation).map(|(sensor, value)| message!("{sensor} {}", show(value))))
 }

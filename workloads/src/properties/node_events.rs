@@ -30,7 +30,7 @@ pub(super) struct Step<'a> {
 }
 
 impl<'a> Step<'a> {
-    /// Its round and sensor.
+    /// The round and the sensor of the step.
     pub(super) fn place(&self) -> Place<'a> {
         Place { round: Some(self.round), sensor: Some(self.sensor) }
     }

@@ -6,9 +6,9 @@ use ordalia_history::{Event, FaultWindow, fault_windows};
 
 /// The faults of a history.
 pub(crate) struct Outages {
-    /// All of them, in order of their start.
+    /// All faults, in order of their start.
     pub all: Vec<FaultWindow>,
-    /// Those that may have ended the process of each node.
+    /// For each node, the faults that may have ended its process.
     crashes: BTreeMap<String, Vec<FaultWindow>>,
 }
 

@@ -28,16 +28,16 @@ use super::node_events::{NodeEvents, Place, Step, begun, ended, name, number, pl
 /// Checks the counter.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PassesCounted {
-    /// Its initial value; `None` to derive it from the history.
+    /// The initial value of the counter; `None` to derive it from the history.
     pub initial: Option<u64>,
 }
 
 /// The increments of one pass.
 #[derive(Clone, Copy, Debug, Default)]
 struct Counting<'a> {
-    /// The start of the first increment that may have counted it.
+    /// The start of the first increment that may have counted the pass.
     begun_ns: Option<u64>,
-    /// The time from which it is known to be counted.
+    /// The time from which the pass is known to be counted.
     known_ns: Option<u64>,
     /// The first successful increment.
     counted_by: Option<&'a Operation>,

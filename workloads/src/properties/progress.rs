@@ -31,7 +31,7 @@ pub struct Progress {
 }
 
 impl Default for Progress {
-    /// Ten seconds, and five rounds.
+    /// Allows ten seconds without a new round, and requires five rounds for a verdict.
     fn default() -> Self {
         Self { bound: Duration::from_secs(10), min_rounds: 5 }
     }

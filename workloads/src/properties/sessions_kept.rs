@@ -32,7 +32,7 @@ pub struct SessionsKept {
 }
 
 impl Default for SessionsKept {
-    /// Two seconds.
+    /// Assumes a session timeout of two seconds.
     fn default() -> Self {
         Self { timeout: Duration::from_secs(2) }
     }

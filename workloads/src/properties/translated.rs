@@ -8,7 +8,7 @@ use ordalia_history::Operation;
 
 /// A checker of the translated history.
 pub(crate) struct Translated {
-    /// Its name in `verdict.json`.
+    /// The name of the checker in `verdict.json`.
     pub(crate) name: &'static str,
     /// The translation of the clients' operations.
     pub(crate) translate: fn(&[Operation]) -> Vec<Operation>,

@@ -33,7 +33,7 @@ pub struct Watch {
 }
 
 impl Default for Watch {
-    /// Five seconds.
+    /// Uses a bound of five seconds.
     fn default() -> Self {
         Self { bound: Duration::from_secs(5) }
     }

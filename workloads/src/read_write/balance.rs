@@ -8,7 +8,7 @@ use ordalia_history::Operation;
 use crate::properties::averages::mean;
 use crate::properties::outages::{Outages, overlaps};
 
-/// By this time after a crash or a restart, the balancer has noticed it.
+/// The time after a crash or a restart by which the balancer has noticed it.
 const NOTICED_NS: u64 = 500_000_000;
 
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {

@@ -15,7 +15,7 @@ use serde_json::json;
 
 use crate::register::{Register, Variant};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "read-write";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
@@ -52,7 +52,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 pub struct ReadWrite(Register);
 
 impl ReadWrite {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self(Register::new(settings))
     }

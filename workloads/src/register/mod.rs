@@ -17,20 +17,20 @@ pub(crate) use variants::Variant;
 
 use crate::settings::{paced, reads_value, request_key};
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "register";
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write", "cas"];
 
-/// The workload.
+/// The generators and checkers of the workload `register`.
 #[derive(Clone, Copy, Debug)]
 pub struct Register {
     settings: WorkloadSettings,
 }
 
 impl Register {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -24,7 +24,7 @@ pub(crate) fn key(number: u64) -> Value {
 #[derive(Clone, Debug)]
 struct Active {
     number: u64,
-    /// The number of operations until it is replaced, at least one.
+    /// The number of operations until the key is replaced, at least one.
     left: u64,
     /// The next value to write. The values of a key are 0, 1, 2, …
     fresh: u64,

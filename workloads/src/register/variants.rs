@@ -10,12 +10,12 @@ use serde_json::json;
 use super::{REQUIRES, Register};
 use crate::settings::{key_text, lenient_stats, reads_value};
 
-/// The workload.
+/// A variant of the workload `register`.
 #[derive(Clone, Copy, Debug)]
 pub enum Variant {
-    /// A read takes the place of each cas.
+    /// The register workload with a read instead of each cas.
     Plain(Register),
-    /// Keys are numbers.
+    /// The register workload with numbers as keys.
     LinKv(Register),
 }
 

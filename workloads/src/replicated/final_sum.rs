@@ -64,7 +64,7 @@ let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(
     }
 }
 
-/// `None` if there are too many.
+/// All sums that the additions may have produced; `None` if there are too many.
 fn possible_sums(seen: &View<'_>) -> Option<BTreeSet<i64>> {
     let deltas = |outcome| {
         seen.operations
@@ -86,7 +86,7 @@ fn text(sums: &BTreeSet<i64>) -> String {
     }
 }
 
-/// Some languages print 223 as 223.0.
+/// Reads an integer, also from a float without a fraction: some languages print 223 as 223.0.
 fn whole(value: &ordalia_history::Value) -> Option<i64> {
     value.as_i64().or(value.as_f64().filter(|number| number.fract() == 0.0).map(|number| number as i64))
 }

@@ -66,7 +66,7 @@ pub enum Data {
 }
 
 impl Data {
-    /// The name of its workload.
+    /// The name of the workload for this kind of data.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Data::Broadcast => "broadcast",
@@ -96,13 +96,13 @@ impl Data {
         }
     }
 
-    /// The name of the operation that updates it.
+    /// The name of the operation that updates this kind of data.
     const fn update(self) -> &'static str {
         if self.is_broadcast() { "broadcast" } else { "add" }
     }
 }
 
-/// The workload.
+/// The generators and checkers of the workloads for replicated data, one for each kind of [`Data`].
 #[derive(Clone, Copy, Debug)]
 pub struct Replicated {
     data: Data,
@@ -110,7 +110,7 @@ pub struct Replicated {
 }
 
 impl Replicated {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(data: Data, settings: &WorkloadSettings) -> Self {
         Self { data, settings: *settings }
     }

@@ -18,7 +18,7 @@ use plan::Plan;
 use crate::properties;
 use crate::settings::key_text;
 
-/// The name on the command line.
+/// The name of the workload on the command line.
 pub(crate) const NAME: &str = "sensors";
 
 /// The types of request that a target must support.
@@ -50,14 +50,14 @@ const RETRY_NS: u64 = 100_000_000;
 /// Separates the random numbers of the pace from those of the operations.
 const PACE_SEED: u64 = 0x7061_6365;
 
-/// The workload.
+/// The generators and checkers of the workload `sensors`.
 #[derive(Clone, Copy, Debug)]
 pub struct Sensors {
     settings: WorkloadSettings,
 }
 
 impl Sensors {
-    /// A workload with these settings.
+    /// Creates the workload with these settings.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings }
     }

@@ -14,7 +14,7 @@ use crate::settings::{lenient_stats, paced};
 
 const READ: Op = Op { f: "read", key: None, value: Value::Null };
 
-/// The workload.
+/// The generators and checkers of the workload `bank`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Bank(pub WorkloadSettings);
 

@@ -29,7 +29,7 @@ pub(super) struct Plan {
     rng: ChaCha8Rng,
     shape: LoadShape,
     active: Vec<Active>,
-    /// All keys so far are below this.
+    /// The number of keys so far. All keys in use are below it.
     pub keys: u64,
     turn: u64,
 }
@@ -70,7 +70,7 @@ impl Plan {
         if writes { MicroOp(verb, active.key.into(), active.written.into()) } else { read(active.key) }
     }
 
-    /// One in five only reads, so a replica can serve it.
+    /// A transaction of random reads and writes. One in five only reads, so that a replica can serve it.
     fn mixed(&mut self, verb: Verb) -> Vec<MicroOp> {
         let chance = if self.rng.random_bool(0.2) { 0.0 } else { 0.55 };
         let longest = self.shape.max_txn_length.unwrap_or(LENGTH) as u32;
@@ -84,7 +84,7 @@ impl Plan {
         reads.chain(steps.iter().filter(|step| step.writes()).cloned()).collect()
     }
 
-    /// Each key is written once, and its whole group is read while that happens.
+    /// The next transaction of `long-fork`: each key is written once, and its whole group is read while that happens.
     fn long_fork(&mut self) -> Vec<MicroOp> {
         if self.rng.random_bool(0.3) {
             self.keys += 1;
@@ -94,7 +94,7 @@ impl Plan {
         (first..first + GROUP).map(read).collect()
     }
 
-    /// Two transactions read a new pair of keys, and each writes one of them.
+    /// The next transaction for write skew: two transactions read a new pair of keys, and each writes one of them.
     fn write_skew(&mut self) -> Vec<MicroOp> {
         let own = self.turn;
         (self.turn, self.keys) = (own + 1, own + 1);

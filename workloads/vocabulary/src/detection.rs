@@ -15,7 +15,7 @@ pub const NODES: &str = "nodes";
 pub enum DetectionRequest {
     /// Lists the nodes that are not suspected.
     Members {
-        /// [`NODES`].
+        /// The name of the group, which is [`NODES`].
         key: Key,
     },
 }
@@ -36,7 +36,7 @@ pub struct Trusted {
     /// twice as many. If absent, 4,000.
     #[serde(default = "usual_ms")]
     pub within_ms: u64,
-    /// Whether it promises never to suspect a node that has not crashed, whatever the network does.
+    /// Whether the detector promises never to suspect a node that has not crashed, whatever the network does.
     #[serde(default)]
     pub is_perfect: bool,
 }

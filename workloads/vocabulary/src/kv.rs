@@ -9,12 +9,12 @@ use serde::{Deserialize, Serialize};
 pub enum KvRequest {
     /// Reads the value of a key.
     Read {
-        /// The key.
+        /// The key to read.
         key: Key,
     },
     /// Sets a key's value. Creates the key if it does not exist.
     Write {
-        /// The key.
+        /// The key to write.
         key: Key,
         /// The new value.
         value: Value,
@@ -23,11 +23,11 @@ pub enum KvRequest {
     /// [`PreconditionFailed`](ordalia_node::ErrorCode::PreconditionFailed), or with
     /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if the key does not exist.
     Cas {
-        /// The key.
+        /// The key to compare and set.
         key: Key,
-        /// The expected value.
+        /// The value that the key must hold.
         from: Value,
-        /// The new value.
+        /// The value that the key gets if it holds `from`.
         to: Value,
         /// Whether a missing key is created with the value `to`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -35,7 +35,7 @@ pub enum KvRequest {
     },
     /// Removes a key. Refuses with [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if it does not exist.
     Delete {
-        /// The key.
+        /// The key to remove.
         key: Key,
     },
     /// Asks the leader to transfer its leadership to another node.
@@ -67,7 +67,7 @@ impl KvRequest {
 pub enum KvAnswer {
     /// The key's value.
     ReadOk {
-        /// The value.
+        /// The value that the key holds.
         value: Value,
     },
     /// The value was written.
@@ -95,7 +95,7 @@ mod tests {
 }
 
 impl KvAnswer {
-    /// The same answer with a guarantee.
+    /// Adds a guarantee to the answer.
     pub fn with(self, guarantee: Guarantee) -> Qualified {
         Qualified { answer: self, guarantee, served_by: None }
     }
@@ -122,10 +122,10 @@ pub enum Guarantee {
 /// An answer that says what it promises. On the wire it is a [`KvAnswer`] with more fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Qualified {
-    /// The answer.
+    /// The answer of the store.
     #[serde(flatten)]
     pub answer: KvAnswer,
-    /// What it promises.
+    /// The consistency that the store promises for this answer.
     #[serde(default)]
     pub guarantee: Guarantee,
     /// The replica that a load balancer chose.

@@ -24,9 +24,9 @@ impl LeaderRequest {
 pub enum LeaderAnswer {
     /// The leader that the node knows. It may be out of date; then the epoch is an old one.
     ClusterLeaderOk {
-        /// The leader.
+        /// The node that is the leader.
         leader: NodeId,
-        /// The epoch in which it leads: a term, a view or a ballot. No epoch has two leaders.
+        /// The epoch of the leadership: a term, a view or a ballot. No epoch has two leaders.
         epoch: u64,
     },
 }
@@ -34,7 +34,8 @@ pub enum LeaderAnswer {
 impl LeaderAnswer {
     /// The answer of a node that knows this leader.
     ///
-    /// # Errors The node knows no leader at present.
+    /// # Errors
+    /// Fails if `leader` is `None`: the node knows no leader at present.
     pub fn of(leader: Option<NodeId>, epoch: u64) -> Result<Self, Refusal> {
         let unknown = || Refusal::new(ErrorCode::TemporarilyUnavailable, "no leader is known");
         leader.map(|leader| Self::ClusterLeaderOk { leader, epoch }).ok_or_else(unknown)

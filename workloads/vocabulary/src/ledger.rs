@@ -13,9 +13,9 @@ pub const RACE: &str = "race";
 pub enum LedgerRequest {
     /// Spends a coin. Of several payments with one coin, the ledger chooses one.
     Pay {
-        /// The coin.
+        /// The number of the coin that is spent.
         coin: u64,
-        /// The receiver.
+        /// The number of the receiver.
         to: u64,
     },
     /// Reads the payments that are confirmed.
@@ -37,7 +37,7 @@ pub enum LedgerAnswer {
     LedgerOk {
         /// The number of confirmed blocks.
         height: u64,
-        /// Their coins, each with its receiver.
+        /// The coins of the confirmed blocks, each with its receiver.
         payments: Vec<(u64, u64)>,
     },
 }

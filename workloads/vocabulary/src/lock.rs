@@ -9,16 +9,16 @@ use serde::{Deserialize, Serialize};
 pub enum LockRequest {
     /// Waits for a lock.
     Acquire {
-        /// The lock.
+        /// The name of the lock.
         key: Key,
-        /// The client that wants it.
+        /// The client that wants the lock.
         owner: String,
     },
     /// Releases a lock. It succeeds only if the client has held the lock until now.
     Release {
-        /// The lock.
+        /// The name of the lock.
         key: Key,
-        /// The client that holds it.
+        /// The client that holds the lock.
         owner: String,
         /// The token from [`LockAnswer::Acquired`].
         token: u64,

@@ -12,14 +12,14 @@ pub const REPAIR_MS: u64 = 2_000;
 pub enum LookupRequest {
     /// Stores a key. A key that exists keeps its value.
     Insert {
-        /// The key.
+        /// The key to insert.
         key: Key,
-        /// Its value.
+        /// The value to store under the key.
         value: Value,
     },
     /// Finds a key.
     Lookup {
-        /// The key.
+        /// The key to find.
         key: Key,
     },
 }
@@ -29,13 +29,13 @@ impl LookupRequest {
     pub const TYPES: &'static [&'static str] = &["insert", "lookup"];
 }
 
-/// The answer to both requests.
+/// The answer to an insert or a lookup.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "located")]
 pub struct Located {
     /// The node that is responsible for the key.
     pub owner: NodeId,
-    /// The number of messages on the way to it.
+    /// The number of messages on the way to the owner of the key.
     pub hops: u32,
     /// The value of the key; null if it was not found.
     pub value: Value,

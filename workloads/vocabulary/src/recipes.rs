@@ -14,62 +14,62 @@ use crate::coordination::SessionNumber;
 pub enum RecipeRequest {
     /// Acquires a lock.
     Acquire {
-        /// The lock.
+        /// The name of the lock.
         key: Key,
-        /// The client that acquires it.
+        /// The client that acquires the lock.
         owner: String,
     },
     /// Releases a lock.
     Release {
-        /// The lock.
+        /// The name of the lock.
         key: Key,
-        /// The client that holds it.
+        /// The client that holds the lock.
         owner: String,
         /// The token from [`RecipeAnswer::Acquired`].
         token: u64,
     },
     /// Becomes a candidate, and waits to be elected.
     Campaign {
-        /// The election.
+        /// The name of the election.
         key: Key,
-        /// The candidate.
+        /// The name of the candidate.
         owner: String,
     },
     /// Resigns as leader, or withdraws as candidate.
     Resign {
-        /// The election.
+        /// The name of the election.
         key: Key,
-        /// The candidate.
+        /// The name of the candidate.
         owner: String,
     },
     /// Reads the leader.
     Leader {
-        /// The election.
+        /// The name of the election.
         key: Key,
     },
     /// Adds to a counter.
     Add {
-        /// The counter.
+        /// The name of the counter.
         key: Key,
         /// The number to add.
         delta: i64,
     },
     /// Reads a counter.
     Total {
-        /// The counter.
+        /// The name of the counter.
         key: Key,
     },
     /// Appends to a queue.
     Enqueue {
-        /// The queue.
+        /// The name of the queue.
         key: Key,
-        /// The element.
+        /// The element to append.
         value: Value,
     },
     /// Removes and returns the first element of a queue. Refuses with
     /// [`KeyDoesNotExist`](ordalia_node::ErrorCode::KeyDoesNotExist) if the queue is empty.
     Dequeue {
-        /// The queue.
+        /// The name of the queue.
         key: Key,
     },
     /// Returns all changes that a persistent watch of this owner has reported. The first such request sets the watch.
@@ -83,7 +83,7 @@ pub enum RecipeRequest {
     Hold {
         /// The parent key.
         key: Key,
-        /// The client that owns it.
+        /// The client that owns the ephemeral node.
         owner: String,
     },
     /// Lists the owners of the ephemeral nodes under a key.
@@ -93,21 +93,21 @@ pub enum RecipeRequest {
     },
     /// Joins a group.
     Join {
-        /// The group.
+        /// The name of the group.
         key: Key,
         /// The client that joins.
         owner: String,
     },
     /// Leaves a group.
     Leave {
-        /// The group.
+        /// The name of the group.
         key: Key,
         /// The client that leaves.
         owner: String,
     },
     /// Lists the members of a group.
     Members {
-        /// The group.
+        /// The name of the group.
         key: Key,
     },
 }
@@ -136,9 +136,9 @@ impl RecipeRequest {
 /// A leader and its epoch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leadership {
-    /// The candidate.
+    /// The name of the candidate that is the leader.
     pub owner: String,
-    /// Increases with every election.
+    /// The epoch of the leadership, which increases with every election.
     pub epoch: u64,
 }
 
@@ -155,31 +155,31 @@ pub enum RecipeAnswer {
     Released,
     /// The candidate was elected.
     Elected {
-        /// Increases with every election.
+        /// The epoch of the leadership, which increases with every election.
         epoch: u64,
     },
     /// The owner is neither leader nor candidate any more.
     Resigned,
-    /// The leader.
+    /// The current leader of an election.
     Leads {
-        /// `None` if there is no leader.
+        /// The leader with its epoch; `None` if there is no leader.
         leader: Option<Leadership>,
     },
     /// The counter's value after the addition.
     Added {
-        /// The value.
+        /// The value of the counter after the addition.
         value: i64,
     },
     /// The counter's value.
     TotalIs {
-        /// The value.
+        /// The current value of the counter.
         value: i64,
     },
     /// The element is in the queue.
     Enqueued,
     /// The first element, which was removed from the queue.
     Dequeued {
-        /// The element.
+        /// The element that was removed from the queue.
         value: Value,
     },
     /// The changes that a watch has reported.

@@ -18,7 +18,7 @@ pub enum ReplicaRequest {
     },
     /// Sends a message to all nodes.
     Broadcast {
-        /// Any value.
+        /// The message, which may be any JSON value.
         message: Value,
     },
     /// Adds to the set, or to the counter.
@@ -27,18 +27,18 @@ pub enum ReplicaRequest {
     Read,
 }
 
-/// What is added.
+/// What an `add` request adds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged, expecting = "expected an element, or a delta of at most 32 bits")]
 pub enum Addition {
-    /// To the counter.
+    /// An addition to the counter.
     Delta {
         /// The number to add; it may be negative.
         delta: i32,
     },
-    /// To the set.
+    /// An addition to the set.
     Element {
-        /// Any value.
+        /// The element, which may be any JSON value.
         element: Value,
     },
 }

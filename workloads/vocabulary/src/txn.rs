@@ -8,11 +8,11 @@ pub const LEVEL: &str = "level";
 /// The option with the level that it runs at. Without [`LEVEL`], it is judged by that.
 pub const ISOLATION: &str = "isolation";
 
-/// A transaction.
+/// A request that runs a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "txn")]
 pub struct Txn {
-    /// Its steps. The value of a read is null.
+    /// The steps of the transaction. The value of a read is null.
     pub txn: Vec<MicroOp>,
 }
 
@@ -21,11 +21,11 @@ impl Txn {
     pub const TYPES: &'static [&'static str] = &["txn"];
 }
 
-/// The answer if it has committed. An abort is the error `txn-conflict`.
+/// The answer to a transaction that has committed. An abort is the error `txn-conflict`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename = "txn_ok")]
 pub struct TxnOk {
-    /// Its steps, with what they have read; null if there is no such key.
+    /// The steps of the transaction, with what they have read; null if there is no such key.
     pub txn: Vec<MicroOp>,
 }
 
@@ -37,9 +37,9 @@ pub struct MicroOp(pub Verb, pub Value, pub Value);
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verb {
-    /// Reads.
+    /// Reads the value of a key.
     R,
-    /// Writes.
+    /// Writes a value to a key.
     W,
     /// Appends to a list.
     Append,
@@ -48,17 +48,17 @@ pub enum Verb {
 }
 
 impl MicroOp {
-    /// Its key as text.
+    /// The key of the step, as text.
     pub fn key(&self) -> Key {
         Key(self.1.as_str().map_or_else(|| self.1.to_string(), str::to_owned))
     }
 
-    /// Whether it changes its key.
+    /// Whether the step changes its key.
     pub fn writes(&self) -> bool {
         self.0 != Verb::R
     }
 
-    /// Executes it on the value of its key.
+    /// Executes the step on the value of its key.
     pub fn apply(&mut self, stored: &mut Value) {
         let (Self(verb, _, value), number) = (self, |value: &Value| value.as_i64().unwrap_or(0));
         match (verb, stored) {

@@ -7,18 +7,18 @@ use super::{BudgetTracker, Limit, Model};
 /// Only the index orders events, not the time: histories of other tools have coarse times or none.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call<Op> {
-    /// The operation.
+    /// The operation with its result, as the model has parsed it.
     pub op: Op,
-    /// The index of its invocation.
+    /// The index of the call's invocation in the history.
     pub invoke: u64,
-    /// The index of its completion; `None` if it may take effect at any later time, or never.
+    /// The index of the call's completion; `None` if the call may take effect at any later time, or never.
     pub complete: Option<u64>,
 }
 
 /// The history of one object.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Task<M: Model> {
-    /// The initial state.
+    /// The state of the object before the first operation.
     pub init: M::State,
     /// The operations, in order of invocation.
     pub calls: Vec<Call<M::Op>>,
@@ -36,7 +36,7 @@ impl<M: Model> Task<M> {
 pub enum Finding<S> {
     /// The history is linearizable.
     Linearizable {
-        /// A legal order.
+        /// The positions of the calls, in a legal order.
         order: Vec<usize>,
     },
     /// The history is not linearizable.
@@ -80,7 +80,7 @@ impl<S> Counterexample<S> {
 
 /// An algorithm that decides whether a history is linearizable.
 pub trait Algorithm<M: Model>: Send + Sync {
-    /// Its name in the verdict.
+    /// The name of the algorithm, as it appears in the verdict.
     fn name(&self) -> &'static str;
 
     /// Searches for a legal order within the budget.

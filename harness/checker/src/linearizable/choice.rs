@@ -20,18 +20,18 @@ pub const ALGORITHMS: [(&str, &str); 3] = [
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("there is no algorithm {name:?} for the model {model}; it has {known}")]
 pub struct UnknownAlgorithm {
-    /// The name.
+    /// The name that was asked for.
     pub name: String,
-    /// The model.
+    /// The name of the model.
     pub model: &'static str,
-    /// The names that it has.
+    /// The names of the model's algorithms, separated by commas.
     pub known: String,
 }
 
-/// The algorithm with that name.
+/// Looks up an algorithm of the model by its name.
 ///
 /// # Errors
-/// The model has no algorithm with that name.
+/// Fails if the model has no algorithm with that name.
 pub fn algorithm<M: Model + 'static>(
     model: &M,
     name: &str,

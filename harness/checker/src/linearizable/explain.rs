@@ -222,7 +222,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
         self.counterexample.prefix.iter().rev().find(leaves).copied()
     }
 
-    /// `write 5 by process 3`
+    /// Names a call and its process: `write 5 by process 3`.
     fn named(&self, call: usize) -> Message {
         let what = brief(self.shown(call));
         message!("{what} by {}", actor(self.operation(call)))

@@ -24,13 +24,13 @@ pub trait Model: Send + Sync {
     /// The noun for such an object in messages: `register`.
     fn object(&self) -> &'static str;
 
-    /// The initial state.
+    /// The state of the object before the first operation.
     fn init(&self, values: &mut Values) -> Self::State;
 
     /// Parses a recorded operation, and says whether it must or may have taken effect.
     ///
     /// # Errors
-    /// The model does not have such an operation, or its value has the wrong shape.
+    /// Fails if the model does not have such an operation, or if its value has the wrong shape.
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Self::Op>, Unsupported>;
 
     /// The state after the operation; `None` if the operation cannot return its result in this state.
@@ -122,25 +122,25 @@ pub trait Model: Send + Sync {
 /// [`Dependency::Kept`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Dependency {
-    /// It depends on all operations: only observations can be left out beside it.
+    /// The operation depends on all operations. While it is kept, only observations can be left out.
     All,
-    /// It observes all values (a refused cas, a read of a whole set). It must be left out as soon as any
-    /// group is left out.
+    /// The operation observes all values (a refused cas, a read of a whole set). It must be left out as soon as any group
+    /// is left out.
     AllValues,
-    /// It depends on the operations with one of these values; on none, if the list is empty.
+    /// The operation depends on the operations with one of these values; on none, if the list is empty.
     Values(Vec<ValueId>),
-    /// It is never left out, because it may have made room for others. Others can be left out, since it may
-    /// not have taken effect. Only for crashed operations.
+    /// The operation is never left out, because it may have made room for others. Others can be left out, since it may not
+    /// have taken effect. Only for crashed operations.
     Kept,
 }
 
 /// A parsed operation: whether it must have taken effect.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Parsed<Op> {
-    /// It took effect between its invocation and its completion.
+    /// The operation took effect between its invocation and its completion.
     Required(Op),
-    /// It took effect at any time after its invocation, or never: its outcome is unknown.
+    /// The outcome is unknown: the operation took effect at any time after its invocation, or never.
     Optional(Op),
-    /// It has no effect and shows nothing about the object, like a failed write.
+    /// The operation has no effect and shows nothing about the object, like a failed write.
     Ignored,
 }

@@ -12,18 +12,18 @@ use crate::clients;
 /// A model on the command line and in lists.
 #[derive(Clone, Copy, Debug)]
 pub struct ModelInfo {
-    /// The name on the command line.
+    /// The name of the model on the command line.
     pub name: &'static str,
     /// A short description: its state and its operations.
     pub about: &'static str,
-    /// Makes its checker from the value that each object has at first (`None`: the model's own) and the name
-    /// of an algorithm.
+    /// Creates the model's checker from the initial value of each object (`None` for the model's default) and the name of
+    /// an algorithm.
     pub make: MakeChecker,
-    /// Whether a history is taken for one of this model where none is named.
+    /// Whether a history looks like one of this model. This chooses the model if the user names none.
     pub fits: fn(&Words<'_>) -> bool,
 }
 
-/// Makes the checker of a model.
+/// A function that creates the checker of a model from an initial value and the name of an algorithm.
 pub type MakeChecker = fn(Option<&Value>, &str) -> Result<Box<dyn LinearizabilityChecker>, ModelError>;
 
 /// The names of a history's operations, and what they returned.
@@ -34,30 +34,30 @@ pub struct Words<'a> {
 }
 
 impl<'a> Words<'a> {
-    /// Those of the clients' operations.
+    /// Collects the names of the clients' operations in a history.
     pub fn of(operations: &'a [Operation]) -> Self {
         let names = clients(operations).map(|(_, operation)| operation.f.as_str()).collect();
         Self { names, operations }
     }
 
-    /// The names.
+    /// The distinct names of the clients' operations.
     pub fn names(&self) -> &BTreeSet<&'a str> {
         &self.names
     }
 
-    /// Whether there is one of `some`, and none but these and `others`.
+    /// Whether the history has an operation named in `some`, and no operations but those in `some` and `others`.
     pub fn has(&self, some: &[&str], others: &[&str]) -> bool {
         some.iter().any(|name| self.names.contains(name))
             && self.names.iter().all(|name| some.contains(name) || others.contains(name))
     }
 
-    /// Whether an operation of that name was ok and is like that.
+    /// Whether some operation named `f` was ok and satisfies the predicate.
     pub fn returned(&self, f: &str, is: fn(&Operation) -> bool) -> bool {
         self.operations.iter().any(|one| one.f == f && one.outcome == Outcome::Ok && is(one))
     }
 }
 
-/// Why there is no such checker.
+/// Why no checker could be created for a model.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum ModelError {
     /// There is no model of that name.
@@ -74,11 +74,11 @@ pub enum ModelError {
     /// The initial value is not valid for this model.
     #[error("the model {model} begins with {expected}, found {found}")]
     Initial {
-        /// The model.
+        /// The name of the model.
         model: &'static str,
-        /// The valid initial values.
+        /// The initial values that the model accepts, in words.
         expected: &'static str,
-        /// What was given.
+        /// The initial value that was given, as JSON.
         found: String,
     },
 }
@@ -92,7 +92,7 @@ pub(crate) fn checker<M: Model + 'static>(
     Ok(Box::new(Linearizable::with_algorithm(model, algorithm)))
 }
 
-/// Any value will do; null stands for nothing.
+/// Reads an initial value that may be anything. It is null if none is given.
 pub(crate) fn any(initial: Option<&Value>) -> Value {
     initial.cloned().unwrap_or(Value::Null)
 }
@@ -107,7 +107,7 @@ pub(crate) fn list(model: &'static str, initial: Option<&Value>) -> Result<Vec<V
     }
 }
 
-/// Such objects all begin in one way.
+/// Returns a model that has only one initial state, and rejects any initial value other than null.
 pub(crate) fn nothing<M>(name: &'static str, initial: Option<&Value>, model: M) -> Result<M, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(model),

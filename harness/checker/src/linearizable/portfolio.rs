@@ -49,7 +49,7 @@ impl<M: Model> Algorithm<M> for Auto {
     }
 }
 
-/// If more calls than this are concurrent, a search for the longest legal order may take too long.
+/// The most concurrent calls for which the longest legal order is searched. With more, the search may take too long.
 const MAX_CONCURRENCY: usize = 12;
 
 /// A call whose result no order explains, if there is one. If few calls are concurrent up to it, the longest

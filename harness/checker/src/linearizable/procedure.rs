@@ -22,12 +22,12 @@ pub enum Decision {
 
 /// A fast algorithm that decides some histories and abstains from the others.
 pub trait DecisionProcedure<M: Model>: Send + Sync {
-    /// Its name on the command line.
+    /// The name of the decision procedure on the command line.
     fn name(&self) -> &'static str;
 
     /// Decides whether the history is linearizable, or abstains.
     ///
     /// # Errors
-    /// The budget ran out.
+    /// Fails if the budget of time or memory runs out.
     fn decide(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Result<Decision, Limit>;
 }

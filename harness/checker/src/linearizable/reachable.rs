@@ -24,7 +24,7 @@ pub trait Reachable<Op> {
 /// does not support this.
 ///
 /// # Errors
-/// The budget ran out.
+/// Fails if the budget of time or memory runs out.
 pub(super) fn unreachable<M: Model>(
     model: &M,
     task: &Task<M>,
@@ -56,7 +56,7 @@ struct Pass<'a, M: Model> {
     reachable: Box<dyn Reachable<M::Op>>,
     /// The pending calls whose results are not possible yet.
     waiting: Vec<usize>,
-    /// The earliest completion among them.
+    /// The earliest completion among the waiting calls.
     due: u64,
 }
 

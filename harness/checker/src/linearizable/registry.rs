@@ -14,7 +14,7 @@ fn known() -> String {
 /// the initial value of each object; `None` for the default of the model.
 ///
 /// # Errors
-/// There is no such model or algorithm, or the initial value is not valid for the model.
+/// Fails if there is no such model or algorithm, or if the initial value is not valid for the model.
 pub fn linearizability_checker(
     model: &str,
     initial: Option<&Value>,

@@ -11,10 +11,10 @@ use crate::{Budget, Progress};
 /// The limit that was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 pub enum Limit {
-    /// The wall time.
+    /// The limit of wall-clock time was reached.
     #[error("the time limit of {0:?} passed")]
     Time(Duration),
-    /// The working memory, in bytes.
+    /// The limit of working memory, in bytes, was reached.
     #[error("the memory limit of {0} bytes was reached")]
     Memory(u64),
     /// The number of steps of a short first attempt.
@@ -71,10 +71,10 @@ impl BudgetTracker {
         self.progress.advance(calls);
     }
 
-    /// Fails if the time is up.
+    /// Checks that the check may go on.
     ///
     /// # Errors
-    /// The time is up, or the check was interrupted.
+    /// Fails if the time is up, or if the check was interrupted.
     pub fn check_time(&self) -> Result<(), Limit> {
         if self.progress.is_interrupted() {
             return Err(Limit::Interrupted);
@@ -102,7 +102,7 @@ impl MemoryReservation<'_> {
     /// Reserves memory. Call this before the allocation.
     ///
     /// # Errors
-    /// Not enough memory is left; nothing was reserved.
+    /// Fails if not enough memory is left. Nothing is reserved then.
     pub fn charge(&mut self, bytes: usize) -> Result<(), Limit> {
         let bytes = bytes as u64;
         let limit = self.tracker.budget.memory_bytes;

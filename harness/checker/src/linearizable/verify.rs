@@ -36,7 +36,7 @@ fn refuted<T>(reason: String) -> Result<T, Refusal> {
 struct Used<Op> {
     op: Op,
     invoke: u64,
-    /// `None` if it may take effect at any later time, or never.
+    /// The index of the completion; `None` if the operation may take effect at any later time, or never.
     complete: Option<u64>,
 }
 

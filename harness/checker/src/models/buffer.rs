@@ -39,7 +39,7 @@ pub enum BufferOp {
     TakeUnknown,
 }
 
-/// Which value can be taken.
+/// The rule that says which value of a buffer can be taken next.
 pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
     /// The state of the buffer.
     type State: Clone + Eq + Hash + Debug + Send + Sync;

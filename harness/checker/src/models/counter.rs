@@ -16,7 +16,7 @@ use crate::linearizable::{
     CounterRules, DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, Values,
 };
 
-/// For the command line and for lists.
+/// The entry of the model `counter` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "counter",
     about: "a number: add, increment, decrement, read; begins with an integer",
@@ -28,7 +28,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     },
 };
 
-/// An integer, 0 for nothing.
+/// Reads the initial value of a counter, which must be an integer. It is 0 if none is given.
 fn initially(initial: Option<&Value>) -> Result<i64, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(0),
@@ -87,7 +87,7 @@ const INTEGER: &str = "an integer of 64 bits";
 /// The number that an operation adds; `None` if it is not a change.
 ///
 /// # Errors
-/// It is a change, but its argument is not an integer. Returns what was expected.
+/// Fails if the operation is a change, but its argument is not an integer. The error says what was expected.
 pub(crate) fn change(operation: &Operation) -> Result<Option<i128>, &'static str> {
     let sign = match operation.f.as_str() {
         "add" => return integer(&operation.input).ok_or(INTEGER).map(Some),

@@ -15,7 +15,7 @@ use crate::linearizable::{
     DecisionProcedure, Dependency, Holds, Model, Parsed, Reachable, Unsupported, ValueId, Values,
 };
 
-/// For the command line and for lists.
+/// The entry of the model `fenced-lock` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "fenced-lock",
     about: "a lock with owner: acquire returns a fencing token that rises, release; begins \"free\"",
@@ -48,17 +48,17 @@ pub struct FencedLock;
 pub struct Fence {
     /// The token of the last acquisition.
     pub last: Option<ValueToken>,
-    /// The holder.
+    /// Who holds the lock now.
     pub holder: Holder,
 }
 
 /// The holder of a fenced lock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Holder {
-    /// Nobody.
+    /// The lock is free.
     #[default]
     Nobody,
-    /// This process, with the last token.
+    /// This process holds the lock, with the last token.
     Process(ValueId),
     /// A process whose acquire crashed. It holds the lock forever.
     Crashed,
@@ -67,9 +67,9 @@ pub enum Holder {
 /// A token, and its number as a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ValueToken {
-    /// The token itself.
+    /// The token as an integer.
     pub number: u64,
-    /// The number of its value.
+    /// The token as an interned value of the history.
     pub value: ValueId,
 }
 

@@ -7,7 +7,7 @@ use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{DecisionProcedure, Linearizable, QueueRules, ValueId, Values};
 
-/// For the command line and for lists.
+/// The entry of the model `fifo-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "fifo-queue",
     about: "first in, first out: enqueue, dequeue (fails with \"empty\" if it finds nothing); begins with a list",

@@ -31,7 +31,7 @@ impl LeaseLock {
         Self { name: "linearizable", take, give }
     }
 
-    /// The same checker with another name.
+    /// Gives the checker another name in verdicts.
     #[must_use]
     pub fn named(self, name: &'static str) -> Self {
         Self { name, ..self }

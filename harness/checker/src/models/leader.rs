@@ -21,7 +21,7 @@ use crate::linearizable::{
     Unsupported, ValueId, Values,
 };
 
-/// For the command line and for lists.
+/// The entry of the model `leader` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "leader",
     about: "at most one leader in each term: leader, elect, leads",

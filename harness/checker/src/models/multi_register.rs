@@ -16,7 +16,7 @@ use super::value_set::ValueSet;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{Dependency, Model, Parsed, Reachable, Unsupported, ValueId, Values};
 
-/// For the command line and for lists.
+/// The entry of the model `multi-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "multi-register",
     about: "several registers read and written together: txn, read, write",
@@ -49,7 +49,7 @@ pub type Registers = Arc<[(ValueId, ValueId)]>;
 /// One step of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Step {
-    /// Whether it is a write; otherwise it is a read.
+    /// True if the step is a write, false if it is a read.
     pub writes: bool,
     /// The name of the register, as the number of its value.
     pub register: ValueId,

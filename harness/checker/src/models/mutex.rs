@@ -12,7 +12,7 @@ use super::words::{ParseContext, found_held};
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{Dependency, Model, Parsed, Unsupported, Values};
 
-/// For the command line and for lists.
+/// The entry of the model `mutex` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "mutex",
     about: "a lock without owners: acquire, release; begins \"free\" or \"held\"",
@@ -53,7 +53,7 @@ pub enum MutexOp {
 }
 
 impl Model for Mutex {
-    /// Whether it is held.
+    /// Whether the lock is held.
     type State = bool;
     type Op = MutexOp;
 

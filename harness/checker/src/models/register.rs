@@ -1,7 +1,8 @@
 //! A register with read and write; the cas-register also has compare-and-set.
 //!
 //! `read` completes with the value, `write` is invoked with it, and `cas` is invoked with `[from, to]`. `swap`
-//! is a write that completes with the value that it has replaced. A register holds nil (JSON null) until it is written, unless an initial value is given.
+//! is a write that completes with the value that it has replaced. A register holds nil (JSON null) until it is written,
+//! unless an initial value is given.
 
 use ordalia_history::{Operation, Outcome, Value};
 
@@ -22,7 +23,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     fits: |words| words.has(&["read", "write", "swap"], &[]),
 };
 
-/// `cas-register`.
+/// The entry of the model `cas-register` in the list of models.
 pub(super) const CAS_INFO: ModelInfo = ModelInfo {
     name: "cas-register",
     about: "one value: read, write, cas; a cas refused for the value is an observation",

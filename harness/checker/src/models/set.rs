@@ -19,7 +19,7 @@ use crate::linearizable::{
     Values,
 };
 
-/// For the command line and for lists.
+/// The entry of the model `set` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "set",
     about: "elements: add, remove, contains, read of all; begins with a list",
@@ -49,7 +49,7 @@ pub enum SetOp {
 /// The elements that a read returned, without duplicates.
 #[derive(Clone, Debug)]
 pub struct Elements {
-    /// Sorted by their numbers.
+    /// The elements, sorted by their numbers.
     list: Arc<[ValueId]>,
     hash: u64,
 }

@@ -6,7 +6,7 @@ use super::words::brief;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{DecisionProcedure, StackRules, ValueId, Values};
 
-/// For the command line and for lists.
+/// The entry of the model `stack` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "stack",
     about: "last in, first out: push, pop (fails with \"empty\" if it finds nothing); begins with a list",

@@ -12,7 +12,7 @@ use super::words::brief;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{BagRules, DecisionProcedure, ValueId, Values};
 
-/// For the command line and for lists.
+/// The entry of the model `unordered-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "unordered-queue",
     about: "out in any order: enqueue, dequeue as of a fifo-queue; begins with a list",
@@ -36,7 +36,7 @@ pub struct Bag {
 }
 
 impl Bag {
-    /// Its values, if there are no unknown removals.
+    /// The values in the queue; `None` if there are removals of unknown values.
     pub(crate) fn certain(&self) -> Option<&Multiset> {
         (self.unknown_removals == 0).then_some(&self.held)
     }

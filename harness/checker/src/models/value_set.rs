@@ -28,7 +28,7 @@ impl FromIterator<ValueId> for ValueSet {
     }
 }
 
-/// For objects whose operations write and observe single values.
+/// The reachable results of an object whose operations write and observe single values.
 pub(super) struct EverHeld<Op> {
     /// The values that the object may have had so far.
     pub(super) values: ValueSet,

@@ -18,7 +18,7 @@ use crate::linearizable::{
     DecisionProcedure, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values, VersionRules,
 };
 
-/// For the command line and for lists.
+/// The entry of the model `versioned-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
     name: "versioned-register",
     about: "one value and its version: read, write, cas by version; begins with a value as version 0, or nothing",

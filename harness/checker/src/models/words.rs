@@ -37,19 +37,19 @@ impl ParseContext<'_> {
         self.unsupported(self.operation.invoke_index, expected.to_owned(), format!("{:?}", self.operation.f))
     }
 
-    /// Its value is not as expected. The error names the invocation.
+    /// The error for an operation whose value is not as expected. It names the invocation.
     pub(super) fn because(&self, expected: &str, found: &str) -> Unsupported {
         let f = &self.operation.f;
         let event = self.operation.invoke_index;
         self.unsupported(event, format!("{f} with {expected}"), format!("{f} with {found}"))
     }
 
-    /// Its argument has the wrong shape.
+    /// The error for an operation whose argument has the wrong shape.
     pub(super) fn input(&self, expected: &str) -> Unsupported {
         self.because(expected, &excerpt(&self.operation.input))
     }
 
-    /// Its result has the wrong shape.
+    /// The error for an operation whose result has the wrong shape.
     pub(super) fn output(&self, expected: &str) -> Unsupported {
         let (f, operation) = (&self.operation.f, self.operation);
         let event = operation.complete_index.unwrap_or(operation.invoke_index);

@@ -62,7 +62,7 @@ impl Sums {
 enum Parsed {
     /// The number that was added (0 for a read), and the value that was returned, if any.
     Counted(i128, Option<i128>),
-    /// It has no effect and shows nothing.
+    /// The operation has no effect and shows nothing about the object, like a failed write.
     Ignored,
 }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{Checker, CheckerInfo};
 
-/// All properties.
+/// The checkers of all properties other than linearizability.
 pub static PROPERTIES: &[CheckerInfo] = &[
     CheckerInfo {
         name: "sequential",

@@ -42,7 +42,7 @@ struct Element<'a> {
     failed: Option<&'a Operation>,
     /// The event and the time when it became known.
     known: Option<(u64, u64)>,
-    /// The reads that show it, by position.
+    /// The positions of the reads that show the element.
     shown_by: Vec<usize>,
 }
 
@@ -52,7 +52,7 @@ impl Element<'_> {
         self.known = Some(self.known.map_or(at, |known| known.min(at)));
     }
 
-    /// The last read that does not show it.
+    /// The position of the last read that does not show the element.
     fn last_absent(&self, reads: usize) -> Option<usize> {
         let mut last = reads;
         for shown in self.shown_by.iter().rev() {

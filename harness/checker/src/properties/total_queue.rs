@@ -38,7 +38,7 @@ struct ValueHistory<'a> {
     first_attempt: Option<&'a Operation>,
     /// The acknowledged enqueues, in order of completion.
     acknowledged: Vec<&'a Operation>,
-    /// The operations that dequeued it.
+    /// The operations that dequeued the value.
     taken: Vec<&'a Operation>,
 }
 

@@ -63,7 +63,7 @@ impl<'h> Analysis<'h> {
         analysis
     }
 
-    /// Only the anomalies that need no graph.
+    /// Begins an analysis, with only the anomalies that need no graph.
     pub(crate) fn begin(history: &'h Transactions, Level(base, order): Level, budget: &Budget) -> Self {
         let order = match order {
             Order::RealTime if !history.has_invocations && history.has_sessions => Order::Session,

@@ -15,7 +15,7 @@ use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions};
 
-/// The proof that a level holds, or that it does not.
+/// The proof that an isolation level holds in a history, or that it does not.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Certificate {
     /// The name of the level.
@@ -38,7 +38,7 @@ fn demand(holds: bool, why: &str) -> Result<(), String> {
 }
 
 impl Analysis<'_> {
-    /// The certificate of its verdict; `None` if that is unknown.
+    /// The certificate of the verdict; `None` if the verdict is unknown.
     pub fn certificate(&self) -> Option<Certificate> {
         let proof = match self.violation(self.level) {
             Some(Finding { evidence: Evidence::Cycle(proof), .. }) => Claim::Cycle(proof.clone()),
@@ -232,10 +232,10 @@ fn execute(history: &Transactions, execution: &[Id], spans: &[Vec<usize>]) -> Re
 }
 
 impl Certificate {
-    /// The verdict on a level that it proves.
+    /// Verifies the certificate, and returns the verdict that it proves for the level.
     ///
     /// # Errors
-    /// It proves nothing about this history and level.
+    /// Fails if the certificate proves nothing about this history and level.
     pub fn verify(&self, history: &Transactions, level: Level) -> Result<Verdict, String> {
         let analysis = Analysis::begin(history, level, &Budget::default());
         if self.level != analysis.level.to_string() {

@@ -7,9 +7,9 @@ use crate::transactions::Order;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(crate) enum Kind {
-    /// The second overwrote the first.
+    /// The second transaction overwrote a version that the first one wrote.
     Ww,
-    /// The second read from the first.
+    /// The second transaction read a version that the first one wrote.
     Wr,
     /// The first did not see a write of the second: an anti-dependency.
     Rw,

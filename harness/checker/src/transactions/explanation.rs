@@ -18,11 +18,11 @@ const CITED: usize = 100;
 /// One case of an anomaly.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Example {
-    /// What has happened.
+    /// What happened, as a sentence.
     pub sentence: String,
-    /// The weakest level that forbids it.
+    /// The name of the weakest level that forbids the anomaly.
     pub violates: String,
-    /// Its transactions; for a cycle, in its order.
+    /// The transactions of the anomaly. Those of a cycle are in the order of the cycle.
     pub transactions: Vec<Shown>,
     /// The edge from each transaction to the next, and from the last to the first. Empty if it is no cycle.
     pub cycle: Vec<Arrow>,
@@ -30,20 +30,20 @@ pub struct Example {
     pub faults: Vec<String>,
 }
 
-/// A transaction.
+/// A transaction, as an example of an anomaly shows it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Shown {
     /// `T` and the number of its completion in the file.
     pub name: String,
-    /// The process that performed it.
+    /// The process that performed the transaction.
     pub process: Process,
-    /// The node that served it, if that is known.
+    /// The node that served the transaction, if that is known.
     pub node: Option<String>,
     /// `committed`, `aborted` or `outcome unknown`.
     pub outcome: String,
-    /// The times of its invocation and its completion in nanoseconds, if the history has times.
+    /// The times of the transaction's invocation and completion in nanoseconds, if the history has times.
     pub times: Option<[u64; 2]>,
-    /// Its micro-operations, each with whether it forces an edge.
+    /// The micro-operations of the transaction, each with whether it forces an edge.
     pub operations: Vec<(String, bool)>,
 }
 
@@ -52,7 +52,7 @@ pub struct Shown {
 pub struct Arrow {
     /// `ww`, `wr`, `rw`, `process` or `realtime`.
     pub kind: String,
-    /// Why its first transaction comes before the second.
+    /// Why the first transaction of the edge comes before the second.
     pub because: String,
     /// How the order of the versions is known.
     pub reasons: Vec<String>,
@@ -87,8 +87,10 @@ impl Analysis<'_> {
                 let forcing = edges.iter().flat_map(|edge| {
                     [edge.from, edge.to].into_iter().zip(<[Id; 2]>::from(self.versions(proof, *edge)))
                 });
-                let sentence =
-                    format!("{}. So each comes before the next, in a cycle", self.circle(proof, &edges));
+                let sentence = format!(
+                    "{}. So each comes before the next, in a cycle",
+                    self.describe_cycle(proof, &edges)
+                );
                 (
                     sentence,
                     edges.iter().map(|edge| edge.from).collect(),
@@ -181,7 +183,7 @@ impl Analysis<'_> {
         }
     }
 
-    fn circle(&self, proof: &Proof, cycle: &[Edge]) -> String {
+    fn describe_cycle(&self, proof: &Proof, cycle: &[Edge]) -> String {
         let mut parts: Vec<String> = cycle.iter().take(SAID).map(|edge| self.because(proof, *edge)).collect();
         parts.extend((cycle.len() > SAID).then(|| format!("and {} more", cycle.len() - SAID)));
         parts.join("; ")
@@ -263,7 +265,7 @@ impl Analysis<'_> {
             if !otherwise.is_empty() {
                 sentences.push(format!(
                     "{order}. Otherwise there is this cycle: {}",
-                    self.circle(proof, otherwise)
+                    self.describe_cycle(proof, otherwise)
                 ));
             } else if history.is_initial(*earlier) {
                 sentences.push(format!(

@@ -12,13 +12,13 @@ pub(crate) const EXAMPLES: usize = 3;
 
 pub(crate) struct Finding {
     pub name: String,
-    /// The weakest level that it violates.
+    /// The weakest level that the anomaly violates.
     pub level: Level,
     pub evidence: Evidence,
 }
 
 pub(crate) enum Evidence {
-    /// One pass over the transactions shows it.
+    /// One pass over the transactions shows the anomaly.
     Direct(Case),
     Cycle(Proof),
     /// A read misses a write that is visible to it.
@@ -38,7 +38,7 @@ pub(crate) struct Subject {
     /// The transaction whose result is wrong.
     pub wrong: Id,
     pub key: Id,
-    /// The version that it should not have read.
+    /// The version that the transaction should not have read.
     pub found: Id,
 }
 
@@ -65,7 +65,8 @@ pub(crate) struct Edge {
     pub step: Option<Id>,
 }
 
-/// A statement that one [chain](crate::transactions::search::Chain) of versions comes before another. Each is named by its first version.
+/// A statement that one [chain](crate::transactions::search::Chain) of versions comes before another. Each is named by its
+/// first version.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Step {
     pub earlier: Id,
@@ -109,7 +110,7 @@ impl Shape {
         }
     }
 
-    /// The weakest level that forbids it.
+    /// The weakest level that forbids a cycle of this shape.
     pub fn base(self) -> Base {
         match self {
             Shape::G0 => Base::ReadUncommitted,

@@ -16,7 +16,7 @@ const NAMED: usize = 5;
 pub struct Isolation(pub Level);
 
 impl Isolation {
-    /// Its name in verdicts.
+    /// The name of the checker in verdicts.
     pub const NAME: &str = "isolation";
 }
 
@@ -61,8 +61,9 @@ impl Analysis<'_> {
         doubts
     }
 
-    /// The verdict on its level. The details have `anomalies`, a list of [`Example`]s for each name; the levels under `holds`,
-    /// `violated` and `undecided`; the `strongest` ones that hold, and the `weakest` ones that do not.
+    /// The verdict on the level that was analysed. The details have `anomalies`, a list of [`Example`]s for each name; the
+    /// levels under `holds`, `violated` and `undecided`; the `strongest` ones that hold, and the `weakest` ones that do
+    /// not.
     pub fn judgement(&self) -> Judgement {
         let (history, mut judgement, doubts) =
             (self.facts.history, Judgement::new(Verdict::Valid), self.doubts());

@@ -6,30 +6,30 @@ use std::str::FromStr;
 /// What transactions may see of each other. Each rules out what those before it do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Base {
-    /// Writes do not interleave.
+    /// The writes of concurrent transactions do not interleave.
     ReadUncommitted,
     /// Reads see only final, committed writes.
     ReadCommitted,
-    /// After a transaction has read from another, it sees all its writes. Biswas and Enea call this read committed.
+    /// After a transaction has read from another one, it sees all writes of that one. Biswas and Enea call this read committed.
     MonotonicAtomicView,
-    /// Also before that.
+    /// A transaction that reads from another one sees all writes of that one, also in its earlier reads.
     ReadAtomic,
-    /// And all that the other one could have seen.
+    /// A transaction that reads from another one sees all writes of that one, and all that it could have seen.
     Causal,
     /// Each transaction reads one snapshot, and concurrent ones write different keys.
     SnapshotIsolation,
-    /// As if one ran after the other. Without predicates, this is Adya's repeatable read too.
+    /// The transactions seem to run one after the other. Without predicates, this is Adya's repeatable read too.
     Serializable,
 }
 
 /// Which order of transactions must be respected in addition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
-    /// None.
+    /// No order of transactions has to be respected.
     Any,
-    /// That of each process.
+    /// The order of the transactions within each process must be respected.
     Session,
-    /// That of real time.
+    /// A transaction that completed before another one was invoked must come first.
     RealTime,
 }
 
@@ -41,7 +41,7 @@ impl Level {
     /// The strongest level.
     pub const STRICT: Self = Self(Base::Serializable, Order::RealTime);
 
-    /// All levels. None implies an earlier one that differs from it.
+    /// All levels with their names. No level implies a different one that is earlier in the list.
     pub const ALL: [(&str, Self); 18] = [
         ("strict-serializable", Self::STRICT),
         ("strong-session-serializable", Self(Base::Serializable, Order::Session)),
@@ -63,7 +63,7 @@ impl Level {
         ("read-uncommitted", Self(Base::ReadUncommitted, Order::Any)),
     ];
 
-    /// Their names.
+    /// The names of all levels, in the order of [`Self::ALL`].
     pub const NAMES: [&str; 18] = {
         let (mut names, mut at) = ([""; 18], 0);
         while at < names.len() {

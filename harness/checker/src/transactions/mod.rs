@@ -36,6 +36,6 @@ pub use history::{Assumptions, Builder, Transactions};
 pub use judgement::Isolation;
 pub use level::{Base, Level, Order};
 
-/// The place of a transaction, a key or a version in its table.
+/// The position of a transaction, a key or a version in its table.
 type Id = u32;
 const NONE: Id = Id::MAX;

@@ -37,7 +37,7 @@ impl<'a> Visibility<'a> {
         })
     }
 
-    /// The graph that must be acyclic, or why it is not.
+    /// Returns the graph that must be acyclic, or the finding that shows why it is not.
     pub fn check(&self, unplaced: &Groups<Id>) -> Result<Graph, Finding> {
         let (history, mut edges, mut of_nothing) =
             (self.facts.history, Edges::dependencies(self.facts, unplaced), None);
@@ -90,7 +90,7 @@ impl<'a> Visibility<'a> {
 
     fn finding(&self, view: View<'_>, sights: &[Sight], mut txns: Vec<Id>) -> Finding {
         let history = self.facts.history;
-        let circle: Vec<String> = txns.iter().chain(txns.first()).map(|txn| history.name(*txn)).collect();
+        let cycle: Vec<String> = txns.iter().chain(txns.first()).map(|txn| history.name(*txn)).collect();
         let (mut paths, mut sentences) = (Paths::new(view.vertices()), Vec::new());
         for &Sight { reader, version, other } in sights.iter().take(8) {
             let path = paths.find(Hop { to: other, kind: Kind::Wr, step: NONE }, reader, |txn| {
@@ -102,8 +102,8 @@ impl<'a> Visibility<'a> {
             sentences.push(format!("{other} wrote key {key} and is visible to {reader}, but the last write that {reader} read there is {value}"));
         }
         sentences.extend(
-            (!circle.is_empty())
-                .then(|| format!("so each of {} must commit before the next", circle.join(", "))),
+            (!cycle.is_empty())
+                .then(|| format!("so each of {} must commit before the next", cycle.join(", "))),
         );
         let name = match self.level {
             Level(Base::Causal, _) => "causality-violation",
@@ -121,7 +121,7 @@ impl<'a> Visibility<'a> {
         }
     }
 
-    /// Enough sights that all others follow from them.
+    /// Visits enough [`Sight`]s that all others follow from them.
     fn sights(&self, visit: Visit<'_>) {
         if let Some(clocks) = &self.clocks {
             return clocks.sights(self.facts, visit);
@@ -132,7 +132,7 @@ impl<'a> Visibility<'a> {
         }
     }
 
-    /// Those that a transaction has read from are visible to it.
+    /// Visits the [`Sight`]s in which the reader has read from the other writer, which makes that writer visible.
     fn of_writers(&self, visit: Visit<'_>) {
         let (facts, history) = (self.facts, self.facts.history);
         let (mut last_reader, mut by_key) = (vec![NONE; history.txns.len()], Vec::new());
@@ -178,7 +178,7 @@ impl<'a> Visibility<'a> {
         }
     }
 
-    /// So are the earlier transactions of its session.
+    /// Visits the [`Sight`]s in which the other writer is an earlier transaction of the reader's session.
     fn of_sessions(&self, visit: Visit<'_>) {
         let mut last = foldhash::HashMap::default();
         for (reader, txn) in

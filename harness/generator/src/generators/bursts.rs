@@ -13,7 +13,8 @@ pub fn in_bursts<G: Generator>(bursts: Bursts, inner: G) -> impl Generator {
     InBursts::new(bursts, inner)
 }
 
-/// All times are in nanoseconds. In each period, the clock of the load has reached `share` when the burst ends.
+/// The generator behind [`in_bursts`]. All times are in nanoseconds. In each period, the clock of the load has reached
+/// `share` when the burst ends.
 struct InBursts<G> {
     period: u64,
     burst: u64,

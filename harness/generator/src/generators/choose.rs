@@ -11,7 +11,7 @@ use crate::{Context, Generator, Next};
 /// An invocation is passed only to the child that returned the operation, and a completion to all children. They
 /// recognize their own completions by the process.
 pub(crate) struct Children {
-    /// `None` once a child is done.
+    /// The child generators. A slot is `None` once its child is done.
     slots: Vec<Option<Box<dyn Generator>>>,
     last: Option<usize>,
 }

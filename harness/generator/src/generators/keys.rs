@@ -50,7 +50,7 @@ struct Group<G> {
 }
 
 struct Keys<K, G, F> {
-    /// `None` for all threads.
+    /// The number of threads for each key; `None` if all threads work on the same key.
     group_size: Option<usize>,
     keys: K,
     make: F,

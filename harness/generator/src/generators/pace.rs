@@ -82,7 +82,7 @@ impl<G: Generator> Generator for Delay<G> {
     }
 }
 
-/// No operations, and no end: only the time limit of the test ends the phase.
+/// A generator that has no operations and never ends. Only the time limit of the test ends its phase.
 pub fn idle() -> impl Generator {
     Idle
 }
@@ -95,7 +95,7 @@ impl Generator for Idle {
     }
 }
 
-/// No operations for this time, counted from the first call; then done.
+/// A generator that has no operations for this time, counted from the first call, and is then done.
 pub fn sleep(for_ns: u64) -> impl Generator {
     Sleep { for_ns, end: None }
 }

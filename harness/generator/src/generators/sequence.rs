@@ -4,7 +4,7 @@ use ordalia_history::Event;
 
 use crate::{Context, Generator, Next};
 
-/// At most `count` operations.
+/// A generator that ends after at most `count` operations of `inner`.
 pub fn limit<G: Generator>(count: u64, inner: G) -> impl Generator {
     Limit { left: count, inner }
 }
@@ -31,8 +31,8 @@ impl<G: Generator> Generator for Limit<G> {
     }
 }
 
-/// One generator after the other. The next one begins even if operations of the last one are still open. See [`phases`]
-/// for a wait in between.
+/// Runs one generator after the other. The next one begins even if operations of the last one are still open. See
+/// [`phases`] for a wait in between.
 pub fn chain(parts: Vec<Box<dyn Generator>>) -> impl Generator {
     let mut parts = parts;
     parts.reverse();
@@ -85,7 +85,7 @@ impl<G: Generator> Generator for Synchronize<G> {
     }
 }
 
-/// One generator after the other. Each begins when all operations of the last one are completed.
+/// Runs one generator after the other. Each begins when all operations of the last one are completed.
 pub fn phases(parts: Vec<Box<dyn Generator>>) -> impl Generator {
     chain(parts.into_iter().map(|part| Box::new(synchronize(part)) as Box<dyn Generator>).collect())
 }

@@ -12,12 +12,12 @@ where
     Source { ops: ops.into_iter(), rotation: Rotation::default() }
 }
 
-/// One operation, once.
+/// A generator that returns one operation, once.
 pub fn once(op: Op) -> impl Generator {
     ops([op])
 }
 
-/// One operation again and again, forever.
+/// A generator that returns the same operation forever.
 pub fn repeat(op: Op) -> impl Generator {
     ops(std::iter::repeat(op))
 }

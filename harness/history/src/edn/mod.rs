@@ -34,7 +34,7 @@ use crate::{Event, Format, Import, ParseError};
 /// Reads a history with tagged keys; see [`parse_with`].
 ///
 /// # Errors
-/// The errors of [`parse_with`].
+/// Fails if the input cannot be read, or contains anything but operations. The message names the line.
 pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
     parse_with(input, Keys::Tagged)
 }
@@ -42,7 +42,7 @@ pub fn parse(input: impl Read) -> Result<Vec<Event>, ParseError> {
 /// Reads a history. Besides the events, only the text of one operation is in memory.
 ///
 /// # Errors
-/// The input cannot be read, or contains something else than operations. The message names the line.
+/// Fails if the input cannot be read, or contains anything but operations. The message names the line.
 pub fn parse_with(input: impl Read, keys: Keys) -> Result<Vec<Event>, ParseError> {
     Ok(Import { keys, ..Import::default() }
         .collect(Format::Edn, BufReader::new(input), Path::new(""))?

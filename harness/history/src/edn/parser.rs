@@ -15,11 +15,11 @@ const MAX_DEPTH: u32 = 128;
 /// The tags of key-value pairs in Jepsen's independent tests.
 const TUPLES: [&str; 3] = ["jepsen.independent/tuple", "jepsen.independent.Tuple", "clojure.lang.MapEntry"];
 
-/// The parser.
+/// Reads EDN forms from a stream, as JSON values.
 pub(crate) struct Parser<R> {
     pub(super) bytes: Bytes<R>,
     depth: u32,
-    /// It says which members of an operation are times.
+    /// The import settings, which say which members of an operation are times.
     pub(super) import: Option<Import>,
     /// The text of the last number that became a float.
     float: String,

@@ -9,7 +9,7 @@ use crate::ParseError;
 use crate::read_error::excerpt;
 
 impl<R: Read> Parser<R> {
-    /// A string; its opening quote is next.
+    /// Parses a string, starting at its opening quote.
     pub(super) fn string(&mut self) -> Result<Value, ParseError> {
         let begun = self.bytes.line();
         self.bytes.take()?;

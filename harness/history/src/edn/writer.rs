@@ -14,7 +14,7 @@ use crate::{Event, EventType, OpError, Process};
 /// other strings stay strings. `keys` says how the key is written.
 ///
 /// # Errors
-/// The writer failed.
+/// Fails if the writer returns an error.
 pub fn write_event(writer: &mut impl Write, event: &Event, keys: Keys) -> io::Result<()> {
     write!(writer, "{{:index {}, :time {}, :process ", event.index, event.time)?;
     match event.process {

@@ -10,7 +10,7 @@ use super::settings::{Import, Keys};
 use super::words::text;
 use crate::{Event, EventType, Process, Recorded, Setting};
 
-/// Makes the changes, and remembers which settings have changed something.
+/// Applies the settings of an import to events, and remembers which settings have changed something.
 pub(super) struct Effects<'a> {
     import: &'a Import,
     /// For each rename: the type of event that its new name stands for, if it does, and whether it was applied.
@@ -102,7 +102,7 @@ pub fn coerce(value: &mut Value) -> bool {
     whole.map(|whole| *value = whole.into()).is_some()
 }
 
-/// Whether its value is `[key value]`, or `[key from to]` of a cas.
+/// Whether the value of an event is `[key value]`, or `[key from to]` of a cas.
 fn is_tuple(event: &Event) -> bool {
     event.key.is_none()
         && event

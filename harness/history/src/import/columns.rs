@@ -26,9 +26,9 @@ const MOST_NAMES: usize = 64;
 pub(super) struct Column {
     /// The name in the file.
     pub name: String,
-    /// Which of our fields it can be, and its rank among the candidates for that one, where the lowest wins.
+    /// Which of our fields this column can be, and its rank among the candidates for that field. The lowest rank wins.
     pub role: Option<(Field, usize)>,
-    /// Whether the user has said what it is.
+    /// Whether the user has mapped this column to one of our fields.
     pub is_mapped: bool,
     pub is_in_first_record: bool,
     pub suggests: Suggests,
@@ -49,7 +49,7 @@ struct Ignored {
     /// For operations that were taken for ok: how many had false and true (or a word for success), and the last line.
     signals: [u64; 2],
     signal_line: u64,
-    /// The names of the operations that have it.
+    /// The names of the operations that have this ignored field.
     operations: Vec<Name>,
     /// If its values are objects with a member that is named like a key: the first value of that member, and whether it varies.
     inner_key: Option<(Value, bool)>,
@@ -58,11 +58,11 @@ struct Ignored {
 /// How it is known that an operation was ok.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Success {
-    /// It has Jepsen's `:type :ok`, or it was not ok.
+    /// The record has Jepsen's `:type :ok`, or the operation was not ok.
     Certain,
-    /// Some field says so.
+    /// A field of the record says that the operation succeeded.
     Stated,
-    /// It has returned, and no field that is used says more.
+    /// The operation has returned, and none of the fields in use states its outcome.
     Assumed,
 }
 
@@ -125,7 +125,7 @@ impl<'a> Columns<'a> {
     /// Looks at the ignored fields of a client's completion.
     ///
     /// # Errors
-    /// The operation is taken for ok, but one of them says otherwise.
+    /// Fails if the operation is taken to be ok, but an ignored field says otherwise.
     pub fn ignore(
         &mut self,
         f: &Name,
@@ -158,7 +158,7 @@ impl<'a> Columns<'a> {
     /// values alone, and `has_objects` whether the operations are on objects, and not transactions with keys inside.
     ///
     /// # Errors
-    /// An ignored field looks like the outcome or the key.
+    /// Fails if an ignored field looks like the outcome or the key.
     pub fn finish(
         &self,
         judges_values: bool,
@@ -277,7 +277,7 @@ impl Column {
         }
     }
 
-    /// Whether it is true, or says ok, for only some of the operations that are taken for ok.
+    /// Whether this column is true, or says ok, for only some of the operations that are taken to be ok.
     fn has_mixed_signals(&self, assumed_ok: u64) -> bool {
         self.ignored.signals.iter().any(|count| (1..assumed_ok).contains(count))
     }
@@ -286,7 +286,7 @@ impl Column {
         self.used_as.is_none() && self.ignored.hashes.len() > 1
     }
 
-    /// Whether its name says nothing, and it divides all operations into groups, as keys and sessions do.
+    /// Whether the name of the column says nothing, and the column divides all operations into groups, as keys and sessions do.
     fn has_groups(&self, completions: u64) -> bool {
         let Ignored { count, ref hashes, has_others, .. } = self.ignored;
         let repeats = hashes.len() < MOST_VALUES && 4 * hashes.len() as u64 <= 3 * count;

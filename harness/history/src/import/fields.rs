@@ -135,7 +135,7 @@ fn lower_case(record: Map<String, Value>) -> Map<String, Value> {
     record.into_iter().map(|(name, value)| (name.trim_start_matches(':').to_lowercase(), value)).collect()
 }
 
-/// Porcupine's operations have their name and key inside the input, and the result inside the output.
+/// Flattens an operation of Porcupine, which has its name and key inside the input, and the result inside the output.
 fn flatten(record: Map<String, Value>) -> Map<String, Value> {
     let input = record.get("input").or_else(|| record.get("Input")).and_then(Value::as_object);
     if record.contains_key("type")
@@ -164,7 +164,7 @@ pub(super) struct Fields<'a, 'i> {
     pub columns: &'a mut Columns<'i>,
     best: [Option<(usize, Value)>; FIELDS.len()],
     others: Vec<(usize, Value)>,
-    /// Whether it has a type, an `f`, a process and a value under Jepsen's names.
+    /// Whether the record has a type, an `f`, a process and a value under Jepsen's names.
     pub is_of_jepsen: bool,
 }
 

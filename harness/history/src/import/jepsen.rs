@@ -30,7 +30,7 @@ fn logged(line: &str) -> Option<[&str; 3]> {
     operation(message.strip_prefix(':').or(message.strip_prefix(" -")).unwrap_or(message))
 }
 
-/// Whether a file begins like one of them. A log may have a long set-up before its first operation.
+/// Whether a file begins like Jepsen's `history.txt` or `jepsen.log`. A log may have a long set-up before its first operation.
 pub(crate) fn is_jepsen(head: &[u8]) -> bool {
     let text = String::from_utf8_lossy(head);
     operation(&text).is_some() || text.lines().any(|line| line.contains("INFO") && line.contains("jepsen"))

@@ -37,10 +37,10 @@ use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
 
-/// What [`Import::stream`] hands over.
+/// An item that [`Import::stream`] passes to its receiver.
 #[derive(Debug)]
 pub enum Streamed<'a> {
-    /// An event.
+    /// An event of a format that has invocations and completions.
     Event(Event),
     /// A transaction of a format that has only sessions.
     Txn(&'a SessionTxn),
@@ -50,7 +50,8 @@ impl Import {
     /// Reads a file, or a directory of Cobra or dbcop.
     ///
     /// # Errors
-    /// It cannot be read, is no history, or is too large. The message names the file, and the line if there is one.
+    /// Fails if the file cannot be read, is not a history, or is too large. The message names the file, and the line if
+    /// there is one.
     pub fn read(&self, path: &Path) -> Result<Recorded, ReadError> {
         let (format, input) = self.open(path)?;
         self.collect(format, input, path).map_err(|error| error.of(path))
@@ -71,7 +72,8 @@ impl Import {
     /// Reads a file without keeping it. The result has no events.
     ///
     /// # Errors
-    /// As for [`read`](Self::read); also if the receiver refuses something, or if the events would have to be sorted.
+    /// Fails if the file cannot be read or is not a history, if the receiver refuses an item, or if the events would have
+    /// to be sorted.
     pub fn stream(
         &self,
         path: &Path,
@@ -98,7 +100,8 @@ impl Import {
         recorded.map_err(|error| error.of(path))
     }
 
-    /// No setting applies to these transactions, which have no names and only integers.
+    /// Streams the transactions of a format with sessions. No setting applies to them, since they have no names and only
+    /// integers.
     fn stream_sessions(
         &self,
         format: Format,
@@ -177,7 +180,7 @@ impl Import {
 /// Reads a history in a known format.
 ///
 /// # Errors
-/// The file cannot be read, or has another format. The message names the file, and the line if there is one.
+/// Fails if the file cannot be read, or has another format. The message names the file, and the line if there is one.
 pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
     read_with(path, Some(format), Keys::Tagged)
 }
@@ -187,7 +190,7 @@ pub fn read(path: &Path, format: Format) -> Result<Recorded, ReadError> {
 /// Porcupine's key-value logs are read as EDN, with the same result. An empty file has no events.
 ///
 /// # Errors
-/// The errors of [`read`], or the format is unknown.
+/// Fails if the file cannot be read, if its format is unknown, or if its content is malformed.
 pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
     read_with(path, None, Keys::Tagged)
 }
@@ -195,7 +198,7 @@ pub fn read_auto(path: &Path) -> Result<Recorded, ReadError> {
 /// Reads a history in a known format, or detects the format. `keys` says how keys are written in EDN.
 ///
 /// # Errors
-/// The errors of [`read`] and [`read_auto`].
+/// Fails if the file cannot be read, if its format is unknown or not the given one, or if its content is malformed.
 pub fn read_with(path: &Path, format: Option<Format>, keys: Keys) -> Result<Recorded, ReadError> {
     Import { format, keys, ..Import::default() }.read(path)
 }

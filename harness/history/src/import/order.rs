@@ -15,7 +15,7 @@ pub(super) struct Collector {
     most_bytes: u64,
 }
 
-/// About the memory of a value.
+/// An estimate of the memory that a value uses, in bytes.
 fn weight(value: &Value) -> usize {
     match value {
         Value::String(text) => text.len(),

@@ -20,7 +20,7 @@ pub(super) struct Outcome {
     pub kind: EventType,
     pub success: Success,
     pub error: Option<Value>,
-    /// The position of the field that states it.
+    /// The position of the field that states the outcome, if a field does.
     pub stated_by: Option<usize>,
 }
 

@@ -15,9 +15,9 @@ const FIRST_NAMED: u64 = 9_000_000_000_000_000;
 #[derive(Clone, Copy)]
 pub(super) struct Origin {
     pub kind: EventType,
-    /// Whether it has a call and a return.
+    /// Whether the record has both a call and a return.
     pub is_whole: bool,
-    /// Whether it has an index and Jepsen's names, as in the files that Ordalia writes.
+    /// Whether the record has an index and Jepsen's names, as in the files that Ordalia writes.
     pub is_own: bool,
 }
 

@@ -2,7 +2,7 @@
 
 use crate::Format;
 
-/// How keys are written.
+/// How an EDN history writes the key of an operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keys {
     /// A tagged vector is a key and a value: `#jepsen.independent/tuple [key value]`.
@@ -13,12 +13,12 @@ pub enum Keys {
     Plain,
 }
 
-/// How a file is read.
+/// The settings for reading a history from a file: its format, the names of its fields, and the repairs to make.
 #[derive(Clone, Debug, Default)]
 pub struct Import {
-    /// `None` to detect it.
+    /// The format of the file; `None` to detect it from the content.
     pub format: Option<Format>,
-    /// How keys are written.
+    /// How an EDN history writes the key of an operation.
     pub keys: Keys,
     /// Pairs of one of our [`FIELDS`] and its name in the file. Several fields together can be the key.
     pub fields: Vec<(String, String)>,
@@ -28,7 +28,7 @@ pub struct Import {
     pub renames: Vec<(String, String)>,
     /// Whether names of operations are turned to lower case.
     pub fold_case: bool,
-    /// Whether `"812"` becomes 812.
+    /// Whether strings that hold an integer become numbers: `"812"` becomes 812.
     pub coerce: bool,
     /// The most memory for the events, in bytes.
     pub most_bytes: Option<u64>,

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 pub(super) const BILLION: i128 = 1_000_000_000;
 
-/// The times below this are accepted, in billionths.
+/// The exclusive upper limit of times, in billionths of their unit.
 const LIMIT: i128 = 10_i128.pow(30);
 
 /// A time in the unit of its file, in billionths.
@@ -59,7 +59,7 @@ impl Time {
         Some(Self(sign * billionths?))
     }
 
-    /// `None` if it is negative or has a fraction.
+    /// The time in nanoseconds; `None` if it is negative or has a fraction.
     pub fn nanoseconds(self) -> Option<u64> {
         u64::try_from(self.0 / BILLION).ok().filter(|whole| Self::from(*whole) == self)
     }

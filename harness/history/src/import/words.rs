@@ -77,7 +77,7 @@ const OF_KEYS: &[&str] = &[
     "account", "cell", "doc", "document", "entity", "item", "k", "key", "lock", "obj", "object", "path",
     "queue", "reg", "register", "resource", "row", "topic", "var", "variable",
 ];
-/// Words in the names of fields that say where a key is. The same key in two places is two objects.
+/// Words in the names of fields that name a key space. The same key in two key spaces is two objects.
 const OF_KEY_SPACES: &[&str] = &["bucket", "collection", "column", "keyspace", "namespace", "table"];
 /// Words in the names of fields that say who performed an operation.
 const OF_PROCESSES: &[&str] = &[

@@ -29,7 +29,7 @@ pub(super) struct Reader<'a> {
     depth: u32,
     /// The items of all open arrays.
     items: Vec<Value>,
-    /// It says which members are times. A float has too few digits for them, so they are kept as texts.
+    /// The import settings, which say which members are times. A float has too few digits for a time, so times are kept as text.
     pub(super) import: Option<&'a Import>,
 }
 
@@ -73,7 +73,7 @@ impl<'a> Reader<'a> {
         found
     }
 
-    /// Any value.
+    /// Parses the next JSON value, of any type.
     pub(super) fn value(&mut self) -> Result<Value, Refusal> {
         match self.peek() {
             Some(b'"') => self.string().map(|text| Value::String(text.into_owned())),
@@ -135,7 +135,7 @@ impl<'a> Reader<'a> {
         Ok(Value::Object(members))
     }
 
-    /// The value of a member.
+    /// Parses the value of the member with this name.
     fn member(&mut self, name: &str) -> Result<Value, Refusal> {
         let (begun, value) = (self.at, self.value()?);
         // Records are at the top, or in a list in an object around them.
@@ -198,7 +198,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// An escape; its backslash is next.
+    /// Parses an escape sequence, starting at its backslash.
     fn escape(&mut self) -> Result<char, Refusal> {
         let character = match self.text.get(self.at + 1) {
             Some(b'n') => '\n',
@@ -238,7 +238,7 @@ impl<'a> Reader<'a> {
         u16::try_from(number).ok()
     }
 
-    /// A non-negative integer.
+    /// Parses a non-negative integer.
     pub(super) fn unsigned(&mut self, expected: &'static str) -> Result<u64, Refusal> {
         self.peek();
         let begun = self.at;
@@ -260,7 +260,7 @@ impl<'a> Reader<'a> {
         (length == 1 || (length > 1 && self.text[begun] != b'0')).then_some(number)
     }
 
-    /// A number; its first byte is next.
+    /// Parses a number, starting at its first byte.
     fn number(&mut self) -> Result<Number, Refusal> {
         let begun = self.at;
         let negative = self.text[begun] == b'-';

@@ -22,7 +22,7 @@ struct Fields {
     intended: Option<u64>,
     /// A bit for each field that is read, to reject duplicates.
     seen: u16,
-    /// The members that are none of these.
+    /// The members of the line that are not fields of an event.
     others: Vec<(String, Value)>,
 }
 
@@ -107,7 +107,7 @@ impl Fields {
     }
 }
 
-/// A string; other values are errors.
+/// Parses a string. Any other value is an error.
 fn text<'a>(reader: &mut Reader<'a>, expected: &'static str) -> Result<std::borrow::Cow<'a, str>, Refusal> {
     if reader.peek() == Some(b'"') { reader.string() } else { reader.refuse(expected) }
 }

@@ -25,7 +25,7 @@ pub use crate::{ReadError, Recorded};
 /// Reads a history from a file, which may be compressed with gzip or zstd.
 ///
 /// # Errors
-/// The file cannot be read, or a line is not an event. The message names the file and the line. An incomplete
+/// Fails if the file cannot be read, or if a line is not an event. The message names the file and the line. An incomplete
 /// last line is not an error; see [`Recorded::torn_tail`].
 pub fn read(path: &Path) -> Result<Recorded, ReadError> {
     read_from(open(path)?, path)
@@ -143,7 +143,7 @@ fn refused(line: u64, refusal: &Refusal, text: &[u8]) -> ParseError {
 /// Writes one event and its newline.
 ///
 /// # Errors
-/// The writer failed.
+/// Fails if the writer returns an error.
 pub fn write_event(writer: &mut impl Write, event: &Event) -> io::Result<()> {
     serde_json::to_writer(&mut *writer, event)?;
     writer.write_all(b"\n")

@@ -32,7 +32,7 @@ use crate::{Event, Format, Import, ParseError};
 /// Reads a history, and detects which of the two logs it is.
 ///
 /// # Errors
-/// The input cannot be read, or a line belongs to neither log. The message names the line.
+/// Fails if the input cannot be read, or if a line belongs to neither log. The message names the line.
 pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
     Ok(Import::default().collect(Format::Porcupine, input, Path::new(""))?.events)
 }

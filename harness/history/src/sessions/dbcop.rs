@@ -10,7 +10,7 @@ use crate::ParseError;
 use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;
 
-/// Its JSON is one value, which is read as a whole.
+/// The largest JSON file of dbcop, in bytes. Such a file is one value, which is read as a whole.
 const MOST_JSON: u64 = 2 * MAX_FORM_BYTES as u64;
 
 pub(super) fn begins(head: &[u8]) -> bool {

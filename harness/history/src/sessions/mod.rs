@@ -13,7 +13,7 @@ pub use txn::{SessionOp, SessionTxn};
 
 use crate::{Format, ParseError};
 
-/// The format of a file that begins like this, if it is one of these.
+/// Detects Plume, dbcop or Cobra from the beginning of a file; `None` for any other format.
 pub(crate) fn detect(head: &[u8]) -> Option<Format> {
     match head {
         _ if matches!(head.trim_ascii_start(), [b'r' | b'w', b'(', ..]) => Some(Format::Plume),

@@ -12,26 +12,26 @@ const MOST_OPERATIONS: usize = 1 << 24;
 /// A transaction. Those of one session come in their order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SessionTxn {
-    /// Its session.
+    /// The number of the session that ran the transaction.
     pub session: u64,
-    /// False if it was aborted.
+    /// Whether the transaction committed; false if it was aborted.
     pub is_committed: bool,
-    /// Its reads and writes.
+    /// The reads and writes of the transaction, in order.
     pub ops: Vec<SessionOp>,
 }
 
-/// A read or a write.
+/// A read or a write within a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionOp {
-    /// False for a read.
+    /// True for a write, false for a read.
     pub is_write: bool,
-    /// The key.
+    /// The key of the register that is read or written.
     pub key: i64,
-    /// `None` for the initial value.
+    /// The value that is read or written; `None` for the initial value.
     pub value: Option<i64>,
 }
 
-/// Takes a transaction with its line, or with its number in a binary file.
+/// A callback that receives each transaction with its line, or with its number in a binary file.
 pub(crate) type Txns<'a> = &'a mut dyn FnMut(&SessionTxn, u64) -> Result<(), ParseError>;
 
 impl SessionTxn {
@@ -49,7 +49,7 @@ impl SessionTxn {
         Ok(())
     }
 
-    /// Its completion, as Jepsen would record it.
+    /// The completion of the transaction, as Jepsen would record it.
     pub(crate) fn record(&self) -> Map<String, Value> {
         let ops = self
             .ops

@@ -19,7 +19,7 @@ pub struct Availability {
 }
 
 impl Default for Availability {
-    /// Gaps of at least half a second.
+    /// Reports gaps of at least half a second.
     fn default() -> Self {
         Self { min_gap: Duration::from_millis(500) }
     }
@@ -37,7 +37,7 @@ pub struct Gap {
 }
 
 impl Gap {
-    /// Its length, in nanoseconds.
+    /// The length of the gap, in nanoseconds.
     pub fn length_ns(&self) -> u64 {
         self.end_ns.saturating_sub(self.start_ns)
     }

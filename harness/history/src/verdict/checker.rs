@@ -12,9 +12,9 @@ use crate::verdict::{History, Judgement, Measured, Metric, Scope, Verdict, View}
 /// A file in the directory of a run, for a person or for a section of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EvidenceFile {
-    /// Its name there.
+    /// The name of the file in the directory of the run.
     pub name: &'static str,
-    /// What it holds. `None` where there is nothing to show: then one of an earlier verdict is removed.
+    /// The content of the file. `None` if there is nothing to show; then the file of an earlier verdict is removed.
     pub content: Option<Vec<u8>>,
 }
 
@@ -28,7 +28,7 @@ pub struct Budget {
 }
 
 impl Default for Budget {
-    /// One minute and 1 GiB.
+    /// A budget of one minute and 1 GiB.
     fn default() -> Self {
         Self { time: Duration::from_secs(60), memory_bytes: 1 << 30 }
     }
@@ -37,28 +37,28 @@ impl Default for Budget {
 /// What a checker uses besides the operations of a history. `ordalia check` refuses the flags for everything else.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Inputs {
-    /// The value that it assumes for objects before their first update; `None` if it needs none.
+    /// The value that the checker assumes for objects before their first update; `None` if it needs none.
     pub initial: Option<Value>,
-    /// Whether a [`Budget`] limits it.
+    /// Whether a [`Budget`] limits the checker.
     pub budget: bool,
-    /// Whether it judges the order within each process, so that the processes must be the real sessions.
+    /// Whether the checker judges the order within each process, so that the processes must be the real sessions.
     pub sessions: bool,
 }
 
 /// A checker of one property.
 pub trait Checker: Send + Sync {
-    /// Its name in `verdict.json`.
+    /// The name of the checker in `verdict.json`.
     fn name(&self) -> &str;
 
     /// Whose operations the checker sees.
     fn scope(&self) -> Scope;
 
-    /// What it uses besides the operations.
+    /// What the checker uses besides the operations.
     fn inputs(&self) -> Inputs {
         Inputs::default()
     }
 
-    /// Checks the operations that it sees, within the budget.
+    /// Judges the operations in the checker's scope, within the budget.
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement;
 
     /// Checks a history within the budget.
@@ -66,8 +66,8 @@ pub trait Checker: Send + Sync {
         self.judge(&history.view(self.scope()), budget).of_property(self.name())
     }
 
-    /// Whether one of its findings says only that the nodes missed a deadline. Such a finding is withdrawn if the harness
-    /// itself held them up.
+    /// Whether a finding of this checker says only that the nodes missed a deadline. Such a finding is withdrawn if the
+    /// harness itself held them up.
     fn is_about_time(&self, _finding: &crate::verdict::Finding) -> bool {
         false
     }
@@ -78,7 +78,7 @@ pub trait Checker: Send + Sync {
         false
     }
 
-    /// The metrics that it measures in a run. They do not affect the verdict.
+    /// The metrics that the checker measures in a run. They do not affect the verdict.
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let _ = run;
         Vec::new()
@@ -94,12 +94,12 @@ pub trait Checker: Send + Sync {
 /// A checker by its name, for the command line and for lists.
 #[derive(Clone, Copy, Debug)]
 pub struct CheckerInfo {
-    /// The name of its checker.
+    /// The name of the checker, as it appears in verdicts.
     pub name: &'static str,
-    /// What it demands, in a line.
+    /// What the checker demands, in one line.
     pub about: &'static str,
-    /// Makes it with the usual settings, for objects that hold that value at first, where that matters; null for what
-    /// such objects mostly do.
+    /// Creates the checker with its default settings. The argument is the initial value of each object, if the checker
+    /// needs one; null selects the usual initial value.
     pub make: fn(&Value) -> Box<dyn Checker>,
 }
 
@@ -123,7 +123,7 @@ impl TestVerdict {
         Self::compose(checkers.iter().map(|checker| judge(checker.as_ref())).collect())
     }
 
-    /// Combines judgements.
+    /// Combines the judgements of checkers, by name, into the verdict of a test.
     pub fn compose(checkers: BTreeMap<String, Judgement>) -> Self {
         let valid = checkers.values().map(|judgement| judgement.valid).max().unwrap_or(Verdict::Unknown);
         let named = |(name, judgement): (String, Judgement)| (name.clone(), judgement.of_property(&name));

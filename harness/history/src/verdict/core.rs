@@ -28,7 +28,7 @@ pub struct Core {
     pub key: Option<Value>,
     /// The operations, in order of invocation.
     pub operations: Vec<usize>,
-    /// Those of them whose completion is ignored.
+    /// The operations of the core whose completion is ignored.
     pub open: Vec<usize>,
     /// The last event that is used; `None`: all events are used.
     pub until: Option<u64>,

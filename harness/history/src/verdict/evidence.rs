@@ -7,7 +7,8 @@ use crate::verdict::{
     Budget, EvidenceFile, Examination, History, Judgement, LinearizabilityChecker, Verdict,
 };
 
-/// What a picture of a history that is not linearizable needs beside the history: a [`Visualization`](crate::verdict::Visualization).
+/// The file with what a picture of a history that is not linearizable needs beside the history: a
+/// [`Visualization`](crate::verdict::Visualization).
 pub const LINEARIZATION: &str = "linearization.json";
 
 /// The few operations that a failure comes down to, as a history of their own.
@@ -16,7 +17,7 @@ pub const MINIMAL: &str = "minimal.jsonl";
 /// The longest history whose keys are all kept for a picture; of longer ones the failing keys are.
 const MAX_DEPICTED: usize = 200_000;
 
-/// Judges by an linearizability_checker, with [`LINEARIZATION`] and [`MINIMAL`] of a history that fails.
+/// Judges a history with a checker of linearizability. If it fails, the files [`LINEARIZATION`] and [`MINIMAL`] show why.
 pub fn examine_with_evidence(
     linearizability_checker: &dyn LinearizabilityChecker,
     history: &History,

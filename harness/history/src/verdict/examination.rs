@@ -9,7 +9,7 @@ use crate::verdict::{Finding, History, Judgement, Verdict, message, wording};
 /// A judgement with the detailed result for each key.
 #[derive(Clone, Debug)]
 pub struct Examination {
-    /// The judgement.
+    /// The judgement on the whole history.
     pub judgement: Judgement,
     /// The result for each key, in the order of their first operations.
     pub keys: Vec<KeyExamination>,
@@ -31,14 +31,14 @@ pub struct KeyExamination {
     pub key: Option<Value>,
     /// Whether the key's history is linearizable.
     pub verdict: Verdict,
-    /// The algorithm that decided.
+    /// The name of the algorithm that decided this key.
     pub algorithm: &'static str,
-    /// If valid, a legal order of all operations that took effect; if invalid, a longest legal order up to
-    /// the failure; if unknown, empty.
+    /// A legal order of all operations that took effect if the key is valid, a longest legal order up to the failure if it
+    /// is invalid, and empty if the verdict is unknown.
     pub order: Vec<usize>,
-    /// If invalid, the operation that cannot be placed.
+    /// The operation that cannot be placed; `None` unless the key is invalid.
     pub stuck: Option<usize>,
-    /// If invalid, the explanation; only for the first keys that failed.
+    /// The explanation of the failure. It is present only for the first few keys that are invalid.
     pub failure: Option<Failure>,
 }
 
@@ -61,7 +61,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// The kind of a finding that has no simple reason, such as a stale read has. Only a minimal history explains it.
+    /// The kind of a finding that has no simple explanation, unlike a stale read. Only a minimal history explains it.
     pub const UNEXPLAINED: &str = "not-linearizable";
 }
 
@@ -69,7 +69,7 @@ impl Failure {
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("event {event}: the model {model} expected {expected}, found {found}")]
 pub struct Unsupported {
-    /// The index of the event.
+    /// The index of the unsupported operation's event in the history.
     pub event: u64,
     /// The model's name.
     pub model: &'static str,

@@ -14,10 +14,10 @@ pub struct History {
 }
 
 impl History {
-    /// Pairs the events.
+    /// Creates a history by pairing the events into operations.
     ///
     /// # Errors
-    /// The events do not form a history.
+    /// Fails if the events cannot be paired; see [`PairError`].
     pub fn new(events: Vec<Event>) -> Result<Self, PairError> {
         let operations = pair(&events)?;
         Ok(Self { events, operations })

@@ -14,7 +14,7 @@ use crate::verdict::{Finding, Message, Verdict};
 #[serde(into = "Written", try_from = "Stored")]
 #[schemars(with = "Written")]
 pub struct Judgement {
-    /// The verdict.
+    /// Whether the property holds, is violated, or could not be decided.
     pub valid: Verdict,
     /// The violations, and the reasons for an unknown verdict. It is empty if the verdict is valid.
     pub findings: Vec<Finding>,

@@ -6,7 +6,7 @@ use crate::verdict::wording::values;
 use crate::verdict::{Judgement, message};
 use crate::{FaultWindow, Operation, Outcome, Value};
 
-/// With fewer writes, a key can miss a commit by chance.
+/// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
 const ENOUGH_WRITES: usize = 5;
 /// Fewer keys without evidence can be chance too.
 const ENOUGH_KEYS: usize = 3;
@@ -43,7 +43,7 @@ impl Key {
         self.is_seen |= shows_write;
     }
 
-    /// Whether it rejected many writes, and took none, while other keys took some. `commits` are sorted invocations.
+    /// Whether the key rejected many writes and accepted none, while other keys accepted some. `commits` are sorted invocations.
     fn is_starved(&self, commits: &[u64]) -> bool {
         let position = |index: Option<&u64>| commits.partition_point(|commit| Some(commit) < index);
         self.committed.is_none()

@@ -24,7 +24,7 @@ pub trait LinearizabilityChecker: Checker {
     /// certificate names this model.
     ///
     /// # Errors
-    /// The certificate is not a proof, for the given reason.
+    /// Fails if the certificate is not a proof. The error gives the reason.
     fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
         let _ = (history, certificate);
         Err(Refusal::Uncertified(self.name().to_owned()))
@@ -33,7 +33,7 @@ pub trait LinearizabilityChecker: Checker {
     /// Checks whether the model supports the history.
     ///
     /// # Errors
-    /// The first operation that it does not support.
+    /// Fails at the first operation that the model does not support.
     fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
         let _ = operations;
         Ok(())

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::verdict::{History, Unit};
 
-/// Which way is better.
+/// Whether higher or lower values of the metric are better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
@@ -13,22 +13,22 @@ pub enum Better {
     Higher,
     /// Lower values are better.
     Lower,
-    /// Neither is better in itself.
+    /// Neither higher nor lower values are better.
     Neither,
 }
 
 /// A metric that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Metric {
-    /// Its name in files and on the command line: `detection_ms`.
+    /// The name of the metric in files and on the command line: `detection_ms`.
     pub name: String,
-    /// Its title for people.
+    /// The title of the metric in tables and plots.
     pub title: String,
-    /// Its unit.
+    /// The unit of the metric's values.
     pub unit: Unit,
-    /// Which way is better.
+    /// Whether higher or lower values of the metric are better.
     pub better: Better,
-    /// Its value. A metric that is not finite, such as the mean of nothing, is left out of the verdict.
+    /// The value, in the metric's unit. A metric that is not finite, such as the mean of nothing, is left out of the verdict.
     pub value: f64,
 }
 
@@ -47,24 +47,24 @@ impl Metric {
 /// The messages that nodes sent during the load, by their purpose. Those to crashed nodes count too.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct MessageCounts {
-    /// For requests of clients.
+    /// The number of messages sent for requests of clients.
     pub operation: u64,
-    /// For elections.
+    /// The number of messages sent for elections.
     pub election: u64,
-    /// For heartbeats and repair.
+    /// The number of messages sent for heartbeats and repair.
     pub maintenance: u64,
 }
 
 /// A run, for [`Checker::metrics`](crate::verdict::Checker::metrics).
 #[derive(Clone, Copy, Debug)]
 pub struct Measured<'a> {
-    /// Its history.
+    /// The history of the run.
     pub history: &'a History,
-    /// The number of its nodes.
+    /// The number of nodes in the run.
     pub nodes: u16,
-    /// The length of its load, in nanoseconds.
+    /// The length of the run's load, in nanoseconds.
     pub load_ns: u64,
-    /// Its messages. Only the simulator counts them.
+    /// The numbers of messages in the run; `None` unless it was simulated, because only the simulator counts them.
     pub messages: Option<MessageCounts>,
 }
 

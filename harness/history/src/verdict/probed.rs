@@ -31,7 +31,7 @@ impl Attempts {
         self.refused.saturating_add(self.unanswered)
     }
 
-    /// Whether none succeeded, in so many attempts that this is no accident.
+    /// Whether no attempt succeeded, and there were too many attempts for that to be an accident.
     pub fn always_failed(&self) -> bool {
         self.ok == 0 && (self.unanswered >= ENOUGH_UNANSWERED || self.failed() >= ENOUGH_FAILED)
     }

@@ -25,7 +25,7 @@ pub struct Recovery {
 }
 
 impl Default for Recovery {
-    /// Ten seconds.
+    /// Allows ten seconds for a recovery.
     fn default() -> Self {
         Self { bound: Duration::from_secs(10) }
     }

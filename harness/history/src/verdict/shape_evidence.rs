@@ -4,7 +4,7 @@ use crate::verdict::Judgement;
 use crate::verdict::text::count;
 use crate::{Operation, Outcome, Value};
 
-/// If the other transactions let us expect so many commits, and there was none, that is no accident.
+/// The number of expected commits from which it is no accident that there was none. The other transactions give the expectation.
 const ENOUGH_EXPECTED_COMMITS: u64 = 10;
 
 /// What some transactions do, and how to recognize them by their steps.

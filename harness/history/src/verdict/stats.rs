@@ -38,14 +38,14 @@ type ShowsWrite = fn(&Operation) -> bool;
 pub struct WriteCounts {
     /// The number of operations that tried to write.
     pub invoked: u64,
-    /// The number of those that were ok.
+    /// The number of writes that were ok.
     pub committed: u64,
     /// The number of operations whose result shows a write of another operation.
     pub seen_by: u64,
 }
 
 impl Default for Stats {
-    /// Ten answers, three of them ok.
+    /// Requires ten answers, three of them ok.
     fn default() -> Self {
         Self { min_answered: 10, min_ok: 3, expected: BTreeSet::new(), rare: BTreeSet::new(), writes: None }
     }

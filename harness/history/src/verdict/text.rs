@@ -1,4 +1,4 @@
-//! Metrics and texts as a person reads them. All that is printed or drawn writes them by these functions.
+//! Formats numbers, durations and texts for people. Everything that is printed or drawn uses these functions.
 
 use std::borrow::Cow;
 
@@ -28,7 +28,7 @@ pub fn unpadded(text: &str) -> String {
     parts.collect::<Vec<_>>().join("\"")
 }
 
-/// Who performed an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
+/// Names the performer of an operation: `client 3 at n2`, a node, or `process 3` if the number of clients is not known.
 ///
 /// A client goes on as a new process after each operation of unknown outcome, as in Jepsen: it adds `concurrency` to its number.
 pub fn actor(process: Process, node: Option<&str>, concurrency: Option<u64>) -> String {
@@ -91,7 +91,7 @@ pub fn count(number: u64) -> String {
     text
 }
 
-/// So many of something, which is named in the singular: `1 fault`, `2 faults`, `12,345 faults`.
+/// Formats a number with its noun, which is given in the singular: `1 fault`, `2 faults`, `12,345 faults`.
 pub fn many(number: impl TryInto<u64>, what: &str) -> String {
     let number = number.try_into().unwrap_or(u64::MAX);
     format!("{} {what}{}", count(number), if number == 1 { "" } else { "s" })

@@ -8,7 +8,7 @@ use crate::verdict::text::{count, duration, three_digits};
 /// The unit of a metric.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Unit {
-    /// A number.
+    /// A plain number without a unit.
     #[serde(rename = "count")]
     Count,
     /// Operations per second.
@@ -32,7 +32,7 @@ pub enum Unit {
 }
 
 impl Unit {
-    /// Formats a metric with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
+    /// Formats a value with three significant digits and its unit: `1.24 ms`, `998/s`, `2.31`.
     pub fn text(self, value: f64) -> String {
         let sign = if value < 0.0 { "−" } else { "" };
         sign.to_owned() + &self.unsigned(value.abs())

@@ -41,7 +41,7 @@ impl fmt::Display for Verdict {
     }
 }
 
-/// In JSON `true`, `false` or `"unknown"`.
+/// A verdict is `true`, `false` or `"unknown"` in JSON.
 impl Serialize for Verdict {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         match self {

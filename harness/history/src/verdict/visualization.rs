@@ -30,13 +30,13 @@ pub struct KeyVisualization {
     pub key: Option<Value>,
     /// Whether the key's history is linearizable.
     pub verdict: Verdict,
-    /// The algorithm that decided.
+    /// The name of the algorithm that decided this key.
     pub algorithm: String,
-    /// If valid, a legal order; if invalid, a longest legal order up to the failure.
+    /// A legal order if the key is valid; a longest legal order up to the failure if it is invalid.
     pub order: Vec<usize>,
     /// The operation that cannot be placed.
     pub stuck: Option<usize>,
-    /// The explanation of the failure.
+    /// The explanation of the failure; `None` if there is none for this key.
     pub failure: Option<Failure>,
     /// The operations that prove the failure, if they were searched for.
     pub core: Vec<usize>,

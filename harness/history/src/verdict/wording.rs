@@ -111,7 +111,7 @@ pub fn span(ns: u64) -> Message {
 pub struct OfKey<'a> {
     /// The key; `None` if the test has a single object.
     pub key: Option<&'a Value>,
-    /// The operations on it.
+    /// The operations on the key.
     pub operations: Vec<&'a Operation>,
 }
 

@@ -58,7 +58,7 @@ fn row(cell: &CellSummary, results: &BTreeMap<(&str, u64), &JobResult>, squares:
     }
 }
 
-/// One run.
+/// The square of one run in the grid.
 fn square(seed: u64, result: Option<&JobResult>) -> Markup {
     let Some(result) = result else {
         return html! { span.square title={ "seed " (seed) " · not run yet" } { (seed) } };

@@ -19,12 +19,12 @@ const OWN_STYLE: &str = include_str!("style.css");
 /// Writes a campaign's page. Its links to runs are relative to `results/campaigns/NAME/STAMP/`.
 ///
 /// # Errors
-/// The page cannot be written.
+/// Fails if the page cannot be written.
 pub fn draw_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), ReportError> {
     crate::error::write(path, &render(summary).into_string())
 }
 
-/// The whole page.
+/// Renders the whole page.
 fn render(summary: &Summary) -> Markup {
     html! {
         (DOCTYPE)
@@ -80,7 +80,7 @@ fn banner(summary: &Summary) -> Markup {
         section.verdict.(class) {
             div.word { span.sign aria-hidden="true" { (sign) } span { (summary.verdict) } }
             p.because { (because(summary)) }
-            @for place in &summary.not_reached { p.because { "Not reached in " (place) } }
+            @for point in &summary.not_reached { p.because { "Not reached in " (point) } }
             dl.metrics {
                 @for (what, count) in [("valid", valid), ("unknown", unknown), ("invalid", invalid)] {
                     div { dt { (what) } dd { (format::count(count)) } }

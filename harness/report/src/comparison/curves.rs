@@ -16,7 +16,7 @@ use crate::{ReportError, format};
 /// Writes the page of curves.
 ///
 /// # Errors
-/// The page cannot be written, or a plot cannot be drawn.
+/// Fails if the page cannot be written, or if a plot cannot be drawn.
 pub fn draw_curves(all: &Curves, path: &ConfinedPath) -> Result<(), ReportError> {
     let title = format!("{}, by {}", format::shorten(&all.sides.join(" vs "), 160), all.setting);
     let body = html! {

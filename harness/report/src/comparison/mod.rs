@@ -19,7 +19,7 @@ use crate::plots::comparison::{Picture, SideRun, ink, pictures};
 /// read are left out of the plots.
 ///
 /// # Errors
-/// The page cannot be written, or a plot cannot be drawn.
+/// Fails if the page cannot be written, or if a plot cannot be drawn.
 pub fn draw(
     comparison: &Comparison,
     runs: &[((usize, u64), RunDirectory)],

@@ -17,7 +17,7 @@ const STYLE: &str = include_str!("comparison.css");
 /// The script that shows the plots of the selected seed.
 const SCRIPT: &str = include_str!("comparison.js");
 
-/// The whole page.
+/// Renders the whole page.
 pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>>) -> Markup {
     let body = html! {
         (header(comparison))

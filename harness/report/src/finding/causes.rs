@@ -10,7 +10,7 @@ use crate::format;
 const MOST_FAULTS: usize = 3;
 
 impl<'a> Explanation<'a> {
-    /// All faults that began before it was evident. A skipped fault has no duration.
+    /// All faults that began before the finding was evident. A skipped fault has no duration.
     fn earlier_faults(&self) -> Vec<&'a FaultWindow> {
         self.loaded
             .windows
@@ -19,9 +19,10 @@ impl<'a> Explanation<'a> {
             .collect()
     }
 
-    /// The faults that can have caused it. The most likely cause is first.
+    /// The faults that can have caused the finding. The most likely cause is first.
     ///
-    /// Of a real run or of many faults, only those are shown that overlap it, or else the last one before it.
+    /// For a real run, or one with many faults, only the faults that overlap the finding are shown, or else the last one
+    /// before it.
     pub(super) fn faults(&self) -> Vec<&'a FaultWindow> {
         let mut faults = self.earlier_faults();
         faults.retain(|fault| self.finding.can_be_caused_by(fault));
@@ -118,7 +119,7 @@ impl<'a> Explanation<'a> {
         })
     }
 
-    /// Whether it was healed before the finding began.
+    /// Whether the fault was healed before the finding began.
     fn is_over(&self, fault: &FaultWindow) -> bool {
         fault.end_ns.is_some_and(|healed| healed < self.start_ns)
     }

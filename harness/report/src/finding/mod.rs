@@ -32,12 +32,12 @@ pub(crate) struct Explanation<'a> {
     pub checker: &'a str,
     judgement: &'a Judgement,
     pub finding: &'a Finding,
-    /// The operations that show it, in order of invocation.
+    /// The operations that show the finding, in order of invocation.
     pub core: Vec<&'a Operation>,
-    /// When it begins, and when it is evident, in nanoseconds since the start of the load.
+    /// When the finding begins, in nanoseconds since the start of the load. `end_ns` is when it is evident.
     pub start_ns: u64,
     pub end_ns: u64,
-    /// Whether these times are known. If not, they are those of the whole run.
+    /// Whether `start_ns` and `end_ns` are known. If not, they are the start and the end of the whole run.
     pub is_timed: bool,
 }
 
@@ -115,7 +115,7 @@ impl<'a> Explanation<'a> {
         judgement.reasons_without(Some(self.finding).filter(|_| is_whole))
     }
 
-    /// The nodes that it is about, and those that served its operations.
+    /// The nodes that the finding is about, and those that served its operations.
     fn nodes(&self) -> BTreeSet<NodeId> {
         let serving = self.core.iter().filter_map(|one| one.node.as_deref());
         let names = self.finding.facts.nodes.iter().map(String::as_str).chain(serving);

@@ -11,18 +11,18 @@ use crate::{Reporter, format};
 /// The sentences with which the report of an invalid run begins.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Story {
-    /// The checker that has found it.
+    /// The name of the checker that reported the finding.
     pub checker: String,
-    /// What that checker demands.
+    /// What the checker demands, as a sentence.
     pub promised: String,
-    /// The first violation.
+    /// The first violation, as a sentence.
     pub happened: String,
-    /// The faults at that time.
+    /// The faults at the time of the violation, in words.
     pub fault: String,
 }
 
 impl Story {
-    /// Where it is in the directory of a run, as JSON. Its readers need not load the history.
+    /// The path of the story's JSON file in the directory of a run. Its readers need not load the history.
     pub const FILE: &str = "report/finding.json";
 
     pub(crate) fn of(finding: &Explanation<'_>, reporter: &Reporter<'_>) -> Self {

@@ -15,7 +15,7 @@ use crate::{Plot, format};
 
 const ROW: f64 = 32.0;
 const SIZE: f64 = 11.5;
-/// The names of the rows end here.
+/// The right edge of the names of the rows, in pixels.
 const NAMES: f64 = 118.0;
 /// Half of the width of a time on the axis.
 const HALF: f64 = 42.0;
@@ -25,7 +25,7 @@ struct Row {
     label: String,
     ink: Ink,
     start: u64,
-    /// `None` if it lasts beyond the picture.
+    /// The end of the row's bar; `None` if it lasts beyond the picture.
     end: Option<u64>,
     is_fault: bool,
 }

@@ -59,7 +59,7 @@ struct Fault {
     colour: &'static str,
     label: String,
     start: u64,
-    /// `None` if it was never healed.
+    /// The end of the fault; `None` if it was never healed.
     end: Option<u64>,
 }
 
@@ -84,7 +84,7 @@ struct Columns {
     /// The operation, as a text number.
     text: Vec<i64>,
     node: Vec<i64>,
-    /// 0 ok, 1 fail, 2 info.
+    /// The outcome of each operation: 0 for ok, 1 for fail, 2 for info.
     outcome: Vec<u8>,
     error: Vec<i64>,
     /// The position in the key's linearization, from 1; 0 for none.
@@ -157,7 +157,7 @@ impl Key {
     }
 }
 
-/// The first texts, abridged.
+/// The first eight texts, each abridged.
 fn short(texts: &[String]) -> Vec<String> {
     texts.iter().take(8).map(|text| format::abridge(&format::unpadded(text), 200)).collect()
 }

@@ -20,7 +20,7 @@ use crate::names::Names;
 /// The file of the page on linearizability.
 pub(crate) const LINEARIZATION: &str = "linearization.html";
 
-/// The data of the page.
+/// The input of the page that shows a linearization.
 #[derive(Clone, Copy, Debug)]
 pub struct LinearizationPage<'a> {
     /// The name of the history, for the heading.
@@ -55,7 +55,7 @@ impl LinearizationPage<'_> {
         self.numbering.map_or(index, |numbering| numbering.of(index))
     }
 
-    /// Who performed an operation: `client 3`, or in a file `process 3` or `process alice`.
+    /// Names the performer of an operation: `client 3`, or in a file `process 3` or `process alice`.
     fn client(&self, operation: &Operation) -> String {
         let name = self.numbering.and_then(|numbering| numbering.name(operation.process));
         name.map_or_else(|| self.names().client(operation.process), text::named_process)

@@ -14,7 +14,7 @@ use crate::{format, palette};
 /// The style sheet. The palette declares the variables of its colours.
 const STYLE: &str = include_str!("view.css");
 
-/// Unpacks and draws the data.
+/// The script that unpacks and draws the data.
 const SCRIPT: &str =
     concat!(include_str!("../picture.js"), "\n", include_str!("timeline.js"), "\n", include_str!("view.js"));
 
@@ -25,13 +25,13 @@ const BEFORE: usize = 12;
 const CONCURRENT: usize = 12;
 
 impl LinearizationPage<'_> {
-    /// The page as HTML.
+    /// Renders the page as HTML.
     pub fn render(&self) -> String {
         render(self).into_string()
     }
 }
 
-/// The whole page.
+/// Renders the whole page.
 fn render(page: &LinearizationPage<'_>) -> Markup {
     let key = first_to_show(page.visualization, page.operations).map(|at| &page.visualization.keys[at]);
     html! {
@@ -144,7 +144,7 @@ fn facts(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
     }
 }
 
-/// `by client 3 at n1, events 4–9`
+/// Says who performed an operation, and its events: `by client 3 at n1, events 4–9`.
 fn by(page: &LinearizationPage<'_>, operation: &Operation) -> String {
     let invoke = page.number(operation.invoke_index);
     let events = match operation.complete_index.map(|index| page.number(index)) {
@@ -164,7 +164,7 @@ fn brief(text: &str) -> String {
     format::abridge(&format::unpadded(text), 80)
 }
 
-/// The first of the texts.
+/// The first four texts, joined with "or".
 fn several(texts: &[String]) -> String {
     let shown: Vec<String> = texts.iter().take(4).map(|text| brief(text)).collect();
     format!("{}{}", shown.join(" or "), if texts.len() > 4 { " or …" } else { "" })
@@ -259,7 +259,7 @@ fn concurrent(page: &LinearizationPage<'_>, key: &KeyVisualization, stuck: usize
     known.filter(|at| *at != stuck && !placed.contains(at) && overlaps(at)).take(CONCURRENT).collect()
 }
 
-/// One operation.
+/// The table row of one operation.
 fn line(
     page: &LinearizationPage<'_>,
     key: &KeyVisualization,

@@ -53,7 +53,7 @@ fn healing(heal: &HealInfo) -> Markup {
     }
 }
 
-/// One fault.
+/// The table row of one fault.
 fn row(window: &FaultWindow, loaded: &Loaded, recoveries: &[Recovery]) -> Markup {
     let records: Vec<&FaultRecord> = loaded.faults.iter().filter(|r| r.fault == window.fault).collect();
     let recovery = recoveries.iter().find(|recovery| recovery.fault == window.fault);

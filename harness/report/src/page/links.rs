@@ -27,7 +27,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
     }
 }
 
-/// The table.
+/// The table of all links, by sender and receiver.
 fn matrix(links: &[LinkTotals]) -> Markup {
     let names: BTreeSet<&str> = links.iter().flat_map(|link| [link.from.as_str(), &link.to]).collect();
     let most = links.iter().map(|link| link.bytes).max().unwrap_or(0).max(1);
@@ -48,7 +48,7 @@ fn matrix(links: &[LinkTotals]) -> Markup {
     }
 }
 
-/// One link.
+/// The table cell of one link.
 fn cell(link: Option<&LinkTotals>, most: u64) -> Markup {
     let Some(link) = link else { return html! { td.none {} } };
     let heat = (link.bytes as f64 / most as f64 * 45.0).round() as u64;

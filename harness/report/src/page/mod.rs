@@ -31,7 +31,7 @@ const LATENCY_PLOT: &str = "latency-raw.svg";
 /// The file of the plot that is shown in the section of leaders.
 const LEADERS_PLOT: &str = "leaders.svg";
 
-/// The whole page.
+/// Renders the whole page.
 pub(crate) fn render(
     loaded: &Loaded,
     reporter: &crate::Reporter<'_>,

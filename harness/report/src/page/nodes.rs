@@ -77,7 +77,7 @@ fn unexpected_exit(death: &NodeDeath) -> Markup {
     }
 }
 
-/// One node.
+/// The table row of one node.
 fn row(node: NodeId, loaded: &Loaded, outages: &[Outage]) -> Markup {
     let last = loaded.status.iter().rev().find(|sample| sample.node == node);
     let status = loaded.status.iter().rev().filter(|s| s.node == node).find_map(|s| s.status.as_ref());

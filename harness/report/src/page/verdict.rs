@@ -35,7 +35,7 @@ fn pill(verdict: Verdict) -> Markup {
     html! { span class={ "pill " (class) } { (sign) " " (verdict) } }
 }
 
-/// The verdict in large letters, with the finding, or else with its first reason and the most important metrics.
+/// The verdict in large letters, with the finding, or else with its first reason and the most important numbers.
 pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
     let (class, sign) = appearance(loaded.verdict.as_ref().map(|verdict| verdict.valid));
     html! {
@@ -90,7 +90,7 @@ fn first_reason(loaded: &Loaded) -> String {
     }
 }
 
-/// The metrics under the verdict.
+/// The key numbers of the run, which are shown under the verdict.
 fn metrics(loaded: &Loaded) -> Markup {
     let counts = statistics::counts(loaded.clients());
     let latency = statistics::latencies(loaded.clients(), Basis::Invocation);
@@ -110,7 +110,7 @@ fn metrics(loaded: &Loaded) -> Markup {
     }
 }
 
-/// One metric with its label.
+/// One number with its label.
 fn metric(value: &str, name: &str) -> Markup {
     html! { div { dt { (name) } dd { (value) } } }
 }
@@ -158,7 +158,7 @@ fn held_invariants(loaded: &Loaded) -> Vec<&str> {
     info.invariants.iter().map(String::as_str).filter(has_held).collect()
 }
 
-/// One judgement.
+/// The part of the page for one checker's judgement.
 fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
     let reasons = shown.map_or_else(|| judgement.reasons(), |shown| shown.other_reasons(judgement));
     let own = shown.filter(|shown| shown.checker == name);

@@ -15,9 +15,9 @@ const THROUGHPUT_HEIGHT: f64 = 170.0;
 
 /// The run of one side.
 pub(crate) struct SideRun {
-    /// The side's name.
+    /// The name of the side.
     pub name: String,
-    /// Its colour.
+    /// The colour of the side.
     pub ink: Ink,
     /// The clients' operations.
     pub operations: Vec<ordalia_history::Operation>,
@@ -25,7 +25,7 @@ pub(crate) struct SideRun {
 
 /// A plot of all sides.
 pub(crate) struct Picture {
-    /// Its heading.
+    /// The heading of the plot.
     pub title: &'static str,
     /// The element for the page.
     pub svg: String,

@@ -14,7 +14,7 @@ const WIDE: f64 = 30.0;
 /// A line with its points.
 pub(crate) struct Series {
     pub ink: Ink,
-    /// Whether it is predicted, not measured. Then it is dashed and has no dots.
+    /// Whether the line is predicted, not measured. A predicted line is dashed and has no dots.
     pub is_theory: bool,
     pub points: Vec<Point>,
 }
@@ -23,9 +23,9 @@ pub(crate) struct Series {
 pub(crate) struct Point {
     pub x: f64,
     pub y: f64,
-    /// The ends of a vertical bar through it.
+    /// The ends of a vertical bar through the point, if it has one.
     pub range: Option<(f64, f64)>,
-    /// A text beside it.
+    /// A text beside the point, if it has one.
     pub label: Option<String>,
 }
 

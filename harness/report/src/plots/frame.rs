@@ -24,7 +24,7 @@ pub const LEFT: f64 = 76.0;
 pub const RIGHT: f64 = WIDTH - 30.0;
 /// The height of the labels of the time axis.
 const BOTTOM: f64 = 34.0;
-/// The height of the legend.
+/// The height of the legend, in pixels.
 const LEGEND: f64 = 36.0;
 /// The height of a row of fault labels: a text with a bar below.
 const ROW: f64 = 20.0;
@@ -62,7 +62,7 @@ impl Axis {
 }
 
 impl Axis {
-    /// The same axis with the same ticks, extended to `high`.
+    /// Extends the axis to `high`, and keeps its ticks.
     pub fn stretched(self, high: f64) -> Self {
         Self { range: (self.low..high).into(), high, ..self }
     }
@@ -229,7 +229,7 @@ impl Frame {
     /// A plot whose content is `above`, drawn over the axes. `file` is the name of its file.
     ///
     /// # Errors
-    /// The axes cannot be drawn.
+    /// Fails if the axes cannot be drawn.
     pub fn plot(
         &self,
         file: &'static str,

@@ -10,7 +10,7 @@ use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
 use crate::{ReportError, format};
 
-/// The height of the plotting area.
+/// The height of the plotting area, in pixels.
 const HEIGHT: f64 = 280.0;
 
 /// A line of the plot: its name, its colour and its metric.

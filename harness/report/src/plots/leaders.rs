@@ -10,7 +10,7 @@ use crate::palette::{self, Ink};
 use crate::terms::{Segment, State, outages, segments};
 use crate::{ReportError, format};
 
-/// The height of a row.
+/// The height of a row, in pixels.
 const ROW: f64 = 30.0;
 
 /// The plot, if there are status samples or outages.

@@ -7,11 +7,11 @@ use crate::palette;
 /// A plot, for the page and for its own file.
 #[derive(Debug)]
 pub struct Plot {
-    /// The name of its file.
+    /// The name of the plot's file.
     pub(crate) file: &'static str,
-    /// Its heading.
+    /// The heading of the plot.
     pub(crate) title: &'static str,
-    /// Its caption, in one or two sentences.
+    /// The caption of the plot, in one or two sentences.
     pub(crate) caption: String,
     pub(crate) svg: String,
 }

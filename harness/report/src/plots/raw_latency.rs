@@ -16,7 +16,7 @@ use crate::{ReportError, format};
 /// The most points drawn, not counting extremes. Each takes about ten bytes of the page.
 const MOST_POINTS: usize = 24_000;
 
-/// The height of the plotting area.
+/// The height of the plotting area, in pixels.
 const HEIGHT: f64 = 340.0;
 
 const OUTCOMES: [Outcome; 3] = [Outcome::Ok, Outcome::Fail, Outcome::Info];
@@ -60,7 +60,7 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
     }))
 }
 
-/// A line at the time of the finding, and a circle around each of its operations. That of the wrong one is thicker.
+/// Draws a line at the time of the finding, and a ring around each of its operations. The ring of the wrong operation is thicker.
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
     let x = frame.x(wrong.and_then(|one| one.completed_ns).unwrap_or(finding.end_ns) as f64);

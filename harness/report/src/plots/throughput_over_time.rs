@@ -11,7 +11,7 @@ use crate::quantiles::window_ns;
 use crate::throughput::{Rates, over_time};
 use crate::{ReportError, format};
 
-/// The height of the plotting area.
+/// The height of the plotting area, in pixels.
 const HEIGHT: f64 = 240.0;
 
 /// A line of the plot: its colour and its rate.

@@ -43,7 +43,7 @@ struct Fault {
     colour: &'static str,
     label: String,
     start: i64,
-    /// `None` if it was never healed.
+    /// The end of the fault; `None` if it was never healed.
     end: Option<i64>,
 }
 
@@ -52,7 +52,7 @@ struct Fault {
 struct Kind {
     name: String,
     count: usize,
-    /// Whether the page hides it at first.
+    /// Whether the page hides messages of this kind at first.
     quiet: bool,
 }
 
@@ -62,7 +62,7 @@ struct Spans {
     lane: Vec<usize>,
     start: Vec<i64>,
     end: Vec<i64>,
-    /// 0 down, 1 up, 2 paused.
+    /// The condition of the node in each span: 0 for down, 1 for up, 2 for paused.
     condition: Vec<u8>,
     role: Vec<i64>,
     term: Vec<i64>,
@@ -74,7 +74,7 @@ struct Events {
     /// The time since the previous event; for the first event its time.
     at: Vec<i64>,
     lane: Vec<usize>,
-    /// As in [`Mark`], from 0.
+    /// The mark of each event, as the position of its variant in [`Mark`].
     mark: Vec<u8>,
     text: Vec<i64>,
     /// The increase of the Lamport clock since the previous event of the lane.
@@ -97,7 +97,7 @@ struct Arrows {
     received: Vec<i64>,
     kind: Vec<usize>,
     text: Vec<i64>,
-    /// As in [`Delivery`], from 0.
+    /// How each message ended, as the position of the variant in [`Delivery`].
     delivery: Vec<u8>,
 }
 
@@ -114,7 +114,7 @@ struct Calls {
     arrived: Vec<i64>,
     replied: Vec<i64>,
     completed: Vec<i64>,
-    /// 0 ok, 1 fail, 2 info or never completed.
+    /// The outcome of each call: 0 for ok, 1 for fail, 2 for info or never completed.
     outcome: Vec<u8>,
     text: Vec<i64>,
     result: Vec<i64>,

@@ -117,10 +117,10 @@ pub(super) enum Delivery {
     Delivered,
     /// A cut link held it back, and it was delivered later.
     Delayed,
-    /// It was delivered again.
+    /// The message was delivered again.
     Duplicated,
     Lost,
-    /// It was neither delivered nor lost when the trace ended.
+    /// The message was neither delivered nor lost when the trace ended.
     InFlight,
 }
 
@@ -131,9 +131,9 @@ pub(super) struct Arrow {
     pub to: usize,
     pub start: i64,
     pub end: i64,
-    /// The event that sent it.
+    /// The position of the event that sent the message.
     pub sent: Option<usize>,
-    /// The event that received it.
+    /// The position of the event that received the message.
     pub received: Option<usize>,
     pub text: String,
     pub delivery: Delivery,
@@ -153,7 +153,7 @@ pub(super) struct Call {
     pub replied: Option<usize>,
     pub completed: Option<usize>,
     pub text: String,
-    /// For example `Ok: 5`; empty if it never completed.
+    /// The result as text, such as `Ok: 5`; empty if the operation never completed.
     pub result: String,
 }
 
@@ -161,13 +161,13 @@ pub(super) struct Call {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Diagram {
     pub lanes: Lanes,
-    /// In time order.
+    /// The events of all processes, in order of time.
     pub events: Vec<Event>,
     /// What each event sends and receives, in the same order.
     pub steps: Vec<Step>,
-    /// In the order in which they were sent.
+    /// The messages between nodes, in the order in which they were sent.
     pub arrows: Vec<Arrow>,
-    /// In order of invocation.
+    /// The operations of clients, in order of invocation.
     pub calls: Vec<Call>,
     /// The last time of the trace.
     pub end: i64,

@@ -23,7 +23,7 @@ pub(super) const SHIVIZ: &str = "shiviz.log";
 /// The style sheet: that of the page on linearizability, and additions.
 const STYLE: &str = concat!(include_str!("../linearization/view.css"), include_str!("spacetime.css"));
 
-/// Unpacks and draws the data.
+/// The script that unpacks and draws the data.
 const SCRIPT: &str = concat!(
     include_str!("../picture.js"),
     "\n",

@@ -17,7 +17,8 @@ pub(super) struct Span {
     pub start: i64,
     pub end: i64,
     pub condition: Condition,
-    /// For example `leader`, from the trace event `become-leader`; empty if there was none since the node started.
+    /// The role of the node, such as `leader` from the trace event `become-leader`; empty if there was none since the node
+    /// started.
     pub role: String,
     /// The term of the last role change since the node started.
     pub term: Option<u64>,

@@ -9,7 +9,7 @@ use crate::load::Loaded;
 /// The part that the page shows first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Focus {
-    /// In nanoseconds since the start of the load.
+    /// The start of the focus, in nanoseconds since the start of the load.
     pub start: i64,
     pub end: i64,
     /// What happens there. It follows the words "shown first: ".

@@ -10,6 +10,6 @@ pub trait PlanCatalog {
     /// Checks that the targets, workloads and faults of a plan exist and are possible together.
     ///
     /// # Errors
-    /// The text says why not.
+    /// Fails if a name is unknown, or if the combination is not possible. The error says why.
     fn check(&self, plan: &TestPlan) -> Result<(), PlanError>;
 }

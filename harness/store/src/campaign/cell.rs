@@ -10,7 +10,7 @@ pub struct Cell {
     /// A unique and readable name: `sim kv --reads lease · register · kill,partition · n3`. The same cell has the
     /// same name in every campaign.
     pub name: String,
-    /// Its tests.
+    /// The plan of the cell's tests, with their seeds.
     #[serde(flatten)]
     pub plan: TestPlan,
 }

@@ -10,9 +10,9 @@ use crate::campaign::JobResult;
 pub struct Detection {
     /// The checkers that failed.
     pub checkers: Vec<String>,
-    /// The number of runs up to this one.
+    /// The number of runs up to and including the first invalid one.
     pub runs: u64,
-    /// The time that these runs took together, in milliseconds.
+    /// The total time of the runs up to the first invalid one, in milliseconds.
     pub wall_ms: u64,
 }
 

@@ -36,7 +36,7 @@ impl CampaignDirectory {
     /// Creates the directory of a new campaign, with its file and its plan, and updates the link `latest`.
     ///
     /// # Errors
-    /// It cannot be created.
+    /// Fails if the directory or its files cannot be created.
     pub fn create(
         results: &Path,
         stamp: &str,
@@ -56,7 +56,7 @@ impl CampaignDirectory {
     /// The newest unfinished campaign of a plan, if there is one. Directories without a campaign are ignored.
     ///
     /// # Errors
-    /// The directory of campaigns cannot be read.
+    /// Fails if the directory of campaigns cannot be read.
     pub fn find(results: &Path, record: &PlanRecord) -> Result<Stored, CampaignError> {
         let parent = ConfinedPath::new(results).join("campaigns").join(&record.name);
         let mut other = Stored::Nothing;
@@ -91,38 +91,38 @@ impl CampaignDirectory {
         ConfinedPath::new(&self.root).join(name)
     }
 
-    /// `plan.json`
+    /// The path of `plan.json` in this directory.
     pub fn plan(&self) -> ConfinedPath {
         self.file("plan.json")
     }
 
-    /// `journal.jsonl`
+    /// The path of `journal.jsonl` in this directory.
     pub fn journal(&self) -> ConfinedPath {
         self.file("journal.jsonl")
     }
 
-    /// `summary.json`
+    /// The path of `summary.json` in this directory.
     pub fn summary(&self) -> ConfinedPath {
         self.file("summary.json")
     }
 
-    /// `index.html`
+    /// The path of `index.html` in this directory.
     pub fn page(&self) -> ConfinedPath {
         self.file("index.html")
     }
 
-    /// The recorded plan.
+    /// Reads the recorded plan.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// Fails if `plan.json` cannot be read or is malformed.
     pub fn record(&self) -> Result<PlanRecord, CampaignError> {
         Ok(read_json(&self.plan(), "the plan of a campaign")?)
     }
 
-    /// The summary of the results.
+    /// Reads the summary of the results.
     ///
     /// # Errors
-    /// It cannot be read.
+    /// Fails if `summary.json` cannot be read or is malformed.
     pub fn read_summary(&self) -> Result<Summary, CampaignError> {
         Ok(read_json(&self.summary(), "the summary of a campaign")?)
     }
@@ -130,7 +130,7 @@ impl CampaignDirectory {
     /// Writes the summary of the results.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// Fails if `summary.json` cannot be written.
     pub fn write_summary(&self, summary: &Summary) -> Result<(), CampaignError> {
         Ok(write_json(&self.summary(), summary)?)
     }

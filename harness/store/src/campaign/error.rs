@@ -11,7 +11,7 @@ pub enum CampaignError {
     /// A file could not be read or written.
     #[error("{}: {source}", path.display())]
     Io {
-        /// The file or directory.
+        /// The path of the file or directory that caused the error.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -19,15 +19,15 @@ pub enum CampaignError {
     /// Another process is running the campaign.
     #[error("{}: another process is running this campaign; use --fresh to start a new one", path.display())]
     UnderWay {
-        /// The journal.
+        /// The path of the journal, which the other process has locked.
         path: PathBuf,
     },
     /// The operating system refused a thread.
     #[error("cannot start the threads for {threads} parallel tests: {source}")]
     Threads {
-        /// How many were needed.
+        /// The number of threads that were needed.
         threads: usize,
-        /// Its error.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// A file of the record could not be read or written.

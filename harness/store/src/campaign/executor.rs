@@ -5,9 +5,9 @@ use crate::campaign::{Cell, Job, JobResult};
 /// The outcome of a job.
 #[derive(Clone, Debug, PartialEq)]
 pub enum JobOutcome {
-    /// It is done. This includes a test that could not be completed: [`JobResult::failed`].
+    /// The job is done. This includes a test that could not be completed: [`JobResult::failed`].
     Done(Box<JobResult>),
-    /// It was interrupted, and will be run again. If a directory is left of it, it is marked as ended early.
+    /// The job was interrupted, and will be run again. If it has left a directory, that is marked as ended early.
     Interrupted(Option<String>),
 }
 
@@ -20,9 +20,9 @@ pub trait JobExecutor: Sync {
     /// The command that repeats a job.
     fn repeat(&self, cell: &Cell, job: Job) -> String;
 
-    /// Marks the directory of a run whose controller died. It is named by the journal, relative to the directory of results.
+    /// Marks the directory of a run whose controller died. `directory` is from the journal, relative to the directory of results.
     ///
     /// # Errors
-    /// It is outside of the results, or cannot be written.
+    /// Fails if the directory is outside of the results, or cannot be written.
     fn abandon(&self, directory: &str) -> Result<(), String>;
 }

@@ -20,34 +20,34 @@ use crate::record::{ConfinedPath, each_json_line};
 pub enum Line {
     /// A job has begun.
     Begun {
-        /// The cell's name.
+        /// The name of the cell.
         cell: String,
-        /// The seed.
+        /// The seed of the job.
         seed: u64,
     },
     /// The run of a job is being recorded.
     Recording {
-        /// The cell's name.
+        /// The name of the cell.
         cell: String,
-        /// The seed.
+        /// The seed of the job.
         seed: u64,
         /// The run's directory, relative to the directory of results.
         directory: String,
     },
     /// A job is done.
     Done {
-        /// The cell's name.
+        /// The name of the cell.
         cell: String,
-        /// The seed.
+        /// The seed of the job.
         seed: u64,
-        /// The result.
+        /// The verdict, duration and metrics of the job.
         result: Box<JobResult>,
     },
     /// A job was abandoned, and will be run again.
     Abandoned {
-        /// The cell's name.
+        /// The name of the cell.
         cell: String,
-        /// The seed.
+        /// The seed of the job.
         seed: u64,
         /// The directory of the abandoned run, which is marked as ended early.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -98,7 +98,7 @@ impl Journal {
     /// Opens a journal, or creates it, and reads its content.
     ///
     /// # Errors
-    /// Another process has it open, it cannot be read, or a line is invalid.
+    /// Fails if another process has the journal open, if it cannot be read, or if a line is invalid.
     pub fn open(journal: &ConfinedPath) -> Result<(Self, Past), CampaignError> {
         let path = journal.path();
         let io_error = |source| CampaignError::Io { path: path.to_owned(), source };
@@ -116,7 +116,7 @@ impl Journal {
     /// Reads a journal whose campaign may still be running.
     ///
     /// # Errors
-    /// It cannot be read, or a line is invalid.
+    /// Fails if the journal cannot be read, or if a line is invalid.
     pub fn read(path: &ConfinedPath) -> Result<Past, CampaignError> {
         let mut past = Past::default();
         each_json_line(path, "a line of a campaign's journal", |line| past.add(line))?;
@@ -126,7 +126,7 @@ impl Journal {
     /// Adds a line. It is durable when this returns.
     ///
     /// # Errors
-    /// It cannot be written.
+    /// Fails if the journal cannot be written.
     pub fn add(&mut self, line: &Line) -> Result<(), CampaignError> {
         let written = serde_json::to_vec(line).map_err(io::Error::from).and_then(|mut text| {
             text.push(b'\n');

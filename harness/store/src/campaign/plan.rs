@@ -14,14 +14,14 @@ const REAL_EXTRA: Duration = Duration::from_secs(10);
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum StopEarly {
-    /// Never.
+    /// The campaign runs all of its jobs.
     #[default]
     Never,
     /// Each cell ends at its first invalid run, and the others go on.
     Cell,
-    /// At the first run that is not valid.
+    /// The campaign ends at the first run that is not valid.
     Unknown,
-    /// At the first run that is invalid.
+    /// The campaign ends at the first run that is invalid.
     Invalid,
 }
 
@@ -38,7 +38,7 @@ pub struct Plan {
     pub budget: Option<Duration>,
     /// Whether the campaign ends early after a failure.
     pub stop_early: StopEarly,
-    /// Whether it is valid only if its runs together reach every place that the nodes say must be reached.
+    /// Whether the campaign is valid only if its runs together reach every coverage point that the nodes declare.
     pub demand_points: bool,
     /// The cells, in the order of the file's lists, at least one.
     pub cells: Vec<Cell>,
@@ -83,9 +83,9 @@ impl Plan {
 /// The content of `plan.json`: the plan, and the program that runs it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PlanRecord {
-    /// The campaign's name.
+    /// The name of the campaign.
     pub name: String,
-    /// [`Plan::checksum`].
+    /// The checksum of the plan: [`Plan::checksum`].
     pub checksum: String,
     /// The version of Ordalia.
     pub version: String,
@@ -93,6 +93,6 @@ pub struct PlanRecord {
     pub binary: String,
     /// When the campaign began, RFC 3339 in UTC.
     pub started: String,
-    /// The cells.
+    /// The cells of the matrix.
     pub cells: Vec<Cell>,
 }

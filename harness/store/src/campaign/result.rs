@@ -5,21 +5,21 @@ use serde::{Deserialize, Serialize};
 
 use crate::metrics::Metrics;
 
-/// The complaint of one checker about a run.
+/// The verdict of one checker that did not find a run valid, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Complaint {
     /// The name of the checker. `harness` if the test could not be completed.
     pub checker: String,
-    /// Unknown or invalid.
+    /// The verdict of the checker: unknown or invalid.
     pub verdict: Verdict,
-    /// Its first reason. Empty if it gave none.
+    /// The first reason that the checker gave. Empty if it gave none.
     pub why: String,
 }
 
 /// The result of a job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct JobResult {
-    /// The verdict.
+    /// The verdict on the run.
     pub verdict: Verdict,
     /// The complaints, the worst first. Empty if the run is valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -27,14 +27,14 @@ pub struct JobResult {
     /// The run's directory, relative to the directory of results. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
-    /// The command that repeats it.
+    /// The command that repeats the run.
     pub repeat: String,
-    /// Its duration in milliseconds of real time.
+    /// The duration of the job, in milliseconds of real time.
     pub wall_ms: u64,
-    /// Its metrics. Absent if the test could not be completed.
+    /// The metrics of the run. Absent if the test could not be completed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metrics: Option<Metrics>,
-    /// The places in the code of the nodes that it did not reach. Only if the campaign demands them.
+    /// The coverage points that the run did not reach. Present only if the campaign demands coverage points.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_reached: Option<Vec<String>>,
 }

@@ -16,22 +16,22 @@ pub const SUMMARY_VERSION: u32 = 1;
 /// The results of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Summary {
-    /// [`SUMMARY_VERSION`].
+    /// The version of the file's format: [`SUMMARY_VERSION`].
     pub version: u32,
-    /// The campaign's name.
+    /// The name of the campaign.
     pub name: String,
-    /// The worst verdict of all runs. At least unknown if not all were run, or a demanded place was not reached.
+    /// The worst verdict of all runs. At least unknown if not all were run, or a demanded coverage point was not reached.
     pub verdict: Verdict,
-    /// When it began, RFC 3339 in UTC.
+    /// When the campaign began, as RFC 3339 in UTC.
     pub started: String,
-    /// Whether it has finished: all jobs are done, or `stop_early` or the time limit ended it.
+    /// Whether the campaign has finished: all jobs are done, or `stop_early` or the time limit ended it.
     pub finished: bool,
-    /// Whether it was interrupted, and can be resumed.
+    /// Whether the campaign was interrupted, and can be resumed.
     pub interrupted: bool,
-    /// Why it ended early, if it did.
+    /// Why the campaign ended early, if it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
-    /// The demanded places that no run of their target has reached, each as `TARGET: PLACE`.
+    /// The demanded coverage points that no run of their target has reached, each as `TARGET: POINT`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub not_reached: Vec<String>,
     /// The plan and the build.
@@ -73,7 +73,7 @@ pub struct Totals {
 /// The results of one cell.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct CellSummary {
-    /// The cell itself.
+    /// The name and the plan of the cell.
     #[serde(flatten)]
     pub cell: Cell,
     /// The number of valid runs.
@@ -87,18 +87,18 @@ pub struct CellSummary {
     pub detection: Option<Detection>,
     /// The findings, the worst first.
     pub findings: Vec<Finding>,
-    /// Metrics over its runs, by name. The name ends with the unit.
+    /// The metrics over the runs of the cell, by name. The name ends with the unit.
     pub metrics: BTreeMap<String, Spread>,
 }
 
 /// The findings of one checker with one verdict in the runs of a cell.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
-    /// The checker.
+    /// The name of the checker that reported the finding.
     pub checker: String,
-    /// Unknown or invalid.
+    /// The verdict of the checker: unknown or invalid.
     pub verdict: Verdict,
-    /// The seeds, ascending.
+    /// The seeds of the runs with this finding, in ascending order.
     pub seeds: Vec<u64>,
     /// The number of seeds.
     pub count: u64,
@@ -109,13 +109,13 @@ pub struct Finding {
 /// The first run with a finding.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct First {
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
     /// The checker's first reason.
     pub why: String,
-    /// The command that repeats it.
+    /// The command that repeats the run.
     pub repeat: String,
-    /// Its directory, relative to the directory of results.
+    /// The directory of the run, relative to the directory of results; `None` if it was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
 }
@@ -134,11 +134,11 @@ pub struct Spread {
 /// A completed run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Run {
-    /// The cell's name.
+    /// The name of the cell.
     pub cell: String,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// The result.
+    /// The verdict, duration and metrics of the run.
     #[serde(flatten)]
     pub result: JobResult,
 }
@@ -189,15 +189,15 @@ impl Summary {
 fn not_reached(plan: &Plan, worked: &Worked) -> Vec<String> {
     let mut by_target: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (job, result) in &worked.done {
-        let Some((cell, places)) = plan.cell(*job).zip(result.not_reached.as_ref()) else { continue };
+        let Some((cell, points)) = plan.cell(*job).zip(result.not_reached.as_ref()) else { continue };
         by_target
             .entry(&cell.plan.target)
-            .or_insert_with(|| places.clone())
-            .retain(|place| places.contains(place));
+            .or_insert_with(|| points.clone())
+            .retain(|point| points.contains(point));
     }
     by_target
         .iter()
-        .flat_map(|(target, places)| places.iter().map(move |place| format!("{target}: {place}")))
+        .flat_map(|(target, points)| points.iter().map(move |point| format!("{target}: {point}")))
         .collect()
 }
 

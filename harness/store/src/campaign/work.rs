@@ -14,16 +14,16 @@ use crate::plan::Mode;
 
 /// Receives the progress of a campaign. It is called from the threads that run the jobs.
 pub trait Watcher: Sync {
-    /// A message for the user.
+    /// Called with a message for the user.
     fn note(&self, _text: &str) {}
 
     /// The campaign begins. `left` are the jobs that are not done yet.
     fn starts(&self, _jobs: usize, _left: &[&Cell], _limits: Limits) {}
 
-    /// A job begins.
+    /// Called when a job begins.
     fn begun(&self, cell: &Cell, job: Job);
 
-    /// A job is done.
+    /// Called when a job is done.
     fn done(&self, cell: &Cell, job: Job, result: &JobResult);
 
     /// A job was interrupted and will be run again.
@@ -62,7 +62,7 @@ pub enum Ended {
     Stopped(String),
     /// The time limit was reached.
     OutOfTime,
-    /// It was interrupted.
+    /// The campaign was interrupted.
     Interrupted,
 }
 
@@ -71,13 +71,13 @@ pub enum Ended {
 pub struct Worked {
     /// The results, including those of earlier processes.
     pub done: BTreeMap<Job, JobResult>,
-    /// Why it ended.
+    /// Why the campaign ended.
     pub ended: Ended,
 }
 
 /// The jobs of a plan, and what is needed to run them.
 pub struct Work<'a> {
-    /// The plan.
+    /// The matrix whose jobs are run.
     pub plan: &'a Plan,
     /// Runs one job.
     pub executor: &'a dyn JobExecutor,
@@ -107,7 +107,7 @@ impl Work<'_> {
     /// an earlier process has begun but not completed are marked as abandoned, and run again.
     ///
     /// # Errors
-    /// The journal cannot be written, or threads cannot be started. The content of the journal stays valid.
+    /// Fails if the journal cannot be written, or if threads cannot be started. The content of the journal stays valid.
     pub fn run(
         &self,
         jobs: &[Job],

@@ -14,17 +14,17 @@ const GENERAL: [&str; 6] =
 pub struct Curves {
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
-    /// The command that repeats it.
+    /// The command that repeats the comparison.
     pub command: String,
     /// The worst verdict of all runs.
     pub verdict: Verdict,
-    /// The workload.
+    /// The name of the workload.
     pub workload: String,
     /// Whether the runs were simulated.
     pub simulated: bool,
     /// The setting: `nodes`, or an option of targets.
     pub setting: String,
-    /// Its values, ascending.
+    /// The values of the setting that is varied, in ascending order.
     pub values: Vec<u64>,
     /// The names of the sides.
     pub sides: Vec<String>,
@@ -43,11 +43,11 @@ pub struct Curves {
 pub struct Curve {
     /// The name of the metric.
     pub metric: String,
-    /// Its title.
+    /// The title of the metric in tables and plots.
     pub title: String,
-    /// Its unit.
+    /// The unit of the metric's values.
     pub unit: Unit,
-    /// Which way is better.
+    /// Whether higher or lower values of the metric are better.
     pub better: Better,
     /// One line for each side, in their order.
     pub lines: Vec<Line>,
@@ -58,37 +58,37 @@ pub struct Curve {
 pub struct Line {
     /// The summary of the runs with each value of the setting.
     pub measured: Vec<Middle>,
-    /// What theory predicts.
+    /// What theory predicts for this line; `None` if there is no prediction.
     pub theory: Option<Predicted>,
 }
 
 /// What theory predicts for a line.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Predicted {
-    /// The formula.
+    /// The formula of the prediction, as text.
     pub formula: String,
-    /// Its result for each value of the setting.
+    /// The result of the formula for each value of the setting.
     pub values: Vec<f64>,
 }
 
-/// One run.
+/// One run of one side, with one value of the setting.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct CurveRun {
-    /// The side, by its position.
+    /// The position of the run's side in the list of sides.
     pub side: usize,
     /// The value of the setting.
     pub value: u64,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// The verdict.
+    /// The verdict on the run.
     pub verdict: Verdict,
-    /// Why it is not valid. Empty if it is.
+    /// Why the run is not valid. Empty if it is valid.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// Its directory, relative to that of `compare.json`. Empty if the run was not stored.
+    /// The directory of the run, relative to that of `compare.json`. Empty if the run was not stored.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub directory: String,
-    /// Its metrics.
+    /// The metrics of the run.
     pub metrics: Vec<Metric>,
 }
 

@@ -7,23 +7,23 @@ use serde::{Deserialize, Serialize};
 /// Exact quantiles by nearest rank, in microseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Quantiles {
-    /// The median.
+    /// The median latency, in microseconds.
     pub p50_us: f64,
-    /// The 99th percentile.
+    /// The 99th percentile of the latency, in microseconds.
     pub p99_us: f64,
-    /// The 99.9th percentile.
+    /// The 99.9th percentile of the latency, in microseconds.
     pub p999_us: f64,
-    /// The maximum.
+    /// The highest latency, in microseconds.
     pub max_us: f64,
 }
 
 /// The latency of the ok operations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
-    /// From the invocation to the completion.
+    /// The latency from the invocation to the completion.
     #[serde(flatten)]
     pub invocation: Quantiles,
-    /// From the intended start, if there was a rate limit. It includes the wait for slow previous operations.
+    /// The latency from the intended start; `None` without a rate limit. It includes the wait for slow previous operations.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub intended: Option<Quantiles>,
 }

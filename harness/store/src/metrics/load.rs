@@ -8,14 +8,14 @@ use crate::record::RunInfo;
 
 /// The client operations of the load, and its length.
 pub(crate) struct Load<'a> {
-    /// In order of invocation.
+    /// The operations of the load, in order of invocation.
     pub(crate) operations: Cow<'a, [Operation]>,
-    /// In nanoseconds; at least 1.
+    /// The length of the load in nanoseconds; at least 1.
     pub(crate) length_ns: u64,
 }
 
 impl<'a> Load<'a> {
-    /// If the phases are unknown because the controller was killed, the whole run counts as load.
+    /// Selects the load of a run. If the phases are unknown because the controller was killed, the whole run counts as load.
     pub(crate) fn of(info: &RunInfo, operations: &'a [Operation]) -> Self {
         let phase = info.phases.iter().find(|phase| phase.name == "load");
         let end_ns = phase.map_or(u64::MAX, |phase| phase.end_ns);

@@ -18,17 +18,17 @@ pub const MIN_GAP: Duration = Duration::from_millis(100);
 /// The parts of a recorded run from which the metrics are computed.
 #[derive(Clone, Copy, Debug)]
 pub struct RunRecord<'a> {
-    /// Its settings and phases.
+    /// The settings and phases of the run.
     pub info: &'a RunInfo,
     /// All operations, in order of invocation. Node events are left out of all metrics.
     pub operations: &'a [Operation],
-    /// The time spans of its faults, in order of their start.
+    /// The time spans of the run's faults, in order of their start.
     pub faults: &'a [FaultWindow],
     /// The status of the nodes, in order of time. May be empty.
     pub status: &'a [StatusSample],
-    /// The totals of its links. Empty if unknown.
+    /// The totals of the run's links. Empty if unknown.
     pub links: &'a [LinkTotals],
-    /// The totals of its disks. Empty if unknown.
+    /// The totals of the run's disks. Empty if unknown.
     pub disks: &'a [DiskTotals],
     /// The number of elections during the load, if it was counted directly. Otherwise it is derived from `status`.
     pub elections: Option<u64>,
@@ -38,15 +38,15 @@ pub struct RunRecord<'a> {
 /// final phase.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Metrics {
-    /// Operations that succeeded.
+    /// The number of operations that succeeded.
     pub ok: u64,
     /// Operations that certainly had no effect.
     pub fail: u64,
-    /// Operations with an unknown outcome.
+    /// The number of operations with an unknown outcome.
     pub info: u64,
     /// The length of the load in seconds: the time limit, unless the load ended before.
     pub load_s: f64,
-    /// `ok` over `load_s`.
+    /// The throughput: successful operations per second of the load.
     pub ok_per_s: f64,
     /// The latency of the ok operations. `None` if there were none.
     pub latency: Option<Latency>,

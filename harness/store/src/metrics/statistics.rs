@@ -24,9 +24,9 @@ pub const LEVEL: f64 = 0.95;
 /// A confidence interval.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Interval {
-    /// The lower end.
+    /// The lower end of the interval.
     pub low: f64,
-    /// The upper end.
+    /// The upper end of the interval.
     pub high: f64,
     /// The confidence level, such as 0.95.
     pub level: f64,

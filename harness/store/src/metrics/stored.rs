@@ -18,12 +18,12 @@ pub enum MeasureError {
     /// A file of the run could not be read.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// The history is not valid.
+    /// The events of the history cannot be paired into operations.
     #[error("{}: {source}", path.display())]
     Pairing {
-        /// The history.
+        /// The path of the history.
         path: PathBuf,
-        /// Where and why.
+        /// The event that cannot be paired, and why.
         source: PairError,
     },
 }
@@ -31,7 +31,7 @@ pub enum MeasureError {
 /// The metrics of a stored run. The files `links.json`, `disks.json` and `status.jsonl` may be absent.
 ///
 /// # Errors
-/// A file cannot be read, or the history is not valid.
+/// Fails if a file cannot be read, or if the events of the history cannot be paired.
 pub fn metrics_of(directory: &RunDirectory) -> Result<Metrics, MeasureError> {
     let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
     let path = directory.history();

@@ -5,7 +5,7 @@ use bytesize::ByteSize;
 /// Parses a number of bytes such as `512MB` or `2GiB`.
 ///
 /// # Errors
-/// The text has another format, or the number is 0. The error says what is expected.
+/// Fails if the text has another format, or if the number is 0. The error says what is expected.
 pub fn parse(text: &str) -> Result<u64, String> {
     let size: Option<ByteSize> = text.parse().ok();
     let bytes = size.map(|size| size.as_u64()).filter(|bytes| *bytes > 0);

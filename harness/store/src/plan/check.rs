@@ -17,7 +17,7 @@ impl TestPlan {
     /// each must be one that the command line accepts. So no time overflows, and no number asks for all memory.
     ///
     /// # Errors
-    /// The first value that is not possible. The message names the setting, and says what was expected.
+    /// Fails at the first value that is not possible. The message names the setting, and says what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
         if let Some(nodes) = self.nodes.filter(|nodes| !Self::SIZES.contains(nodes)) {
             let why = format!("expected {} to {}", Self::SIZES.start(), Self::SIZES.end());

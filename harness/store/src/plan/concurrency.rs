@@ -8,14 +8,14 @@ use crate::plan::text::as_text;
 /// A number of clients: in total, or per node. In files it is a text such as `8` or `2n`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Concurrency {
-    /// The total number.
+    /// This number of clients in total.
     Total(usize),
-    /// The number per node, written `2n`.
+    /// This number of clients per node, written `2n`.
     PerNode(usize),
 }
 
 impl Concurrency {
-    /// The maximum in total.
+    /// The largest total number of clients.
     pub const MOST: usize = 10_000;
 
     /// The maximum per node, with which the largest cluster stays within the total.

@@ -4,19 +4,19 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The mode of a test.
+/// Whether a test is simulated or runs real processes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Mode {
-    /// In the simulator, in virtual time.
+    /// The test runs in the simulator, in virtual time.
     #[default]
     Sim,
-    /// With real processes.
+    /// The test runs real processes.
     Real,
 }
 
 impl Mode {
-    /// The name in files.
+    /// The name of the mode in files.
     pub fn name(self) -> &'static str {
         match self {
             Mode::Sim => "sim",

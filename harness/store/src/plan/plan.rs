@@ -14,14 +14,14 @@ use crate::plan::{Command, Concurrency, Mode, Rate, Seeds};
 /// test draws them from its seed, a real test does so only with `draw`, and otherwise uses the defaults of this type.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct TestPlan {
-    /// Whether it is simulated or runs with real processes.
+    /// Whether the test is simulated or runs real processes.
     pub mode: Mode,
     /// The target's name.
     pub target: String,
     /// The given options of the target.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub options: BTreeMap<String, String>,
-    /// The bugs planted in it.
+    /// The names of the bugs that are planted in the target.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bugs: Vec<String>,
     /// Another build of the program, which runs the nodes of a real test.
@@ -168,8 +168,8 @@ impl TestPlan {
         }
     }
 
-    /// The same plan with the defaults of a real test filled in. So nothing is drawn, and the plan stays the same if
-    /// the defaults change.
+    /// A copy of the plan with the defaults of a real test filled in. Nothing is drawn for it, and it stays the same if the
+    /// defaults change.
     #[must_use]
     pub fn with_real_defaults(&self) -> Self {
         Self {
@@ -183,7 +183,7 @@ impl TestPlan {
         }
     }
 
-    /// The same plan for one seed.
+    /// A copy of the plan with only this seed.
     #[must_use]
     pub fn with_seed(&self, seed: u64) -> Self {
         Self { seeds: seed.into(), ..self.clone() }

@@ -13,7 +13,7 @@ impl Seeds {
     /// Parses a half-open range such as `0..1000`.
     ///
     /// # Errors
-    /// The text has another format, or the range is empty. The error says what is expected.
+    /// Fails if the text has another format, or if the range is empty. The error says what is expected.
     pub fn parse_range(text: &str) -> Result<Range<u64>, String> {
         let expected = || format!("expected a half-open range of seeds such as 0..1000, found {text:?}");
         let (start, end) = text.split_once("..").ok_or_else(expected)?;
@@ -74,7 +74,7 @@ impl From<Range<u64>> for Seeds {
     }
 }
 
-/// From seeds in any order.
+/// Collects seeds, which may come in any order.
 impl FromIterator<u64> for Seeds {
     fn from_iter<I: IntoIterator<Item = u64>>(seeds: I) -> Self {
         let mut seeds: Vec<u64> = seeds.into_iter().collect();
@@ -92,7 +92,7 @@ impl FromIterator<u64> for Seeds {
     }
 }
 
-/// As a list of numbers.
+/// Seeds are serialized as a list of numbers.
 impl Serialize for Seeds {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_seq(self.iter())

@@ -11,8 +11,8 @@ const LONGEST: Duration = Duration::from_secs(366 * 24 * 3600);
 /// Parses a duration such as `500ms`, `20s`, `1.5s` or `1m30s`. It is rounded down to milliseconds.
 ///
 /// # Errors
-/// The text has another format, or the duration is shorter than 1 ms or longer than a year. The error says what is
-/// expected.
+/// Fails if the text has another format, or if the duration is shorter than 1 ms or longer than a year. The error says what
+/// is expected.
 pub fn parse(text: &str) -> Result<Duration, String> {
     let span = SpanParser::new().parse_unsigned_duration(text);
     span.map_err(|_| format!("expected a duration such as 500ms, 20s, 5m or 1h, found {text:?}"))
@@ -22,7 +22,7 @@ pub fn parse(text: &str) -> Result<Duration, String> {
 /// Parses an age: a duration like [`parse`], or one with days such as `30d`.
 ///
 /// # Errors
-/// As above.
+/// Fails if the text is neither a duration nor a number of days, or is out of range. The error says what is expected.
 pub fn parse_age(text: &str) -> Result<Duration, String> {
     let span = SpanParser::new().parse_span(text).ok();
     let span = span.and_then(|span| span.to_duration(SpanRelativeTo::days_are_24_hours()).ok());

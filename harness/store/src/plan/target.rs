@@ -9,10 +9,10 @@ const BUG: &str = "bug";
 const EXECUTABLE: &str = "executable";
 
 impl TestPlan {
-    /// The same plan for another target, given as text. This does not check whether the target and its options exist.
+    /// A copy of the plan for another target, given as text. This does not check whether the target and its options exist.
     ///
     /// # Errors
-    /// The text has another format. The error says what is expected.
+    /// Fails if the text has another format. The error says what is expected.
     pub fn with_target(&self, text: &str) -> Result<Self, String> {
         let words = shlex::split(text).ok_or_else(|| format!("a quote is not closed in {text:?}"))?;
         let mut words = words.into_iter();
@@ -54,7 +54,7 @@ impl TestPlan {
         target.ends_with(".toml")
     }
 
-    /// The same plan with the usual load and fault interval of a target, where it has none of its own.
+    /// A copy of the plan that takes the load and the fault interval from `usual` where it has none of its own.
     #[must_use]
     pub fn or_usual(self, usual: &Self) -> Self {
         Self {

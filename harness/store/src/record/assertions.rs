@@ -13,10 +13,11 @@ use crate::record::{ConfinedPath, Finding, RecordError, RunDirectory};
 const MAX_BYTES: u64 = 64 << 20;
 
 /// Merges the assertions of all processes of a run. Those that were violated are findings, the earliest first. `now_ns` is the
-/// present time of the run. The finding of a line without a time has none, and comes last. Other lines, and lines that were cut off by a kill, are skipped.
+/// present time of the run. The finding of a line without a time has none, and comes last. Other lines, and lines that were
+/// cut off by a kill, are skipped.
 ///
 /// # Errors
-/// A file cannot be read.
+/// Fails if a file cannot be read.
 pub fn read_assertions(
     directory: &RunDirectory,
     nodes: u16,

@@ -9,9 +9,9 @@ use crate::record::{ConfinedPath, RecordError, RunDirectory};
 /// The sizes before and after compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Saved {
-    /// The bytes of the files before.
+    /// The size of the files before compression, in bytes.
     pub before: u64,
-    /// The bytes of the files after.
+    /// The size of the files after compression, in bytes.
     pub after: u64,
 }
 
@@ -33,8 +33,8 @@ impl RunDirectory {
     /// only after the compressed file was synced and compared with it.
     ///
     /// # Errors
-    /// A file cannot be read or written, or the compressed file differs. The plain file is kept. Nothing is done if the
-    /// run is still under way.
+    /// Fails if the run is still under way, if a file cannot be read or written, or if the compressed file differs. The
+    /// plain file is kept then.
     pub fn compress(&self) -> Result<Saved, RecordError> {
         let (directory, mut saved) = (self.locked()?, Saved::default());
         for name in ["history.jsonl", "trace.jsonl"] {
@@ -89,7 +89,7 @@ fn same(plain: &ConfinedPath, packed: &ConfinedPath) -> io::Result<bool> {
 /// Appends a JSON value as a line to a file, which is created if needed. The line is durable when this returns.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn append_line(path: &ConfinedPath, line: &impl serde::Serialize) -> Result<(), RecordError> {
     let io_error = RecordError::at(path);
     let mut text = serde_json::to_vec(line).map_err(io::Error::from).map_err(io_error)?;

@@ -23,12 +23,12 @@ pub struct RunDirectory {
 }
 
 impl RunDirectory {
-    /// Makes `results/TARGET.WORKLOAD/STAMP-SEED/` and the link `results/latest` to it. If a run of the
-    /// same name exists already (two began in the same second with the same seed), a number is added. Nobody else
-    /// writes to the directory until this value and its clones are dropped.
+    /// Creates `results/TARGET.WORKLOAD/STAMP-SEED/` and the link `results/latest` to it. If a run of the same name exists
+    /// already (two began in the same second with the same seed), a number is added. The directory stays locked until this
+    /// value and its clones are dropped.
     ///
     /// # Errors
-    /// The directory cannot be made.
+    /// Fails if the directory cannot be created.
     pub fn create(results: &Path, test: &str, stamp: &str, seed: u64) -> Result<Self, RecordError> {
         let name = create_directory(&ConfinedPath::new(results).join(test), &format!("{stamp}-{seed}"))?;
         let inside = Path::new(test).join(name);
@@ -38,10 +38,10 @@ impl RunDirectory {
         Ok(Self { root, lock })
     }
 
-    /// The directory of a stored run, for reading. [`RunDirectory::locked`] is for those who change it.
+    /// Opens the directory of a stored run for reading. Writers must hold its lock: see [`RunDirectory::locked`].
     ///
     /// # Errors
-    /// There is no run in it, or its settings or its history are not regular files.
+    /// Fails if the directory holds no run, or if its settings or its history are not regular files.
     pub fn open(root: &Path) -> Result<Self, RecordError> {
         let directory = Self { root: followed(root), lock: None };
         for file in [directory.run_json(), directory.history()] {
@@ -63,12 +63,12 @@ impl RunDirectory {
         ConfinedPath::new(&self.root).join(name)
     }
 
-    /// `run.json`
+    /// The path of `run.json` in this directory.
     pub fn run_json(&self) -> ConfinedPath {
         self.file("run.json")
     }
 
-    /// `schedule.json`
+    /// The path of `schedule.json` in this directory.
     pub fn schedule(&self) -> ConfinedPath {
         self.file("schedule.json")
     }
@@ -78,17 +78,17 @@ impl RunDirectory {
         plain_or_compressed(self.file("history.jsonl"))
     }
 
-    /// `faults.jsonl`
+    /// The path of `faults.jsonl` in this directory.
     pub fn faults(&self) -> ConfinedPath {
         self.file("faults.jsonl")
     }
 
-    /// `status.jsonl`
+    /// The path of `status.jsonl` in this directory.
     pub fn status(&self) -> ConfinedPath {
         self.file("status.jsonl")
     }
 
-    /// `links.json`
+    /// The path of `links.json` in this directory.
     pub fn links(&self) -> ConfinedPath {
         self.file("links.json")
     }
@@ -110,7 +110,7 @@ impl RunDirectory {
         renamed(self.node(node).join("events.jsonl"), "acts.jsonl")
     }
 
-    /// `verdict.json`
+    /// The path of `verdict.json` in this directory.
     pub fn verdict(&self) -> ConfinedPath {
         self.file("verdict.json")
     }
@@ -135,22 +135,22 @@ impl RunDirectory {
         self.file(MINIMAL)
     }
 
-    /// `nodes/nI`
+    /// The path of `nodes/nI` in this directory.
     pub fn node(&self, node: NodeId) -> ConfinedPath {
         self.file("nodes").join(node.to_string())
     }
 
-    /// `report/`
+    /// The path of `report/` in this directory.
     pub fn report(&self) -> ConfinedPath {
         self.file("report")
     }
 }
 
-/// Makes a directory in another one, which is made as well if it is not there. If there is one of that name already, a
-/// number is added: the answer is the name.
+/// Creates a directory in `parent`, and `parent` too if it is missing. If the name is taken, a number is added. Returns the
+/// name that was used.
 ///
 /// # Errors
-/// It cannot be made.
+/// Fails if the directory cannot be created.
 pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, RecordError> {
     parent.create_dir_all().map_err(RecordError::at(parent))?;
     let (mut free, mut number) = (name.to_owned(), 2);
@@ -164,10 +164,10 @@ pub fn create_directory(parent: &ConfinedPath, name: &str) -> Result<String, Rec
     }
 }
 
-/// The names of the directories in a directory, in their order and without links; none where it is absent.
+/// The sorted names of the subdirectories of `parent`, without links. The list is empty if `parent` is missing.
 ///
 /// # Errors
-/// It cannot be read.
+/// Fails if the directory cannot be read.
 pub fn directories(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
     let entries = parent.entries().map_err(RecordError::at(parent))?;
     Ok(entries.into_iter().filter_map(|(name, is_directory)| is_directory.then_some(name)).collect())
@@ -176,7 +176,7 @@ pub fn directories(parent: &ConfinedPath) -> Result<Vec<String>, RecordError> {
 /// The path of a directory that a file names relative to the directory of results. It need not exist.
 ///
 /// # Errors
-/// It is outside of the results, by its name or by a link. Files can be damaged, so nothing is written there.
+/// Fails if the path leads outside of the results, by its name or by a link. A file may be damaged, so its names are not trusted.
 pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
     let path = results.join(name);
     let is_named_inside = Path::new(name).components().all(|part| matches!(part, Component::Normal(_)));
@@ -198,7 +198,7 @@ fn renamed(path: ConfinedPath, old_name: &str) -> ConfinedPath {
 /// Writes a value as indented JSON, atomically.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), RecordError> {
     write_whole(path, |writer| {
         serde_json::to_writer_pretty(&mut *writer, value)?;
@@ -209,7 +209,7 @@ pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), Rec
 /// Writes a file atomically.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub(crate) fn write_bytes(path: &ConfinedPath, content: &[u8]) -> Result<(), RecordError> {
     write_whole(path, |writer| writer.write_all(content))
 }
@@ -217,7 +217,7 @@ pub(crate) fn write_bytes(path: &ConfinedPath, content: &[u8]) -> Result<(), Rec
 /// Writes a history, one event a line, atomically.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), RecordError> {
     write_whole(path, |writer| events.iter().try_for_each(|event| jsonl::write_event(writer, event)))
 }
@@ -239,7 +239,7 @@ fn write_whole(
 /// Writes one JSON value a line, atomically.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write_json_lines<T: Serialize>(
     path: &ConfinedPath,
     values: impl IntoIterator<Item = T>,

@@ -14,7 +14,7 @@ pub enum RecordError {
     /// An I/O error.
     #[error("{}: {source}", path.display())]
     Io {
-        /// The file or directory.
+        /// The path of the file or directory that caused the error.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -22,11 +22,11 @@ pub enum RecordError {
     /// The file does not have the expected content.
     #[error("{}:{line}: expected {expected}: {source}", path.display())]
     Shape {
-        /// The file.
+        /// The path of the malformed file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: usize,
-        /// What was expected.
+        /// What the file should contain, in words.
         expected: &'static str,
         /// The error of the parser.
         source: serde_json::Error,
@@ -34,9 +34,9 @@ pub enum RecordError {
     /// The file, or one of its lines, is larger than what is read.
     #[error("{}: expected {expected}, found more", path.display())]
     TooLarge {
-        /// The file.
+        /// The path of the file that is too large.
         path: PathBuf,
-        /// What was expected.
+        /// The size limit, in words.
         expected: String,
     },
     /// A file names a directory that is not one of the results.
@@ -44,7 +44,7 @@ pub enum RecordError {
     Outside {
         /// The directory of results.
         results: PathBuf,
-        /// What the file names.
+        /// The name of the directory, as the file gives it.
         name: String,
     },
     /// The history could not be read.
@@ -53,13 +53,13 @@ pub enum RecordError {
     /// There is no run in the directory.
     #[error("{} holds no run: expected a directory with run.json and history.jsonl, such as results/latest", path.display())]
     NoRun {
-        /// The directory.
+        /// The path of the directory that holds no run.
         path: PathBuf,
     },
     /// Another process writes to the directory.
     #[error("{} is still under way: another process writes to it; wait for its end", path.display())]
     UnderWay {
-        /// The directory.
+        /// The path of the locked directory.
         path: PathBuf,
     },
 }

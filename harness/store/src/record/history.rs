@@ -7,16 +7,16 @@ use ordalia_history::{Event, Process, ReadError, Recorded, decompress, jsonl};
 use crate::record::numbers::MOST;
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
 
-/// In runs of earlier versions all processes are numbers. Numbers from here on are external services …
+/// The first process number of external services, in runs of earlier versions where all processes are numbers.
 const FIRST_SERVICE: u64 = 1_000_000_000;
 
-/// … and nodes from here on.
+/// The first process number of nodes, in runs of earlier versions where all processes are numbers.
 const FIRST_NODE: u64 = 2_000_000_000;
 
 /// Reads the history of a run, `history.jsonl` of its directory.
 ///
 /// # Errors
-/// The file cannot be read, or is not a history.
+/// Fails if the file cannot be read, or is not a history.
 pub fn read_history(file: &ConfinedPath) -> Result<Recorded, ReadError> {
     let path = file.path();
     let unreadable = |source| ReadError::Io { path: path.to_owned(), source };

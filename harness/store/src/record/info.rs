@@ -13,12 +13,12 @@ use crate::record::{Ending, NodeLog, Retry};
 /// The target and how it was started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TargetSettings {
-    /// Its name.
+    /// The name of the target.
     pub name: String,
-    /// Its options that differ from their defaults.
+    /// The options of the target that differ from their defaults.
     #[serde(default)]
     pub options: BTreeMap<String, String>,
-    /// The injected bugs.
+    /// The names of the planted bugs.
     #[serde(default)]
     pub bugs: Vec<String>,
 }
@@ -26,12 +26,12 @@ pub struct TargetSettings {
 /// A phase of the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Phase {
-    /// `load`, `heal` or `final`.
+    /// The name of the phase: `load`, `heal` or `final`.
     pub name: String,
-    /// In nanoseconds since the start of the load.
+    /// The start of the phase, in nanoseconds since the start of the load.
     #[serde(deserialize_with = "bounded")]
     pub start_ns: u64,
-    /// In nanoseconds since the start of the load.
+    /// The end of the phase, in nanoseconds since the start of the load.
     #[serde(deserialize_with = "bounded")]
     pub end_ns: u64,
 }
@@ -40,7 +40,7 @@ impl Phase {
     /// The name of the phase after the heal, in which clients read the final state.
     pub const FINAL: &str = "final";
 
-    /// Whether it is the final phase; it had another name in earlier versions.
+    /// Whether this is the final phase, which had another name in earlier versions.
     pub fn is_final(&self) -> bool {
         [Self::FINAL, "closing"].contains(&self.name.as_str())
     }
@@ -79,14 +79,14 @@ fn findings<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Finding>, 
 /// A process that ended by itself.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct NodeDeath {
-    /// When it was noticed, in nanoseconds since the start of the load.
+    /// When the end of the process was noticed, in nanoseconds since the start of the load.
     #[serde(deserialize_with = "bounded")]
     pub time: u64,
     /// The node, by name.
     pub node: String,
-    /// Its exit status, signal or panic.
+    /// The exit status, signal or panic that ended the process.
     pub how: Ending,
-    /// The last lines of its log.
+    /// The last lines of the node's log.
     #[serde(default)]
     pub log_tail: Vec<String>,
 }
@@ -94,13 +94,13 @@ pub struct NodeDeath {
 /// The content of `run.json`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct RunInfo {
-    /// The version of Ordalia that ran it.
+    /// The version of Ordalia that made the run.
     pub version: String,
     /// The CRC-32 of the executable, in hexadecimal. It distinguishes builds of the same version.
     pub binary: String,
     /// The command that repeats the run.
     pub command: String,
-    /// When it started, RFC 3339 in UTC.
+    /// When the run started, as RFC 3339 in UTC.
     pub started: String,
     /// The system under test.
     pub target: TargetSettings,
@@ -198,7 +198,7 @@ pub struct RunInfo {
     /// `findings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub invariants: Vec<String>,
-    /// What the nodes asserted, and which places in their code they never reached. Violations are in `findings`.
+    /// What the nodes asserted, and which coverage points they never reached. Violations are in `findings`.
     #[serde(default, skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,
     /// The messages of the load by their purpose. Only the simulator counts them.

@@ -10,7 +10,7 @@ use crate::record::RecordError;
 /// that it always exists, even if several runs start at the same time.
 ///
 /// # Errors
-/// The link cannot be made.
+/// Fails if the link cannot be created.
 pub fn link_latest(results: &Path, run: &Path) -> Result<(), RecordError> {
     static LINKS: AtomicU64 = AtomicU64::new(0);
     let number = LINKS.fetch_add(1, Ordering::Relaxed);

@@ -17,10 +17,11 @@ pub struct DirectoryLock {
 }
 
 impl DirectoryLock {
-    /// Locks a directory for the process that makes, changes or removes it.
+    /// Locks a directory for the process that creates, changes or removes it.
     ///
     /// # Errors
-    /// [`RecordError::UnderWay`] if another process has locked it; an I/O error if its files cannot be written.
+    /// Fails with [`RecordError::UnderWay`] if another process holds the lock, and with an I/O error if the lock files
+    /// cannot be written.
     pub fn new(directory: &Path) -> Result<Self, RecordError> {
         let run = LockFile::open(directory, "run.lock")?;
         run.file.try_lock().map_err(|error| run.refused(error))?;
@@ -58,11 +59,12 @@ fn remove_parts(directory: &Path) -> Result<(), RecordError> {
 }
 
 impl RunDirectory {
-    /// The same directory, locked until the returned value and its clones are dropped. Waits while another process judges
-    /// or compresses the run. The directory of [`RunDirectory::create`] is locked from the beginning.
+    /// Locks the directory until the returned value and its clones are dropped. Waits while another process judges or
+    /// compresses the run. The directory of [`RunDirectory::create`] is locked from the beginning.
     ///
     /// # Errors
-    /// [`RecordError::UnderWay`] if the run is still being made; an I/O error if its files cannot be written.
+    /// Fails with [`RecordError::UnderWay`] if the run is still going on, and with an I/O error if the lock files cannot be
+    /// written.
     pub fn locked(&self) -> Result<Self, RecordError> {
         let lock = match &self.lock {
             Some(lock) => Arc::clone(lock),

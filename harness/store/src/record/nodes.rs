@@ -11,9 +11,9 @@ const SHOWN_LOGS: usize = 5;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Ending {
-    /// It exited with this status.
+    /// The process exited with this status.
     Status(i32),
-    /// It was ended by the signal with this name: `SIGSEGV`.
+    /// The process was ended by the signal with this name: `SIGSEGV`.
     Signal(String),
     /// A simulated node panicked.
     Panic {
@@ -73,7 +73,7 @@ pub struct Retry {
     pub waited_ms: u64,
     /// Whether the node answered.
     pub answered: bool,
-    /// Whether it was sent during the run, right after a timeout, and the node answered no client in time from then on.
+    /// Whether the request was sent during the run, right after a timeout, and the node answered no client in time from then on.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub early: bool,
 }
@@ -83,10 +83,10 @@ pub struct Retry {
 pub struct NodeLog {
     /// The name of the node.
     pub node: String,
-    /// The lines of its first traceback; empty if it has none.
+    /// The lines of the first traceback in the log; empty if it has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub traceback: Vec<String>,
-    /// Its last lines.
+    /// The last lines of the node's log.
     #[serde(default)]
     pub tail: Vec<String>,
 }

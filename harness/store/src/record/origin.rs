@@ -59,7 +59,7 @@ impl RunDirectory {
     }
 }
 
-/// The place of the key, as the XDG Base Directory Specification has it.
+/// The path of the key's file, following the XDG Base Directory Specification.
 fn key_file() -> Option<PathBuf> {
     let given = env::var_os("XDG_STATE_HOME").map(PathBuf::from).filter(|path| path.is_absolute());
     Some(given.or_else(|| Some(env::home_dir()?.join(".local/state")))?.join("ordalia/seal.key"))

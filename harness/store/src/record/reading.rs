@@ -45,7 +45,7 @@ pub(crate) fn read_bytes(path: &ConfinedPath) -> Result<Vec<u8>, RecordError> {
 /// Reads a text file that the user has named.
 ///
 /// # Errors
-/// The file cannot be read, is too large, or is not UTF-8.
+/// Fails if the file cannot be read, is too large, or is not UTF-8.
 pub fn read_text(path: &Path) -> Result<String, RecordError> {
     let path = &ConfinedPath::new(path);
     String::from_utf8(read_bytes(path)?).map_err(|error| {
@@ -57,7 +57,7 @@ pub fn read_text(path: &Path) -> Result<String, RecordError> {
 /// Reads a JSON file; `expected` describes its content for error messages.
 ///
 /// # Errors
-/// The file cannot be read, is too large, or has other content.
+/// Fails if the file cannot be read, is too large, or has other content.
 pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static str) -> Result<T, RecordError> {
     serde_json::from_slice(&read_bytes(path)?).map_err(|source| {
         let line = source.line();
@@ -69,7 +69,7 @@ pub fn read_json<T: DeserializeOwned>(path: &ConfinedPath, expected: &'static st
 /// off, because its writer was killed, is skipped.
 ///
 /// # Errors
-/// The file cannot be read, is too large, or a line has other content.
+/// Fails if the file cannot be read or is too large, or if a line has other content.
 pub fn read_json_lines<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
@@ -83,11 +83,11 @@ pub fn read_json_lines<T: DeserializeOwned>(
     Ok(values)
 }
 
-/// Reads the same kind of file, and passes each value to `take`. Only one line is in memory at a time, so the file may
-/// have any size.
+/// Reads a file with one JSON value a line, and passes each value to `take`. Only one line is in memory at a time, so the
+/// file may have any size.
 ///
 /// # Errors
-/// The file cannot be read, or a line is too long or has other content.
+/// Fails if the file cannot be read, or if a line is too long or has other content.
 pub fn each_json_line<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
@@ -117,7 +117,7 @@ fn parse_line<T: DeserializeOwned>(
 /// may have any size. A missing file has no lines.
 ///
 /// # Errors
-/// The file cannot be read, a line is too long, or `take` failed.
+/// Fails if the file cannot be read, if a line is too long, or if `take` fails.
 pub fn each_line(
     path: &ConfinedPath,
     mut take: impl FnMut(usize, &[u8]) -> Result<(), RecordError>,
@@ -146,7 +146,7 @@ pub fn each_line(
 /// The last lines of a file before the byte `end`, from at most its last megabyte.
 ///
 /// # Errors
-/// The file cannot be read.
+/// Fails if the file cannot be read.
 pub fn last_lines(path: &ConfinedPath, end: u64, lines: usize) -> Result<Vec<String>, RecordError> {
     let mut tail = Vec::new();
     let read = path.open().and_then(|mut file| {

@@ -14,7 +14,7 @@ pub struct StatusSample {
     /// Nanoseconds since the start of the load.
     #[serde(deserialize_with = "bounded")]
     pub time: u64,
-    /// The node.
+    /// The node whose status was sampled.
     pub node: NodeId,
     /// The status; absent if the node did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -29,28 +29,28 @@ pub struct FaultRecord {
     pub time: u64,
     /// The fault's number in the schedule.
     pub fault: u64,
-    /// `kill`, `partition`, …
+    /// The kind of the fault: `kill`, `partition`, …
     pub kind: String,
-    /// Whether it starts or ends.
+    /// The phase of the fault that this record reports.
     pub phase: FaultPhase,
     /// A description with resolved roles: `kill leader (n2)`.
     pub label: String,
     /// The fault with resolved targets, for an exact replay.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub resolved: Value,
-    /// Whether it took effect, if this phase shows it.
+    /// Whether the fault took effect; `None` if this phase does not show that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub effective: Option<bool>,
     /// The evidence: exit signals, counters before and after.
     #[serde(default, skip_serializing_if = "Value::is_null")]
     pub evidence: Value,
-    /// Why it could not be injected.
+    /// Why the fault could not be injected; `None` if there was no error.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<String>,
 }
 
 impl FaultRecord {
-    /// Its event in the history. The recorder sets the index and the time.
+    /// The event of this record in the history. The recorder sets its index and its time.
     pub fn event(&self) -> Event {
         let mut value = fault_event_value(self.fault, self.phase, &self.label);
         let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
@@ -81,17 +81,17 @@ pub struct LinkTotals {
     pub from: String,
     /// The receiver, by name.
     pub to: String,
-    /// Forwarded messages.
+    /// The number of messages that were forwarded.
     #[serde(deserialize_with = "bounded")]
     pub messages: u64,
-    /// Forwarded bytes.
+    /// The number of bytes that were forwarded.
     #[serde(deserialize_with = "bounded")]
     pub bytes: u64,
-    /// Messages dropped by faults.
+    /// The number of messages that faults dropped.
     pub dropped: u64,
-    /// Messages duplicated by faults.
+    /// The number of messages that faults duplicated.
     pub duplicated: u64,
-    /// Connections through the link.
+    /// The number of connections through the link.
     pub connections: u64,
 }
 
@@ -114,14 +114,14 @@ pub struct DiskTotals {
 pub struct LogMark {
     /// Nanoseconds since the start of the load.
     pub time: u64,
-    /// The node.
+    /// The node that writes the log.
     pub node: NodeId,
-    /// The length.
+    /// The length of the log at that time, in bytes.
     pub bytes: u64,
 }
 
 impl LogMark {
-    /// Their file in the directory of a run.
+    /// The name of the file with the log marks, in the directory of a run.
     pub const FILE: &str = "logs.jsonl";
     /// The time between two looks at a log.
     pub const PERIOD_NS: u64 = 100_000_000;

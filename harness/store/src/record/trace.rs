@@ -22,75 +22,75 @@ pub struct TraceEvent {
 pub enum Happened {
     /// A process started.
     Up {
-        /// The node.
+        /// The node whose process started.
         node: NodeId,
     },
     /// A process ended.
     Down {
-        /// The node.
+        /// The node whose process ended.
         node: NodeId,
-        /// The reason, for people.
+        /// Why the process ended, in words.
         why: String,
     },
     /// A process was paused.
     Paused {
-        /// The node.
+        /// The node that was paused.
         node: NodeId,
     },
     /// A process was resumed.
     Resumed {
-        /// The node.
+        /// The node that was resumed.
         node: NodeId,
     },
     /// A message was sent.
     Sent {
-        /// The sender.
+        /// The node that sent the message.
         node: NodeId,
-        /// The receiver.
+        /// The node that the message was sent to.
         to: NodeId,
-        /// The message's number.
+        /// The number that identifies the message in the trace.
         message: u64,
         /// The message as text.
         text: String,
     },
     /// A message was received.
     Received {
-        /// The receiver.
+        /// The node that received the message.
         node: NodeId,
-        /// The sender.
+        /// The node that sent the message.
         from: NodeId,
-        /// The message's number.
+        /// The number that identifies the message in the trace.
         message: u64,
     },
     /// A message was lost, or delayed by a partition.
     Lost {
-        /// The sender.
+        /// The node that sent the message.
         node: NodeId,
-        /// The receiver.
+        /// The node that the message was sent to.
         to: NodeId,
-        /// The message's number.
+        /// The number that identifies the message in the trace.
         message: u64,
     },
     /// A timer fired.
     Timer {
-        /// The node.
+        /// The node whose timer fired.
         node: NodeId,
         /// The timer's name.
         timer: String,
     },
     /// A write became durable.
     Synced {
-        /// The node.
+        /// The node whose write became durable.
         node: NodeId,
     },
     /// The node wrote a trace event.
     #[serde(alias = "told")]
     Traced {
-        /// The node.
+        /// The node that wrote the trace event.
         node: NodeId,
-        /// A name from a small set.
+        /// The name of the trace event, from a small set of names.
         event: String,
-        /// Details.
+        /// The details of the trace event, as free text.
         detail: String,
         /// The term of the node at that time, if it has terms. Earlier versions did not record it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -99,9 +99,9 @@ pub enum Happened {
     /// The node added an event to the history.
     #[serde(alias = "acted")]
     NodeEvent {
-        /// The node.
+        /// The node that performed the operation.
         node: NodeId,
-        /// Its slot.
+        /// The slot of the operation: a logical thread of the node.
         #[serde(alias = "lane")]
         slot: u16,
         /// The type of the event, and the operation: `invoke post`.
@@ -110,11 +110,11 @@ pub enum Happened {
     /// The node sent an HTTP call to the external service.
     #[serde(alias = "posted")]
     HttpCall {
-        /// The node.
+        /// The node that made the HTTP call.
         node: NodeId,
         /// The node's number for the call.
         call: u64,
-        /// The URL.
+        /// The URL that was called.
         url: String,
     },
     /// A client sent a request.
@@ -123,23 +123,23 @@ pub enum Happened {
         node: NodeId,
         /// The client thread.
         thread: usize,
-        /// The request's number.
+        /// The number that identifies the request in the trace.
         call: u64,
         /// The request as text.
         text: String,
     },
     /// A node received the request.
     Heard {
-        /// The node.
+        /// The node that received the request.
         node: NodeId,
-        /// The request's number.
+        /// The number that identifies the request in the trace.
         call: u64,
     },
     /// A node replied.
     Replied {
-        /// The node.
+        /// The node that replied.
         node: NodeId,
-        /// The request's number.
+        /// The number that identifies the request in the trace.
         call: u64,
         /// The reply as text.
         text: String,
@@ -148,12 +148,12 @@ pub enum Happened {
     Ended {
         /// The client thread.
         thread: usize,
-        /// The request's number.
+        /// The number that identifies the request in the trace.
         call: u64,
         /// The outcome `Ok`, `Fail` or `Info`, and the error.
         text: String,
-        /// Whether the reply of the node ended it. After a timeout or a broken connection the client does not know what
-        /// the node did.
+        /// Whether the reply of the node ended the operation. After a timeout or a broken connection the client does not
+        /// know what the node did.
         #[serde(default)]
         replied: bool,
     },

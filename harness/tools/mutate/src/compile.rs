@@ -13,10 +13,10 @@ use crate::say;
 use crate::schemata::{Schemata, schemata};
 use crate::workspace::{mirror, tag};
 
-/// The program, and what is not in it.
+/// The built program, and the mutants that are left out of it.
 #[derive(Debug)]
 pub struct Built {
-    /// The program.
+    /// The path of the built program.
     pub program: PathBuf,
     /// The mutants that do not compile.
     pub unviable: BTreeSet<u32>,
@@ -25,7 +25,7 @@ pub struct Built {
 /// Builds the program in a directory. Mutants that do not compile are left out; `unviable` are those already known.
 ///
 /// # Errors
-/// The workspace cannot be copied, or does not compile without mutants either.
+/// Fails if the workspace cannot be copied, or does not compile without mutants either.
 pub fn build(directory: &Path, sources: &[&Source], mut unviable: BTreeSet<u32>) -> anyhow::Result<Built> {
     let (copy, target) = (directory.join("workspace"), directory.join("target"));
     tag(directory).with_context(|| format!("cannot write to {}", directory.display()))?;
@@ -71,17 +71,17 @@ struct Diagnostic {
     spans: Vec<Span>,
 }
 
-/// A place that a message is about.
+/// A source location that a message of the compiler is about.
 #[derive(Deserialize)]
 struct Span {
-    /// From the directory of the workspace.
+    /// The path of the source file, relative to the directory of the workspace.
     file_name: PathBuf,
     byte_start: usize,
     is_primary: bool,
 }
 
 impl Diagnostic {
-    /// The mutant that caused it. It is at the first place of the message, or at one of the others.
+    /// The mutant that caused the message. The primary location is tried first, and then the others.
     fn mutant(&self, written: &BTreeMap<PathBuf, Schemata>) -> Option<u32> {
         let (first, others): (Vec<_>, Vec<_>) = self.spans.iter().partition(|span| span.is_primary);
         let mut places = first.into_iter().chain(others);

@@ -11,11 +11,11 @@ use crate::plan::{FILE, Plan};
 /// A crate to change.
 #[derive(Debug)]
 pub struct Crate {
-    /// Its directory, from that of the workspace.
+    /// The directory of the crate, relative to that of the workspace.
     pub directory: PathBuf,
-    /// Its plan.
+    /// The content of the crate's `mutations.toml`.
     pub plan: Plan,
-    /// Its source files.
+    /// The source files of the crate.
     pub sources: Vec<Source>,
 }
 
@@ -24,16 +24,16 @@ pub struct Crate {
 pub struct Source {
     /// The file, from the directory of the workspace.
     pub path: String,
-    /// Its text.
+    /// The content of the file.
     pub text: String,
-    /// Whether it is the root of the crate.
+    /// Whether the file is the root of the crate.
     pub is_root: bool,
     /// What is changed, with the numbers of the mutants.
     pub edits: Vec<(u32, Edit)>,
 }
 
 impl Crate {
-    /// Its mutants, with their numbers.
+    /// The mutants of the crate, with their numbers.
     pub fn mutants(&self) -> impl Iterator<Item = (u32, &Mutant)> {
         self.sources.iter().flat_map(|source| &source.edits).map(|(number, edit)| (*number, &edit.mutant))
     }
@@ -49,7 +49,7 @@ impl Crate {
 /// workspace. Numbers begin at 1 and depend only on the sources and the order of the crates.
 ///
 /// # Errors
-/// A path is in no crate with a plan, or a file cannot be read.
+/// Fails if a path is in no crate with a plan, or if a file cannot be read.
 pub fn read(paths: &[PathBuf]) -> anyhow::Result<Vec<Crate>> {
     let mut crates: Vec<Crate> = Vec::new();
     let mut next = 1;

@@ -14,15 +14,15 @@ const WIDTH: usize = 90;
 /// How many mutants had each result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Totals {
-    /// Found by a sweep.
+    /// The number of mutants that a sweep found.
     pub killed: usize,
-    /// Not found, and argued to make no difference.
+    /// The number of mutants that were not found, and are argued to make no difference.
     pub equivalent: usize,
-    /// Not found, and not known to be equivalent.
+    /// The number of mutants that were not found, and are not known to be equivalent.
     pub survived: usize,
-    /// Not compiled.
+    /// The number of mutants that do not compile.
     pub unviable: usize,
-    /// Not tested yet.
+    /// The number of mutants that are not tested yet.
     pub waiting: usize,
 }
 

@@ -9,10 +9,10 @@ use serde::Deserialize;
 
 use crate::find::Mutant;
 
-/// The name of the file.
+/// The name of the file with a crate's plan.
 pub const FILE: &str = "mutations.toml";
 
-/// The whole file.
+/// The content of `mutations.toml`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Plan {
@@ -45,7 +45,7 @@ pub struct Reason {
     function: Option<String>,
     /// Expressions, each with its replacement.
     mutants: Option<Vec<(String, String)>>,
-    /// The reason.
+    /// Why no sweep finds the mutant.
     pub because: String,
 }
 
@@ -53,7 +53,7 @@ impl Plan {
     /// Reads the plan of a crate.
     ///
     /// # Errors
-    /// The file cannot be read, or is invalid.
+    /// Fails if the file cannot be read, or is invalid.
     pub fn read(directory: &Path) -> anyhow::Result<Self> {
         let path = directory.join(FILE);
         let text = fs::read_to_string(&path).with_context(|| format!("cannot read {}", path.display()))?;

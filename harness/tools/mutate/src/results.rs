@@ -15,14 +15,14 @@ use crate::sweep::Finding;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(tag = "status", rename_all = "kebab-case")]
 pub enum Outcome {
-    /// A sweep found it.
+    /// A sweep found the mutant.
     Killed(Finding),
-    /// No sweep found it.
+    /// No sweep found the mutant.
     Survived {
         /// The number of seeds of each sweep.
         seeds: u64,
     },
-    /// It does not compile.
+    /// The mutant does not compile.
     Unviable,
 }
 
@@ -32,7 +32,7 @@ struct Line {
     mutant: Mutant,
     #[serde(flatten)]
     outcome: Outcome,
-    /// The duration of its sweeps.
+    /// The duration of the mutant's sweeps, in seconds.
     seconds: f64,
 }
 
@@ -40,7 +40,7 @@ struct Line {
 /// skipped.
 ///
 /// # Errors
-/// The file cannot be read.
+/// Fails if the file cannot be read.
 pub fn read(path: &Path) -> io::Result<BTreeMap<Mutant, Outcome>> {
     let text = match fs::read_to_string(path) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(BTreeMap::new()),
@@ -58,7 +58,7 @@ impl Writer {
     /// Opens a file, or creates it.
     ///
     /// # Errors
-    /// The file cannot be opened or written.
+    /// Fails if the file cannot be opened or written.
     pub fn open(path: &Path) -> io::Result<Self> {
         let mut file = File::options().create(true).append(true).open(path)?;
         // The last line may have been cut off.
@@ -69,7 +69,7 @@ impl Writer {
     /// Adds a result.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn add(&self, mutant: &Mutant, outcome: &Outcome, seconds: f64) -> io::Result<()> {
         let line = Line { mutant: mutant.clone(), outcome: outcome.clone(), seconds };
         let line = serde_json::to_string(&line)? + "\n";

@@ -32,7 +32,7 @@ pub(crate) mod ordalia_mutant {
 /// A source file with its mutants.
 #[derive(Debug)]
 pub struct Schemata {
-    /// The text.
+    /// The source text, with all mutants written into it.
     pub text: String,
     /// Where each mutant is in the text, in bytes, with the original.
     places: Vec<(u32, Range<usize>)>,

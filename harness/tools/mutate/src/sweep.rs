@@ -34,7 +34,7 @@ pub struct Finding {
     pub seed: Option<u64>,
     /// The checker or invariant; or `crash`, or `time-out`.
     pub by: String,
-    /// Its reason.
+    /// The reason that the checker gave.
     pub why: String,
 }
 
@@ -61,7 +61,7 @@ impl Hunter<'_> {
     /// that is invalid, unless the unchanged program fails in it too.
     ///
     /// # Errors
-    /// The program cannot be started, or rejects the arguments of a sweep.
+    /// Fails if the program cannot be started, or rejects the arguments of a sweep.
     pub fn hunt(&self, mutant: u32, sweeps: &[String], seeds: u64) -> anyhow::Result<Option<Finding>> {
         for part in parts(seeds) {
             for sweep in sweeps {

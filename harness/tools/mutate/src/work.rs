@@ -28,7 +28,7 @@ struct Job<'a> {
 /// Tests the chosen mutants, and returns all results.
 ///
 /// # Errors
-/// The program cannot be built or started, or a file cannot be read or written.
+/// Fails if the program cannot be built or started, or if a file cannot be read or written.
 pub fn work(args: &Args, crates: &[Crate]) -> anyhow::Result<BTreeMap<Mutant, Outcome>> {
     let path = args.directory.join("results.jsonl");
     let read = || results::read(&path).with_context(|| format!("cannot read {}", path.display()));

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// What is not copied: no source needs it.
+/// The directories that are not copied, because no source needs them.
 const LEFT_OUT: [&str; 2] = ["target", "results"];
 
 /// A directory with this file can be made again (<https://bford.info/cachedir/>), so it is not copied either.
@@ -13,7 +13,7 @@ const TAG: &str = "CACHEDIR.TAG";
 /// Marks a directory as one that can be made again.
 ///
 /// # Errors
-/// The directory cannot be created or written.
+/// Fails if the directory cannot be created or written.
 pub fn tag(directory: &Path) -> io::Result<()> {
     fs::create_dir_all(directory)?;
     fs::write(directory.join(TAG), "Signature: 8a477f597d28d172789f06886806bc55\n")
@@ -23,7 +23,7 @@ pub fn tag(directory: &Path) -> io::Result<()> {
 /// so cargo builds only what has changed since the last time.
 ///
 /// # Errors
-/// A file cannot be read or written.
+/// Fails if a file cannot be read or written.
 pub fn mirror(workspace: &Path, copy: &Path, texts: &BTreeMap<PathBuf, &str>) -> io::Result<()> {
     fs::create_dir_all(copy)?;
     let files = files(workspace)?;

@@ -15,7 +15,7 @@ pub(crate) struct DataNode {
     pub id: NodeId,
     pub name_node: NodeId,
     pub blocks: BTreeMap<Block, Data>,
-    /// What it has deleted in its last step.
+    /// The blocks that the node deleted in its last step.
     pub deleted: Vec<Block>,
     /// The requests of its clients, by the numbers of their attempts.
     pub operations: BTreeMap<u64, Operation>,

@@ -99,19 +99,19 @@ pub enum Message {
     Create(u64, Key, u32),
     /// To the name node: asks for the current version.
     Open(u64, Key),
-    /// The answer to both: the file if it exists, and the data nodes of each block.
+    /// The answer to `Create` and `Open`: the file if it exists, and the data nodes of each block.
     Located(u64, Option<File>, Vec<Vec<NodeId>>),
     /// Stores a block, and passes it to these nodes. The last one answers the client, if there is one.
     Put(Block, Data, Vec<NodeId>, Option<(NodeId, u64)>),
-    /// The answer to it, with the index of the block.
+    /// The answer to `Put`, with the index of the block.
     Stored(u64, u32),
     /// To the name node: all blocks are stored.
     Commit(u64, File),
-    /// The answer to it.
+    /// The answer to `Commit`.
     Committed(u64),
     /// Reads a block.
     Get(u64, Block),
-    /// The answer to it, with the index of the block.
+    /// The answer to `Get`, with the index of the block.
     Got(u64, u32, Option<Data>),
     /// To the name node: all blocks of the sender whose checksums are right.
     Report(BTreeSet<Block>),
@@ -130,7 +130,7 @@ pub enum Edit {
     Committed(File),
 }
 
-/// The timers.
+/// The timers of the name node and the data nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Reports and repairs are due.
@@ -145,7 +145,7 @@ enum Role {
     Data(DataNode),
 }
 
-/// The node.
+/// A node of the block store: the name node or a data node.
 #[derive(Debug)]
 pub struct BlockStore(Role);
 

@@ -13,9 +13,9 @@ use crate::block_store::{
     Block, BlockStore, Bug, Bugs, Edit, File, Message, Out, TICK, Timer, has_bad_disk, replicas,
 };
 
-/// After this time a silent data node has crashed.
+/// The time after which a silent data node counts as crashed.
 const SILENCE: Duration = Duration::from_millis(400);
-/// The stamps of one incarnation.
+/// The number of stamps that one incarnation of the name node can issue.
 const STAMPS: u64 = 1_000_000_000_000;
 /// The stamps between two checkpoints of the edits.
 const CHECKPOINT_EVERY: u64 = 1_000;
@@ -115,7 +115,7 @@ impl NameNode {
         self.last_commit = Some(file);
     }
 
-    /// Where a block belongs.
+    /// The data nodes that should store a block.
     fn places(&self, Block(name, index, _): &Block) -> Vec<NodeId> {
         let seed = u64::from(crc32fast::hash(name.as_bytes())) << 32 | u64::from(*index) << 16;
         let rank = |node: &NodeId| {

@@ -33,7 +33,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use serde::{Deserialize, Serialize};
 
-/// After this time a phase is sent again, to all servers.
+/// The time after which a phase is sent again, to all servers.
 const RETRY: Duration = Duration::from_millis(100);
 const ATTEMPTS: u32 = 8;
 /// The number of records between two snapshots.
@@ -66,11 +66,11 @@ pub struct Stamped((u64, u64), Value);
 pub enum Message {
     /// Asks for the value of a key.
     Query(u64, Key),
-    /// The answer to it.
+    /// The answer to `Query`: the value of the key with its stamp.
     Value(u64, Key, Stamped),
     /// Stores a value, unless the server has a newer one.
     Store(u64, Key, Stamped),
-    /// The answer to it.
+    /// The answer to `Store`.
     Stored(u64),
 }
 
@@ -95,7 +95,7 @@ pub struct ByzantineRegister {
     /// What its method guarantees, and what it says.
     method: Guarantee,
     promise: Guarantee,
-    /// The value of each key, and the one before it, for lies.
+    /// The value of each key, and the one before it, which a Byzantine node replays.
     registers: BTreeMap<Key, (Stamped, Stamped)>,
     stores: u64,
     operations: BTreeMap<u64, Operation>,
@@ -111,7 +111,7 @@ fn tolerated(options: &BTreeMap<String, String>) -> Result<u16, StartError> {
 impl Node for ByzantineRegister {
     type Message = Message;
     type Record = (Key, Stamped);
-    /// The number of an operation.
+    /// A timer is named by the number of its operation.
     type Timer = u64;
     type Request = KvRequest;
     type Reply = Qualified;
@@ -194,7 +194,7 @@ impl Node for ByzantineRegister {
         Status::of("node").with("keys", self.registers.len())
     }
 
-    /// Only the server lies.
+    /// Only the server of a node shows Byzantine behaviour; the requests of its client are unchanged.
     fn lie(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
         let (number, key, Stamped(stamp, value)) = match message {
             Message::Value(number, key, stamped) => (*number, key, stamped.clone()),

@@ -11,12 +11,12 @@ use ordalia_vocabulary::ledger::RACE;
 
 use crate::chain::{ATTACKER, DEFICIT, INTERVAL, Out, Timer, exponential};
 
-/// It gives up when it has fallen this much further behind.
+/// The attacker gives up a race when it has fallen this many blocks further behind.
 const HOPELESS: u64 = 25;
 
 #[derive(Debug)]
 pub(crate) struct Attacker {
-    /// q/p
+    /// The attacker's mining power divided by that of the honest nodes: q/p.
     odds: f64,
     deficit: u64,
     /// The height of the honest chain, and how far behind it each race is.

@@ -44,7 +44,7 @@ impl Finality {
         }
     }
 
-    /// Its last vote keeps the source and the target of the next one from falling.
+    /// Restores the node's last vote, so that the source and the target of its next vote cannot be lower.
     pub fn recover(&mut self, vote: Link) {
         (self.justified, self.last_vote) = (vote.0, vote);
     }

@@ -25,12 +25,12 @@ impl std::fmt::Debug for Id {
 
 pub(crate) const GENESIS: Id = Id(0, 0);
 
-/// A block.
+/// A block of the chain.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Block {
     id: Id,
     parent: Id,
-    /// The work of the whole chain up to it.
+    /// The work of the whole chain up to this block.
     work: u64,
     payments: Vec<Payment>,
 }
@@ -39,8 +39,9 @@ pub struct Block {
 pub(crate) struct Ledger {
     blocks: BTreeMap<Id, Block>,
     leaves: BTreeSet<Id>,
-    /// The branch that it follows, by height, and the coins that are spent there.
+    /// The branch that the node follows, by height.
     pub chain: Vec<Id>,
+    /// The coins that are spent on the branch that the node follows.
     spent: BTreeSet<u64>,
     mempool: BTreeMap<u64, u64>,
     bugs: Bugs,

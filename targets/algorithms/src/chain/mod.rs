@@ -95,30 +95,30 @@ pub enum Message {
 pub enum Record {
     /// A payment of a client of this node.
     Paid(Payment),
-    /// A block.
+    /// A block that the node has stored.
     Block(Block),
-    /// Its own vote.
+    /// The node's own finality vote.
     Voted(Link),
 }
 
-/// The timers.
+/// The timers of a miner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The node has won the lottery.
+    /// This node won the lottery, and mines a block.
     Mined,
-    /// The attacker has.
+    /// The attacker mined a block.
     MinedSecretly,
-    /// It shows its tip.
+    /// The node announces the tip of its chain.
     Tick,
 }
 
-/// The node.
+/// A node that keeps the ledger as a chain of blocks.
 #[derive(Debug)]
 pub struct Chain {
     id: NodeId,
     peers: Vec<NodeId>,
     ledger: Ledger,
-    /// The work of its blocks.
+    /// The work that each block of this node adds to its chain.
     work: u32,
     confirmations: u64,
     finality: Option<Finality>,

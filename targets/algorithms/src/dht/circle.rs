@@ -5,7 +5,7 @@
 
 use ordalia_node::{Key, NodeId};
 
-/// A place on the circle; it wraps around.
+/// A position on the identifier circle, which wraps around.
 pub(crate) type Place = u32;
 
 pub(crate) fn place(node: NodeId) -> Place {
@@ -21,25 +21,25 @@ fn scatter(number: u32) -> Place {
     (0..3).fold(number, |number, _| (number ^ (number >> 15)).wrapping_mul(0x9e37_79b9))
 }
 
-/// Whether a place is after one node, and not after another. From a node to itself is the whole circle.
+/// Whether a position is after one node, and not after another. From a node to itself is the whole circle.
 pub(crate) fn is_between(at: Place, after: NodeId, until: NodeId) -> bool {
     let distance = |to: Place| to.wrapping_sub(place(after)).wrapping_sub(1);
     distance(at) <= distance(place(until))
 }
 
-/// All nodes in the order of their places, also those that are down.
+/// All nodes in the order of their positions on the circle, also those that are down.
 #[derive(Debug)]
 pub(crate) struct Circle(Vec<NodeId>);
 
 impl Circle {
-    /// `nodes` is not empty.
+    /// Arranges the nodes on the circle. `nodes` must not be empty.
     pub fn of(nodes: &[NodeId]) -> Self {
         let mut nodes = nodes.to_vec();
         nodes.sort_unstable_by_key(|node| place(*node));
         Self(nodes)
     }
 
-    /// All nodes, from the owner of a place on.
+    /// All nodes, starting with the owner of a position.
     pub fn from(&self, at: Place) -> impl DoubleEndedIterator<Item = NodeId> {
         let (before, after) = self.0.split_at(self.0.partition_point(|node| place(*node) < at));
         after.iter().chain(before).copied()

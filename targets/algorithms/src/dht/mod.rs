@@ -60,15 +60,15 @@ ordalia_node::bugs! {
 pub enum Message {
     /// To the successor: the sender may be its predecessor, and has these predecessors.
     Notify(Vec<NodeId>),
-    /// The answer to it: the predecessor and the successors of the sender.
+    /// The answer to `Notify`: the predecessor and the successors of the sender.
     Neighbours(NodeId, Vec<NodeId>),
-    /// About a lookup.
+    /// A message about a lookup.
     Routing(Routing),
-    /// About the copies of keys.
+    /// A message about the copies of keys.
     Replication(Replication),
 }
 
-/// The timers.
+/// The timers of a Chord node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Repairs neighbours, fingers and copies.
@@ -77,7 +77,7 @@ pub enum Timer {
     Retry(u64),
 }
 
-/// The node.
+/// A node of the Chord hash table.
 #[derive(Debug)]
 pub struct Dht {
     id: NodeId,

@@ -23,13 +23,13 @@ type Items = Vec<((Place, Key), Value)>;
 pub enum Replication {
     /// To the successor: the checksum of the keys from this node to the sender.
     Compare(NodeId, u32),
-    /// The answer if it has another one: that node, and its keys of the range.
+    /// The answer to `Compare` if the checksums differ: the node at the start of the range, and the sender's keys in the range.
     Differs(NodeId, Items),
     /// To the successor: the keys that it lacks.
     Copy(Items),
     /// To the predecessor: keys that the sender no longer keeps.
     HandOff(Items),
-    /// The answer to it.
+    /// The answer to `HandOff`: the keys that the sender has taken.
     Taken(Vec<(Place, Key)>),
 }
 

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::dht::circle::{Circle, Place, hash, is_between, place};
 use crate::dht::{Bug, Dht, Message, ROUTING, Timer};
 
-/// After this time a lookup is made again, because a node on its way may have crashed.
+/// The time after which a lookup is made again, because a node on its way may have crashed.
 const RETRY: Duration = Duration::from_millis(300);
 const ATTEMPTS: u32 = 3;
 /// The number of random neighbours for flooding.
@@ -33,9 +33,9 @@ const TIME_TO_LIVE: u32 = 16;
 /// A message about a lookup.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Routing {
-    /// It looks for the owner.
+    /// A lookup that is still looking for the owner of its key.
     Find(Lookup),
-    /// It has arrived, and has visited these nodes that keep the key. The first is the owner.
+    /// A lookup that has arrived, with the nodes that keep the key and that it has visited. The first is the owner.
     Serve(Lookup, Vec<NodeId>),
     /// To the origin: the answer to the lookup with this number.
     Answer(u64, Located),
@@ -73,7 +73,7 @@ pub(crate) struct Router {
     /// The fingers by their i. Those that would be the successor are left out.
     fingers: BTreeMap<u8, NodeId>,
     next_finger: u8,
-    /// The random neighbours, if it floods.
+    /// The random neighbours; `None` unless the node floods its lookups.
     flooded: Option<Vec<NodeId>>,
     seen: VecDeque<(NodeId, u64)>,
     /// The number of the last lookup. It begins anywhere, because others remember those from before a restart.

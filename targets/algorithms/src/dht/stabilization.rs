@@ -10,7 +10,7 @@ use ordalia_node::{Effects, NodeId, Time};
 use crate::dht::circle::{Circle, is_between, place};
 use crate::dht::{Dht, Message, TICK};
 
-/// After this time a silent successor has crashed. A predecessor has a tick less, so that it is not passed on by then.
+/// The time after which a silent successor counts as crashed. A predecessor has a tick less, so that it is not passed on by then.
 const SILENCE: Duration = Duration::from_millis(400);
 
 /// The nearest nodes in both directions. Neither list is empty. In a small ring, they end with the node itself.

@@ -69,11 +69,11 @@ use serde::{Deserialize, Serialize};
 
 /// The maximum delay of a message, the paper's T.
 pub const DELAY: Duration = Duration::from_millis(100);
-/// After this time a node that has not answered has crashed: the delay of a request and its answer.
+/// The time after which a node that has not answered counts as crashed: the delay of a request and its answer.
 const ANSWER: Duration = DELAY.saturating_mul(2);
 /// The interval at which the coordinator checks the lower nodes.
 const CHECK: Duration = Duration::from_millis(25);
-/// After this time a waiting node starts an election itself. It is longer than a check and its message take.
+/// The time after which a waiting node starts an election itself. It is longer than a check and its message take.
 const ELECTION_TIMEOUT: Duration = DELAY.saturating_mul(4);
 
 /// The time from the start of a node to its first election. A real process needs it to connect to its peers.
@@ -94,11 +94,11 @@ ordalia_node::bugs! {
 pub enum Message {
     /// To a higher node: asks whether it is alive.
     AreYouThere,
-    /// The answer to it.
+    /// The answer to `AreYouThere`.
     IAmThere,
     /// To a lower node: it must wait for the sender.
     Halt,
-    /// The answer to it.
+    /// The answer to `Halt`.
     Halted {
         /// The last round that the node knows.
         round: u64,
@@ -113,28 +113,28 @@ pub enum Message {
         /// The round in which the sender was elected.
         round: u64,
     },
-    /// The answer if it does not.
+    /// The answer to `AreYouNormal` from a node that does not know the sender as its coordinator.
     NotNormal,
 }
 
 /// What a node waits for. Its only timer fires if this does not happen in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
-    /// The end of another node's election.
+    /// The node waits for the end of another node's election.
     Waiting,
-    /// Answers of higher nodes.
+    /// The node waits for answers of higher nodes.
     Asking,
-    /// The answer of this lower node to `Halt`.
+    /// The node waits for the answer of this lower node to `Halt`.
     Halting(NodeId),
     /// The next check by this coordinator, which may be the node itself.
     Normal(NodeId),
 }
 
-/// The timer.
+/// The only timer of a node. It fires if what the node waits for does not happen in time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Alarm;
 
-/// The node.
+/// A node of the bully election.
 #[derive(Debug)]
 pub struct Bully {
     id: NodeId,
@@ -342,7 +342,7 @@ impl Bully {
         }
     }
 
-    /// The time-out of the current state.
+    /// Handles the time-out of the current state.
     fn on_alarm(&mut self, out: &mut Effects<Self>) {
         match self.state {
             State::Asking => self.halt_below(self.id, out),

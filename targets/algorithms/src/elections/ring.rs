@@ -48,7 +48,7 @@ use serde::{Deserialize, Serialize};
 const HOP: Duration = Duration::from_millis(40);
 /// The interval at which a node asks its successor, and the time for which the leader keeps the token.
 const CHECK: Duration = Duration::from_millis(50);
-/// After this time a silent successor has crashed.
+/// The time after which a silent successor counts as crashed.
 const SILENCE: Duration = Duration::from_millis(200);
 
 const ALGORITHM: OptionInfo = OptionInfo::one_of(
@@ -78,49 +78,49 @@ pub enum Message {
     Probe {
         /// The round of the election.
         round: u64,
-        /// The node that sent it first.
+        /// The node that sent the probe first.
         candidate: NodeId,
-        /// Le Lann: whether it has passed a higher node.
+        /// For Le Lann's algorithm: whether the probe has passed a higher node.
         is_beaten: bool,
     },
-    /// The token.
+    /// The token, which the leader sends around the ring.
     Token {
-        /// The round in which it was made.
+        /// The round in which the token was made.
         round: u64,
-        /// The node that made it.
+        /// The node that made the token.
         leader: NodeId,
-        /// How often the leader has sent it, from 1.
+        /// How often the leader has sent the token, from 1.
         lap: u64,
     },
     /// Asks whether a node is alive.
     AreYouThere,
-    /// The answer to it.
+    /// The answer to `AreYouThere`.
     IAmThere,
 }
 
-/// The timers.
+/// The timers of a node in the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Neither the token nor a probe came in time.
     Missing,
     /// The leader sends the token again.
     Lap,
-    /// The successor is asked.
+    /// The node asks its successor whether it is alive.
     Check,
     /// The successor has not answered.
     Silence,
 }
 
-/// The node.
+/// A node of the ring election.
 #[derive(Debug)]
 pub struct Ring {
     id: NodeId,
     /// The nodes after this one, in the order of the ring.
     others: Vec<NodeId>,
-    /// How many of them are skipped.
+    /// How many of the nodes in `others` are skipped, because they are silent.
     skipped: usize,
     round: u64,
-    /// The candidates whose probes it has sent in this round. None is sent twice, so that of a crashed node stops.
+    /// The candidates whose probes the node has sent in this round. No probe is sent twice, so the probe of a crashed node stops.
     sent: BTreeSet<NodeId>,
     leader: Option<NodeId>,
     /// The last lap of the token that it has sent.
@@ -251,7 +251,7 @@ impl Ring {
         self.leader == Some(self.id)
     }
 
-    /// After this time the token is lost, and the ring is repaired.
+    /// The time after which the token counts as lost, and the ring is repaired.
     fn patience(&self) -> Duration {
         HOP * (self.others.len() as u32 + 1) + CHECK + SILENCE
     }

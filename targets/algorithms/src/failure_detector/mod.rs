@@ -72,7 +72,7 @@ pub enum Message {
     Swim(Packet),
 }
 
-/// The timer.
+/// The periodic timer of a failure detector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tick;
 
@@ -85,13 +85,13 @@ enum Detector {
     Swim(Box<Swim>),
 }
 
-/// The node.
+/// A node that detects the failures of its peers.
 #[derive(Debug)]
 pub struct FailureDetector {
     id: NodeId,
     peers: Vec<NodeId>,
     detector: Detector,
-    /// How long it has run, without pauses. All detectors use this clock.
+    /// How long the node has run, without pauses. All detectors use this clock.
     now: Duration,
     last_step: Time,
     is_mid_period: bool,
@@ -101,7 +101,7 @@ pub struct FailureDetector {
 
 impl Node for FailureDetector {
     type Message = Message;
-    /// An incarnation.
+    /// A record on disk is the number of an incarnation.
     type Record = u64;
     type Timer = Tick;
     type Request = DetectionRequest;

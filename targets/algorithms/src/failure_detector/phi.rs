@@ -37,7 +37,7 @@ pub(crate) struct Arrivals {
 }
 
 impl Arrivals {
-    /// As if a heartbeat came at this time, so that a peer that never sends one is suspected too.
+    /// Starts as if a heartbeat came at this time, so that a peer that never sends one is suspected too.
     pub fn new(last: Duration) -> Self {
         Self { last, intervals: VecDeque::new(), mean: PERIOD.as_secs_f64(), deviation: LEAST_DEVIATION }
     }

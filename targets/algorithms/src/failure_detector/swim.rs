@@ -24,7 +24,7 @@ use crate::failure_detector::{Bug, Bugs, Detector, FailureDetector, Message, PER
 
 /// The number of nodes that are asked to ping, the paper's k.
 const INDIRECT: usize = 3;
-/// The paper's λ.
+/// The paper's λ: a rumour is passed on λ log₂ n times.
 const REPEATS: u32 = 3;
 /// The most recent rumours in a message.
 const RUMOURS: usize = 16;
@@ -175,7 +175,8 @@ impl Swim {
         };
     }
 
-    /// Each message also has the beliefs about its two ends. So a suspect hears of it at once, and its answer refutes it.
+    /// Sends a packet. Each packet also has the beliefs about its two ends, so a suspect hears of the suspicion at once,
+    /// and its answer refutes it.
     fn send(&mut self, to: NodeId, kind: Kind, probe: Probe, out: &mut Out) {
         let mut newest: Vec<(&NodeId, &mut u32)> = self.recent.iter_mut().collect();
         newest.sort_by_key(|(_, left)| Reverse(**left));

@@ -86,7 +86,7 @@ impl Balancer {
         circle.range(hash(key)..).chain(circle).map(|(_, node)| *node).find(|node| pool.contains(node))
     }
 
-    /// Ends a read, and returns whether it was one.
+    /// Ends a read, and returns whether `id` was an open read.
     pub fn disconnect(&mut self, id: CommandId) -> bool {
         self.open.remove(&id).map(|node| self.gauges.entry(node).and_modify(|gauge| *gauge -= 1)).is_some()
     }

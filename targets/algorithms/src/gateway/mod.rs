@@ -57,22 +57,22 @@ ordalia_node::bugs! {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(tag = "type", content = "content", rename_all = "snake_case")]
 pub enum Message {
-    /// Between replicas.
+    /// A message of Raft, between replicas.
     Raft(ordalia_raft::message::Message<Store>),
     /// To the leader: a command for the log.
     WriteRequest(Command),
     /// To a follower: a read, not before this position.
     ReadRequest(CommandId, Key, u64),
-    /// The answer to both, with the position of the replica.
+    /// The answer to a `WriteRequest` or a `ReadRequest`, with the position of the replica.
     Response(CommandId, Outcome, u64),
     /// To a gateway: the term of a replica, the leader that it knows, and its position.
     LeaderInfo(u64, Option<NodeId>, u64),
 }
 
-/// The timers.
+/// The timers of the load balancers and the replicas.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// One of Raft.
+    /// A timer of the Raft core.
     Raft(ordalia_raft::Timer),
     /// Reports and repeated requests are due.
     Tick,
@@ -84,7 +84,7 @@ enum Role {
     Router(Box<Router>),
 }
 
-/// The node.
+/// A node of the target `gateway`: a load balancer or a replica.
 #[derive(Debug)]
 pub struct Gateway(Role);
 
@@ -170,7 +170,7 @@ impl Node for Gateway {
         }
     }
 
-    /// For m followers with v points each.
+    /// The predicted load factor and share of moved keys, for m followers with v points each.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let m = n - f64::from(GATEWAYS) - 1.0;
         let [load, moved] = match BALANCE.text(options) {

@@ -10,7 +10,7 @@ use crate::gateway::balancer::Balancer;
 use crate::gateway::{Bug, Bugs, Gateway, Message, Out, TICK, Timer};
 use crate::state_machine::{Clients, Command, CommandId, Outcome};
 
-/// After this time a silent replica gets no reads.
+/// The time after which a silent replica gets no reads.
 const SILENCE: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
@@ -27,7 +27,7 @@ pub(crate) struct Router {
 }
 
 impl Router {
-    /// Its disk has only the number of its starts.
+    /// Starts or restarts a router. Its disk holds only the number of its starts.
     pub fn start(
         config: &NodeConfig,
         replicas: &[NodeId],
@@ -79,7 +79,8 @@ impl Router {
         self.balancer.give_up(|id| self.clients.command(id).is_none());
     }
 
-    /// Without a leader, a write is held until it is overdue.
+    /// Sends a read to a follower if possible, and any other command to the leader. Without a leader, the command is held
+    /// until it is overdue.
     fn route(&mut self, command: Command, env: &mut Env, out: &mut Out) {
         if let (KvRequest::Read { key }, Some(position)) = (&command.request, self.position)
             && let Some(follower) = self.balancer.connect(command.id, key, env)

@@ -33,7 +33,7 @@ pub enum Request {
     },
     /// Sends a message to all nodes.
     Broadcast {
-        /// Any value.
+        /// The message, which may be any JSON value.
         message: Value,
     },
     /// Asks for all messages.
@@ -61,12 +61,12 @@ pub enum Reply {
 pub enum Message {
     /// Messages that the receiver may not know.
     Gossip {
-        /// The messages.
+        /// The broadcast messages that are passed on.
         messages: Vec<Value>,
     },
     /// Acknowledges messages.
     GossipOk {
-        /// The messages.
+        /// The broadcast messages that are acknowledged.
         messages: Vec<Value>,
     },
 }
@@ -84,7 +84,7 @@ pub enum Record {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Retry;
 
-/// The node.
+/// A node of Maelstrom's broadcast workload.
 #[derive(Debug)]
 pub struct Broadcast {
     id: NodeId,

@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Request {
-    /// Asks for the same value.
+    /// Asks the node to return a value unchanged.
     Echo {
-        /// Any value.
+        /// The value to return, which may be any JSON value.
         echo: Value,
     },
 }
@@ -22,7 +22,7 @@ pub enum Request {
 #[derive(Clone, Debug, Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Reply {
-    /// The same value.
+    /// The answer to `Echo`.
     EchoOk {
         /// The value of the request.
         echo: Value,

@@ -11,13 +11,13 @@ use crate::map_reduce::{
     Attempt, BACKUP_AFTER, Bug, Bugs, JOB_TIMEOUT, Lines, MapReduce, Message, Out, PARTITIONS, TICK, Timer,
 };
 
-/// After this time a silent worker is taken to have failed.
+/// The time after which a silent worker is taken to have failed.
 const SILENCE: Duration = Duration::from_millis(300);
 
 #[derive(Debug, Default)]
 struct Task {
     running: Vec<Attempt>,
-    /// When the last of them began.
+    /// When the last attempt of the task began; `None` if it has had none.
     started: Option<Time>,
     is_done: bool,
     /// The attempt that was committed, and its worker.
@@ -39,7 +39,8 @@ pub(crate) struct Master {
     jobs: Vec<Job>,
     /// The last heartbeat of each live worker.
     workers: BTreeMap<NodeId, Time>,
-    /// It begins anywhere, because workers may still run the attempts of an earlier master.
+    /// The number of the last attempt. The numbers begin at an arbitrary value, because workers may still run the attempts
+    /// of an earlier master.
     last_attempt: Attempt,
     backup_after: Duration,
     bugs: Bugs,

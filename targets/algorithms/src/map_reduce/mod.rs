@@ -36,7 +36,7 @@ const MASTER: NodeId = NodeId::new(1);
 const PARTITIONS: usize = 3;
 /// The interval of heartbeats.
 const TICK: Duration = Duration::from_millis(50);
-/// After this time a job fails, and what workers keep for it is dropped.
+/// The time after which a job fails, and what workers keep for it is dropped.
 const JOB_TIMEOUT: Duration = Duration::from_secs(5);
 
 const BACKUP_AFTER: OptionInfo = OptionInfo::new(
@@ -64,11 +64,11 @@ pub enum Message {
     Map(Attempt, String),
     /// To a worker: add up this partition of these outputs.
     Reduce(Attempt, usize, Vec<(Attempt, NodeId)>),
-    /// To the master: an attempt is done. That of a reduce task has its output.
+    /// To the master: an attempt is done. For a reduce task, the message has the output.
     Done(Attempt, Lines),
     /// A reduce attempt asks for a partition of the output of a map attempt.
     Fetch(Attempt, usize, Attempt),
-    /// The answer to it.
+    /// The answer to `Fetch`, with the lines of the partition.
     Fetched(Attempt, Attempt, Lines),
     /// To the master: the sender has restarted, and no longer has the output of this attempt.
     Lost(Attempt),
@@ -76,12 +76,12 @@ pub enum Message {
     Heartbeat,
 }
 
-/// The timers.
+/// The timers of the master and the workers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Heartbeats and new attempts are due.
     Tick,
-    /// An attempt has had its time.
+    /// The working time of an attempt is over.
     Finish(Attempt),
 }
 
@@ -91,7 +91,7 @@ enum Role {
     Worker(Worker),
 }
 
-/// The node.
+/// A node of MapReduce: the master or a worker.
 #[derive(Debug)]
 pub struct MapReduce(Role);
 

@@ -24,12 +24,12 @@ pub(crate) struct Worker {
     runs: BTreeMap<Attempt, Run>,
 }
 
-/// All workers must agree on it, so it uses no hash with a random seed.
+/// The partition of a word. All workers must agree on it, so it uses no hash with a random seed.
 fn partition_of(word: &str) -> usize {
     word.bytes().map(usize::from).sum::<usize>() % PARTITIONS
 }
 
-/// One attempt in ten is a *straggler*.
+/// Starts the timer for the working time of an attempt. One attempt in ten is a *straggler*.
 fn work(attempt: Attempt, env: &mut Env, out: &mut Out) {
     let longest_ms = if env.rng().random_ratio(1, 10) { 450 } else { 30 };
     out.set_timer(Timer::Finish(attempt), Duration::from_millis(env.rng().random_range(5..=longest_ms)));

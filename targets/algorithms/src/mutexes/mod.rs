@@ -9,5 +9,5 @@ use std::time::Duration;
 pub use central::CentralMutex;
 pub use ricart_agrawala::RicartAgrawala;
 
-/// After this time a request is withdrawn. Clients usually wait for a second, so they learn that it has failed.
+/// The time after which a request is withdrawn. Clients usually wait for a second, so they learn that it has failed.
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(800);

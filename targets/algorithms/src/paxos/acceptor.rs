@@ -12,12 +12,12 @@ const VOTES: usize = 4_096;
 
 #[derive(Debug)]
 pub(crate) struct Acceptor {
-    /// One promise holds for all slots.
+    /// The highest ballot that the acceptor has promised. One promise holds for all slots.
     pub promised: Ballot,
     /// The slots up to this one are chosen, and in the snapshot.
     pub floor: Slot,
     pub accepted: BTreeMap<Slot, Proposal>,
-    /// Its last votes since it started, the newest first, and the number of all.
+    /// The acceptor's last votes since it started, the newest first, and the number of all its votes.
     pub votes: VecDeque<(Slot, Ballot, Option<CommandId>)>,
     pub voted: usize,
 }

@@ -11,7 +11,7 @@ use crate::state_machine::{CommandId, Machine, Outcome};
 const MOST_VALUES: usize = 200;
 
 impl Paxos {
-    /// Executes what it has accepted from this leader. A value of another ballot may not be the chosen one.
+    /// Executes what the node has accepted from this leader. A value of another ballot may not be the chosen one.
     pub(crate) fn learn(&mut self, ballot: Ballot, chosen: Slot, out: &mut Out) {
         while let Some(Proposal(slot, accepted_in, value)) =
             self.acceptor.accepted.get(&(self.machine.applied + 1))

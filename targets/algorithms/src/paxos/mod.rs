@@ -71,7 +71,7 @@ impl std::fmt::Debug for Ballot {
     }
 }
 
-/// A place in the log, from 1.
+/// A position in the log, from 1.
 pub type Slot = u64;
 /// What is proposed for a slot; `None` is a no-op.
 pub type Value = Option<Command>;
@@ -90,7 +90,7 @@ pub enum Message {
     Promise(Ballot, Vec<Proposal>, Option<Machine>),
     /// Phase 2a. All slots up to the given one are chosen.
     Accept(Proposal, Slot),
-    /// Phase 2b.
+    /// Phase 2b: the sender has accepted the proposal of this ballot for this slot.
     Accepted(Ballot, Slot),
     /// The sender has promised this higher ballot.
     Reject(Ballot),
@@ -98,13 +98,13 @@ pub enum Message {
     Heartbeat(Ballot, Slot),
     /// The sender does not know the value after this slot.
     Missing(Slot),
-    /// The answer to it: the chosen values after a slot.
+    /// The answer to `Missing`: the chosen values after a slot.
     Chosen(Slot, Vec<Value>),
-    /// The answer if they are no longer in the log.
+    /// The answer to `Missing` if the values are no longer in the log.
     Snapshot(Machine),
     /// To the leader: the command of a client.
     Forward(Command),
-    /// The answer to it.
+    /// The answer to `Forward`.
     Result(CommandId, Outcome),
 }
 
@@ -113,13 +113,13 @@ pub enum Message {
 pub enum Record {
     /// The node has started in this incarnation.
     Started(u64),
-    /// A promise.
+    /// The acceptor has promised this ballot.
     Promised(Ballot),
     /// An accepted proposal, which is a promise too.
     Accepted(Proposal),
 }
 
-/// The timers.
+/// The timers of a Paxos node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Heartbeats and repeated messages are due.
@@ -128,16 +128,17 @@ pub enum Timer {
     Election,
 }
 
-/// The node.
+/// A node of Multi-Paxos.
 #[derive(Debug)]
 pub struct Paxos {
     id: NodeId,
     peers: Vec<NodeId>,
     acceptor: Acceptor,
-    /// Present while it leads, or tries to.
+    /// The state of the proposer, while this node leads or tries to.
     proposer: Option<Proposer>,
-    /// The highest ballot that it has seen, and whether its proposer is known to lead.
+    /// The highest ballot that the node has seen.
     highest: Ballot,
+    /// Whether the proposer of the highest ballot is known to lead.
     has_leader: bool,
     machine: Machine,
     /// The chosen values since the last snapshot.

@@ -16,10 +16,11 @@ const PERIOD: u64 = 64;
 #[derive(Debug, Default)]
 pub(crate) struct Checkpoints {
     pub stable: Machine,
-    /// The votes for it; none for the first state.
+    /// The votes for the stable checkpoint; empty for the initial state.
     pub proof: Vec<Signed>,
-    /// Its own later checkpoints, and the votes of all for them.
+    /// The replica's own checkpoints after the stable one, by sequence number.
     pub own: BTreeMap<u64, (Signed, Machine)>,
+    /// The votes of all replicas for checkpoints after the stable one.
     pub votes: BTreeMap<u64, BTreeMap<NodeId, Signed>>,
 }
 

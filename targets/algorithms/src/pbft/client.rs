@@ -25,7 +25,7 @@ impl Pbft {
         self.replies.retain(|id, _| self.clients.command(*id).is_some());
     }
 
-    /// Of f+1 equal replies, one is from a correct replica. The link tells who sent each.
+    /// Counts the reply of a replica. Of f+1 equal replies, one is from a correct replica. The link shows who sent each.
     pub(crate) fn on_reply(&mut self, from: NodeId, id: CommandId, outcome: Outcome, out: &mut Out) {
         if self.clients.command(id).is_none() {
             return;

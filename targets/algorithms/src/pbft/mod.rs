@@ -52,7 +52,7 @@ use votes::{Keys, Phase};
 
 use crate::state_machine::{AGREEMENT, Clients, CommandId, Machine, Outcome, REQUESTS, agreement};
 
-/// The interval at which a replica says what it has.
+/// The interval at which a replica reports its progress.
 const TICK: Duration = Duration::from_millis(100);
 
 const VIEW_TIMEOUT: OptionInfo = OptionInfo::new(
@@ -84,7 +84,7 @@ pub enum Message {
     ViewChange(Box<ViewChange>),
     /// The next primary begins its view.
     NewView(Box<NewView>),
-    /// What the sender has.
+    /// The progress of the sender.
     Status(Progress),
     /// Requests with the proofs that they are committed.
     Committed(Vec<Certificate>),
@@ -99,22 +99,22 @@ pub enum Record {
     Started(u64),
     /// The proof of the stable checkpoint.
     Stable(Vec<Signed>),
-    /// It has left all views before this one.
+    /// The replica has left all views before this one.
     Left(u64),
     /// The newest view that has begun.
     Began(Box<NewView>),
-    /// It has accepted a pre-prepare.
+    /// The replica has accepted a pre-prepare.
     PrePrepared(Signed, Option<Request>),
     /// A request is prepared.
     Prepared(Certificate),
 }
 
-/// The timers.
+/// The timers of a PBFT replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Repeats messages.
     Tick,
-    /// The primary has had its time.
+    /// The time-out of the primary has expired, so the replica leaves the view.
     View,
 }
 
@@ -125,9 +125,9 @@ pub struct Pbft {
     peers: Vec<NodeId>,
     keys: Keys,
     views: Views,
-    /// By sequence number, above the stable checkpoint.
+    /// The slots above the stable checkpoint, by sequence number.
     log: BTreeMap<u64, Slot>,
-    /// Requests that it knows of, and has not executed, each with the view in which it has proposed it.
+    /// The requests that the replica knows of and has not executed, each with the view in which it has proposed the request.
     pending: BTreeMap<CommandId, (Request, Option<u64>)>,
     machine: Machine,
     checkpoints: Checkpoints,

@@ -11,7 +11,7 @@ use crate::pbft::{Message, Out, Pbft};
 /// The most sequence numbers whose votes are sent again at a time.
 const BATCH: usize = 32;
 
-/// How far a replica is.
+/// The progress of a replica, which it reports to its peers.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct Progress {
     view: u64,

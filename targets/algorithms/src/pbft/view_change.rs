@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::pbft::votes::{Certificate, NULL, Phase, Request, Signed, Vote, digest};
 use crate::pbft::{Bug, Message, Out, Pbft, Record, Timer};
 
-/// The time-out doubles up to this.
+/// The longest time-out of a view. The time-out doubles until it reaches this limit.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What a replica shows when it leaves a view: the paper's C and P.
@@ -34,11 +34,11 @@ pub struct NewView {
 
 #[derive(Debug)]
 pub(crate) struct Views {
-    /// It votes in no earlier view.
+    /// The current view. The replica votes in no earlier view.
     pub current: u64,
     /// The newest view that has begun, unless that is the first.
     pub newest: Option<Box<NewView>>,
-    /// That view has decided the sequence numbers up to this one.
+    /// The highest sequence number that the newest view has decided.
     pub floor: u64,
     /// The newest view change of each replica.
     pub changes: BTreeMap<NodeId, ViewChange>,

@@ -56,7 +56,7 @@ ordalia_node::bugs! {
     CheckpointWithoutPosition = "checkpoint-without-position", "a checkpoint on disk does not have its position in the log";
 }
 
-/// Who has which role.
+/// The assignment of the roles of primary and backup to nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct View {
     number: u64,
@@ -81,17 +81,17 @@ pub type Position = (u64, u64);
 pub enum Message {
     /// To the view service: the position of a replica. A primary adds the backups that have its checkpoint.
     Report(Position, BTreeSet<NodeId>),
-    /// The answer to it.
+    /// The answer to `Report`: the current view.
     View(View),
     /// From the primary: its state.
     Checkpoint(View, Machine),
     /// From the primary: the commands after this position.
     Append(Position, Vec<Command>),
-    /// The answer to both.
+    /// The answer to `Checkpoint` and `Append`: the position that the sender has stored.
     Stored(Position),
     /// To the primary: the command of a client.
     Forward(Command),
-    /// The answer to it, and whether the primary waited for the backups.
+    /// The answer to `Forward`, and whether the primary waited for the backups.
     Result(CommandId, Outcome, bool),
 }
 
@@ -108,7 +108,7 @@ pub enum Record {
     Decided(View, BTreeSet<NodeId>),
 }
 
-/// The timer.
+/// The periodic timer of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Tick;
 
@@ -118,7 +118,7 @@ enum Role {
     Service(ViewService),
 }
 
-/// The node.
+/// A node of primary-backup replication: the view service or a replica.
 #[derive(Debug)]
 pub struct PrimaryBackup(Role);
 
@@ -215,7 +215,7 @@ impl Node for PrimaryBackup {
         }
     }
 
-    /// Two for each backup.
+    /// Synchronous replication takes two messages per operation for each backup.
     fn theory(n: f64, options: &BTreeMap<String, String>) -> Vec<Theory> {
         let theory = Theory { metric: "messages_per_op", formula: "2(n−2)", value: 2.0 * (n - 2.0) };
         (REPLICATION.text(options) == "sync").then_some(theory).into_iter().collect()

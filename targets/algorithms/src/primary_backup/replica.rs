@@ -23,7 +23,7 @@ pub(crate) struct Replica {
     pub primary: Option<Primary>,
     was_primary: bool,
     clients: Clients,
-    /// Commands are synchronous if their key begins with this.
+    /// The prefix of the keys whose commands are replicated synchronously; `None` if no command is.
     pub synchronous: Option<&'static str>,
     pub bugs: Bugs,
 }

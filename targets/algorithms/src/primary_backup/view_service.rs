@@ -10,7 +10,7 @@ use ordalia_node::{NodeConfig, NodeId, Recovered, Time};
 
 use crate::primary_backup::{Bug, Bugs, Message, Out, Position, Record, TICK, Tick, View};
 
-/// After this time a silent replica is taken to be down.
+/// The time after which a silent replica is taken to be down.
 const SILENCE: Duration = Duration::from_millis(300);
 
 #[derive(Debug)]

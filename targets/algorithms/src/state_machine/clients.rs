@@ -8,9 +8,9 @@ use ordalia_vocabulary::kv::KvRequest;
 
 use crate::state_machine::{Command, CommandId};
 
-/// After this time a command is sent again.
+/// The time after which a command is sent again.
 const RETRY: Duration = Duration::from_millis(200);
-/// After this time its outcome is unknown.
+/// The time after which the outcome of a command is unknown.
 const TIMEOUT: Duration = Duration::from_secs(3);
 /// Each incarnation has this many numbers for its commands.
 const NUMBERS: u64 = 1_000_000_000_000;
@@ -36,12 +36,12 @@ impl Clients {
         Self { last: CommandId(node, incarnation.saturating_mul(NUMBERS)), open: BTreeMap::new() }
     }
 
-    /// The incarnation that it was made with.
+    /// The incarnation of the node, as it was given at the start.
     pub fn incarnation(&self) -> u64 {
         self.last.1 / NUMBERS
     }
 
-    /// Makes a request a command.
+    /// Turns a client's request into a command, and remembers its ticket.
     pub fn open(&mut self, ticket: Ticket, request: KvRequest, now: Time) -> Command {
         self.last.1 += 1;
         let oldest = self.open.keys().next().unwrap_or(&self.last).1;

@@ -23,11 +23,11 @@ impl fmt::Debug for CommandId {
 /// A request of a client, which may be ordered more than once.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
-    /// Its name.
+    /// The identity of the command: its node and its number there.
     pub id: CommandId,
-    /// Its node no longer waits for commands with lower numbers.
+    /// The node of the command no longer waits for commands with numbers below this one.
     pub oldest: u64,
-    /// The request.
+    /// The client's request that the command executes.
     pub request: KvRequest,
 }
 
@@ -47,7 +47,7 @@ struct Session {
 /// The state after some places of the log.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
-    /// The number of places.
+    /// The number of log entries that were applied.
     pub applied: u64,
     /// A checksum over the names of their commands. Once two replicas differ, it shows that for ever.
     lineage: u64,
@@ -62,8 +62,8 @@ impl fmt::Debug for Machine {
 }
 
 impl Machine {
-    /// Executes the next place of the log; `None` is a no-op. A repeated command changes nothing, and has the same
-    /// result. There is no result if nobody waits for it.
+    /// Executes the next entry of the log; `None` is a no-op. A repeated command changes nothing, and has the same result.
+    /// There is no result if nobody waits for it.
     pub fn apply(&mut self, command: Option<&Command>) -> Option<(CommandId, Outcome)> {
         self.applied += 1;
         let name = command.map_or(1, |Command { id, .. }| id.1.rotate_left(16) ^ u64::from(id.0.number()));
@@ -97,7 +97,7 @@ impl Machine {
     /// Reads a key from this state, which may be stale.
     ///
     /// # Errors
-    /// The key does not exist.
+    /// Fails if the key does not exist.
     pub fn read(&self, key: &Key) -> Outcome {
         self.values.get(key).map(|value| KvAnswer::ReadOk { value: value.clone() }).ok_or_else(absent)
     }
@@ -127,10 +127,10 @@ impl Machine {
         serde_json::to_vec(self).unwrap_or_default()
     }
 
-    /// The state of a snapshot, or the first one.
+    /// Restores the state from a snapshot, or returns the initial state if there is none.
     ///
     /// # Errors
-    /// The snapshot is damaged.
+    /// Fails if the snapshot is damaged.
     pub fn restore(snapshot: Option<&[u8]>) -> Result<Self, StartError> {
         snapshot
             .map_or_else(|| Ok(Self::default()), serde_json::from_slice)

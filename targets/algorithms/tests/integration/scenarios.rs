@@ -1,4 +1,5 @@
-//! Golden scenarios. The planted bugs and the claims are tested through the program, in `harness/cli/tests/integration/algorithms.rs`.
+//! Golden scenarios. The planted bugs and the claims are tested through the program, in
+//! `harness/cli/tests/integration/algorithms.rs`.
 
 use ordalia_sim::testing::{Plain, play};
 

@@ -30,9 +30,9 @@ use crate::{Coordination, Message, Request};
 
 /// The interval at which the unanswered requests are checked.
 const TICK: Duration = Duration::from_millis(100);
-/// After this time a read is sent to the next member.
+/// The time after which a read is sent to the next member.
 const RETRY_AFTER: Duration = Duration::from_millis(500);
-/// After this time a request fails, in addition to the time that it may wait.
+/// The time after which a request fails, in addition to the time that it may wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum of unanswered requests; more are refused.
 const MAX_PENDING: usize = 10_000;
@@ -42,7 +42,7 @@ const REJOIN: Duration = Duration::from_millis(500);
 /// The ticket of the agent's own requests. No client has it, so the answers are dropped.
 const OWN: Ticket = Ticket(u64::MAX);
 
-/// The timers.
+/// The timers of an agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// Checks the unanswered requests.
@@ -68,7 +68,7 @@ struct Pending {
 #[derive(Debug)]
 pub struct Agent {
     id: NodeId,
-    /// Whether it takes part in the group of the nodes.
+    /// Whether the agent takes part in the group of the nodes.
     is_monitored: bool,
     members: Vec<NodeId>,
     /// The index of the member that gets new requests.
@@ -99,7 +99,7 @@ impl Agent {
         }
     }
 
-    /// A member's message.
+    /// Handles a message from a member of the ensemble.
     pub fn on_message(
         &mut self,
         from: NodeId,
@@ -126,7 +126,7 @@ impl Agent {
         }
     }
 
-    /// A client's request.
+    /// Handles a client's request.
     pub fn on_request(
         &mut self,
         ticket: Ticket,
@@ -158,7 +158,7 @@ impl Agent {
         self.set_tick(out);
     }
 
-    /// A timer fired.
+    /// Handles a timer that has fired.
     pub fn on_timer(&mut self, timer: Timer, env: &mut Env, out: &mut Effects<Coordination>) {
         match timer {
             Timer::Tick => {

@@ -12,7 +12,7 @@ use super::resource::{Kind, Outcome, Resource};
 use crate::client::{CallId, Session, SessionEvent};
 use crate::recipes::{Counter, CounterOutcome, Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
 
-/// After this time a request fails.
+/// The time after which a request fails.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A reply to a client.
@@ -21,16 +21,16 @@ pub(super) type ClientReply = (Ticket, Result<RecipeAnswer, Refusal>);
 /// A client's request, by what it waits for.
 #[derive(Debug)]
 enum Task {
-    /// To acquire a resource.
+    /// Acquire this resource.
     Acquire(Kind, Key),
-    /// To release a resource.
+    /// Release this resource.
     Release(Kind, Key),
-    /// To add this number to a counter.
+    /// Add this number to a counter.
     Add(Key, i64),
     Enqueue(Enqueue),
     Dequeue(Dequeue),
     Read(Reading),
-    /// To set a watch.
+    /// Set a watch on this key.
     Watch(Key),
 }
 
@@ -81,7 +81,7 @@ pub(super) struct Owner {
     pub session: Session,
     /// The session's number, also after its end.
     pub number: Option<SessionNumber>,
-    /// When its last request arrived.
+    /// When the owner's last request arrived.
     pub last_request: Time,
     resources: BTreeMap<(Kind, Key), Resource>,
     /// Resources that are being released, without a client that waits.

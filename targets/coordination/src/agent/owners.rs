@@ -251,7 +251,7 @@ fn send_replies(replies: Vec<ClientReply>, out: &mut Effects<Coordination>) {
 /// The owner of a request; `None` for a request without one.
 ///
 /// # Errors
-/// The key or the owner cannot be a component of a path.
+/// Fails if the key or the owner cannot be a component of a path.
 fn name(request: &RecipeRequest) -> Result<Option<&str>, Refusal> {
     use RecipeRequest as Ask;
     let (key, owner) = match request {

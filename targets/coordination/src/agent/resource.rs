@@ -48,7 +48,7 @@ enum Recipe {
 pub(super) struct Resource {
     kind: Kind,
     recipe: Recipe,
-    /// Whether it is being released.
+    /// Whether the resource is being released.
     pub is_releasing: bool,
 }
 

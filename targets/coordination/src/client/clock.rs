@@ -2,8 +2,8 @@
 
 use ordalia_node::Time;
 
-/// It advances with the node's clock and stops while that clock is set back. So if the node's clock is set back,
-/// time-outs still expire; if it is set forward, the session is suspended, which is safe.
+/// A clock that never goes backwards. It advances with the node's clock and stops while that clock is set back. So if the
+/// node's clock is set back, time-outs still expire; if it is set forward, the session is suspended, which is safe.
 #[derive(Debug, Default)]
 pub(crate) struct Clock {
     read: Option<Time>,
@@ -11,7 +11,7 @@ pub(crate) struct Clock {
 }
 
 impl Clock {
-    /// Updates it from the node's clock.
+    /// Advances this clock from a reading of the node's clock.
     pub fn update(&mut self, now: Time) {
         if let Some(read) = self.read {
             self.own = self.own + now.since(read);

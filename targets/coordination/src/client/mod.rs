@@ -58,13 +58,13 @@ pub struct CallId(pub(crate) u64);
 pub enum SessionEvent {
     /// The session is open.
     Opened {
-        /// Its number.
+        /// The number of the new session.
         session: SessionNumber,
     },
     /// A call was answered. The code of an error says whether it is definite. Each call is answered once, at the latest
     /// before the event for the session's end.
     Answered {
-        /// The call.
+        /// The call that is answered.
         call: CallId,
         /// The answer, or an error.
         result: Result<CoordinationAnswer, Refusal>,

@@ -14,9 +14,9 @@ pub(super) struct PendingRequest {
     pub request: CoordinationRequest,
     /// The index of the member to which it was sent last.
     pub member_index: usize,
-    /// When it is sent again.
+    /// When the request is sent again.
     pub due: Time,
-    /// Whether it changes the tree.
+    /// Whether the request changes the tree.
     pub is_write: bool,
 }
 

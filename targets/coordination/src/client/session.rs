@@ -43,7 +43,7 @@ pub struct Session {
     heartbeats: BTreeMap<u64, Time>,
     /// When the last open request or heartbeat was sent.
     last_heartbeat: Time,
-    /// When the last answered one of them was sent.
+    /// When the last answered open request or heartbeat was sent.
     confirmed: Time,
     is_suspended: bool,
     /// The number of the last watch event received.
@@ -84,7 +84,7 @@ impl Session {
         }
     }
 
-    /// Its number, from its opening to its end.
+    /// The number of the session; `None` before it is open and after it has ended.
     pub fn number(&self) -> Option<SessionNumber> {
         match self.state {
             State::Open(number) | State::Closing(number) => Some(number),
@@ -97,12 +97,12 @@ impl Session {
         (self.number() == Some(session)).then_some(self.last_event)
     }
 
-    /// Whether it is open and not suspended, as of the last input. Call [`on_tick`](Self::on_tick) first.
+    /// Whether the session is open and not suspended, as of the last input. Call [`on_tick`](Self::on_tick) first.
     pub fn is_live(&self) -> bool {
         matches!(self.state, State::Open(_)) && !self.is_suspended
     }
 
-    /// Whether it is suspended.
+    /// Whether the session is suspended.
     pub fn is_suspended(&self) -> bool {
         self.is_suspended
     }
@@ -113,7 +113,7 @@ impl Session {
         self.clock.now().since(self.confirmed)
     }
 
-    /// Whether it has ended. Then it only accepts late answers.
+    /// Whether the session has ended. Then it only accepts late answers.
     pub fn is_ended(&self) -> bool {
         self.state == State::Ended
     }
@@ -154,7 +154,7 @@ impl Session {
         }
     }
 
-    /// Whether it waits for the answer with this number, for a caller with several sessions.
+    /// Whether the session waits for the answer with this number, for a caller with several sessions.
     pub fn has_asked(&self, id: u64) -> bool {
         self.open_requests.contains_key(&id)
             || self.heartbeats.contains_key(&id)

@@ -24,7 +24,7 @@ const KEYS: &str = "/kv";
 /// How a request is executed.
 #[derive(Clone, Debug)]
 pub(super) enum Plan {
-    /// As a command or query of the Raft core.
+    /// The request is executed as a command or query of the Raft core.
     Ask(Op<Tree>, Form),
     /// Waits for a change of this path, for at most so many ms.
     AwaitChange(String, u64),
@@ -35,7 +35,7 @@ pub(super) enum Plan {
 /// How the response becomes an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
-    /// Unchanged.
+    /// The response is the answer, unchanged.
     Plain,
     /// Unchanged, but only when this node has caught up.
     Sync,
@@ -58,7 +58,7 @@ fn malformed<T>(text: impl Into<String>) -> Result<T, Refusal> {
 /// Decides how a request is executed.
 ///
 /// # Errors
-/// The request is malformed, or members do not support it.
+/// Fails if the request is malformed, or if members do not support it.
 pub(super) fn plan(request: Request, bugs: Bugs) -> Result<Plan, Refusal> {
     match request {
         Request::Kv(request) => plan_kv(request, bugs),

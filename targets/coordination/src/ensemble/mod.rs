@@ -50,10 +50,10 @@ pub struct Settings {
     pub bugs: Bugs,
 }
 
-/// The timers.
+/// The timers of a member of the ensemble.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The core's.
+    /// A timer of the Raft core.
     Raft(ordalia_raft::Timer),
     /// Checks the sessions and the waiting requests.
     Tick,
@@ -109,7 +109,7 @@ impl Ensemble {
     /// Starts a member, or restarts it from its storage. `others` are the other members.
     ///
     /// # Errors
-    /// The storage is corrupt.
+    /// Fails if the storage is corrupt.
     pub fn start(
         id: NodeId,
         others: Vec<NodeId>,
@@ -169,7 +169,7 @@ impl Ensemble {
         status
     }
 
-    /// Another node's message.
+    /// Handles a message from another node.
     pub fn on_message(&mut self, from: NodeId, message: Message, env: &mut Env, out: &mut Effects<Self>) {
         match message {
             Message::Raft(message) => self.step(RaftEvent::Message(from, message), env, out),
@@ -188,12 +188,12 @@ impl Ensemble {
         }
     }
 
-    /// A client's request.
+    /// Handles a client's request.
     pub fn on_request(&mut self, ticket: Ticket, request: Request, env: &mut Env, out: &mut Effects<Self>) {
         self.take(Requester::Client(ticket), request, env, out);
     }
 
-    /// A timer fired.
+    /// Handles a timer that has fired.
     pub fn on_timer(&mut self, timer: Timer, env: &mut Env, out: &mut Effects<Self>) {
         match timer {
             Timer::Raft(timer) => self.step(RaftEvent::Timer(timer), env, out),

@@ -16,7 +16,7 @@ use crate::Tree;
 use crate::bugs::{Bug, Bugs};
 use crate::tree::{Ended, MAX_OUTBOX};
 
-/// After this time the end of a session is proposed again if it was not committed.
+/// The time after which the end of a session is proposed again if it was not committed.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The maximum that the tracker's clock advances at once. Otherwise a leader that was paused, or whose clock was set
 /// forward, would expire all sessions, although their clients had no chance to send heartbeats.
@@ -76,12 +76,12 @@ impl SessionTracker {
         self.leadership.map_or(0, |(_, zxid)| zxid)
     }
 
-    /// A session was opened.
+    /// Records that a session was opened.
     pub fn opened(&mut self, session: SessionNumber) {
         self.last_heartbeat.insert(session, self.now);
     }
 
-    /// A session ended.
+    /// Records that a session has ended.
     pub fn ended(&mut self, ended: &Ended) {
         self.last_heartbeat.remove(&ended.session);
         self.proposed.remove(&ended.session);

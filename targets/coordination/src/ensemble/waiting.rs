@@ -15,11 +15,11 @@ const MAX_WAITING: usize = 4096;
 /// What a request waits for.
 #[derive(Clone, Debug)]
 pub(super) enum Awaited {
-    /// That this node has applied this zxid.
+    /// The request waits until this node has applied this zxid.
     Zxid(Zxid),
     /// An event of a session after this number.
     Event(SessionNumber, u64),
-    /// A change of a node or its children.
+    /// The request waits for a change of a node or its children.
     Change(String),
 }
 

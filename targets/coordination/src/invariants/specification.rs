@@ -25,13 +25,13 @@ pub(crate) fn agrees(reply: &Reply, expected: &Outcome) -> bool {
     reply.as_ref().map_err(|refusal| &refusal.code) == expected.as_ref()
 }
 
-/// The state.
+/// The state of the service according to its specification.
 #[derive(Debug)]
 pub(crate) struct Specification {
     zxid: Zxid,
     nodes: BTreeMap<String, Node>,
     sessions: BTreeMap<SessionNumber, Session>,
-    /// Of the last command.
+    /// The notices of the last command.
     pub notices: Notices,
 }
 
@@ -190,7 +190,7 @@ impl Specification {
     /// Compares all that clients can see of a tree.
     ///
     /// # Errors
-    /// The first difference.
+    /// Fails at the first difference, which the error describes.
     pub fn compare(&self, tree: &Tree) -> Result<(), String> {
         let watched =
             |session: &Session| session.watches.iter().map(|(path, ..)| path).collect::<BTreeSet<_>>().len();
@@ -277,7 +277,7 @@ fn children<'a, T>(nodes: &'a BTreeMap<String, T>, path: &str) -> impl Iterator<
 struct Draft<'a> {
     before: &'a BTreeMap<String, Node>,
     zxid: Zxid,
-    /// `None` for a node that is removed.
+    /// The nodes that were written, by path; `None` for a node that is removed.
     written: BTreeMap<String, Option<Node>>,
     /// The events for watches, without their numbers.
     changes: Vec<Event>,

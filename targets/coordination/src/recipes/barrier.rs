@@ -6,12 +6,12 @@ use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat, WatchMode};
 use super::{View, WatchedNode, unexpected};
 use crate::client::{Session, SessionEvent};
 
-/// When a barrier is open.
+/// The condition under which a barrier is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Opens {
-    /// While its node does not exist, as in ZooKeeper's recipe.
+    /// The barrier is open while its node does not exist, as in ZooKeeper's recipe.
     WhenAbsent,
-    /// While its node exists.
+    /// The barrier is open while its node exists.
     WhenPresent,
 }
 

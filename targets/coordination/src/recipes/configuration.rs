@@ -19,7 +19,7 @@ pub enum ConfigurationOutcome {
         stat: Stat,
         /// The malformed value.
         value: Value,
-        /// What is wrong with it.
+        /// What is wrong with the value.
         text: String,
     },
 }

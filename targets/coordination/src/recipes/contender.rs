@@ -13,11 +13,11 @@ use crate::client::{CallId, Session, SessionEvent};
 /// The outcome for a contender.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum ContenderOutcome {
-    /// Its node is the lowest.
+    /// The contender's node is the lowest.
     First,
-    /// It has left.
+    /// The contender has left.
     Left,
-    /// Another client removed its node.
+    /// Another client removed the contender's node.
     Lost,
     /// A step failed.
     Failed(Refusal),
@@ -41,7 +41,7 @@ enum Step {
 #[derive(Debug)]
 pub(super) struct Contender {
     directory: String,
-    /// The name of its node and the zxid that created it, once they are known.
+    /// The name of the contender's node and the zxid that created it, once they are known.
     node: Option<(String, Zxid)>,
     step: Step,
     is_leaving: bool,
@@ -58,22 +58,22 @@ impl Contender {
         Self { directory, node: None, step: Step::Creating(creation), is_leaving: false }
     }
 
-    /// The zxid that created its node.
+    /// The zxid that created the contender's node, once it is known.
     pub fn created(&self) -> Option<Zxid> {
         self.node.as_ref().map(|(_, created)| *created)
     }
 
-    /// The path of its node.
+    /// The path of the contender's node, once it is known.
     pub fn path(&self) -> Option<String> {
         self.node.as_ref().map(|(name, _)| format!("{}/{name}", self.directory))
     }
 
-    /// Whether its node is known to be the lowest.
+    /// Whether the contender's node is known to be the lowest.
     pub fn is_first(&self) -> bool {
         matches!(self.step, Step::First)
     }
 
-    /// Removes its node.
+    /// Removes the contender's node.
     pub fn leave(&mut self, session: &mut Session) {
         if std::mem::replace(&mut self.is_leaving, true) {
             return;
@@ -197,7 +197,8 @@ impl Contender {
         }
     }
 
-    /// The predecessor may have left before its turn, so there may be another one.
+    /// Handles the answer about the predecessor. A predecessor may have left before its turn, so the nodes are listed again
+    /// when it is gone.
     fn on_predecessor(
         &mut self,
         result: &Result<CoordinationAnswer, Refusal>,

@@ -15,10 +15,10 @@ const PREFIX: &str = "q-";
 pub enum EnqueueOutcome {
     /// The element was appended once.
     Enqueued {
-        /// The path of its node.
+        /// The path of the element's node.
         path: String,
     },
-    /// It was not appended, or, with an indefinite code, this is unknown.
+    /// The element was not appended. If the error code is indefinite, it is unknown whether it was.
     Failed(Refusal),
 }
 
@@ -135,7 +135,7 @@ impl Dequeue {
         None
     }
 
-    /// Another client removed or changed the element first.
+    /// Handles a refusal. If another client removed or changed the element first, the dequeue tries again.
     fn on_refusal(&mut self, refusal: &Refusal, session: &mut Session) -> Option<DequeueOutcome> {
         match refusal.code {
             ErrorCode::KeyDoesNotExist => {

@@ -8,11 +8,11 @@ use crate::client::{CallId, Session, SessionEvent};
 /// What is read of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum View {
-    /// Its value.
+    /// The value of the node.
     Data,
-    /// Whether it exists.
+    /// Whether the node exists.
     Existence,
-    /// The names of its children.
+    /// The names of the node's children.
     Children,
 }
 

@@ -40,7 +40,7 @@ impl Tree {
     /// other. This takes as long as the tree is large.
     ///
     /// # Errors
-    /// Two parts contradict each other; the message says which.
+    /// Fails if two parts contradict each other. The message says which.
     pub(crate) fn audit(&self) -> Result<(), String> {
         self.nodes.iter().try_for_each(|(path, node)| self.audit_node(path, node))?;
         self.sessions.iter().try_for_each(|(number, session)| audit_events(*number, session))?;

@@ -13,10 +13,10 @@ pub type Reply = Result<CoordinationAnswer, Refusal>;
 /// A command, which changes the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Command {
-    /// What to do.
+    /// What the command does.
     #[serde(rename = "d")]
     pub action: Action,
-    /// The defects planted in the node that proposed it.
+    /// The defects planted in the node that proposed the command.
     #[serde(rename = "b", default, skip_serializing_if = "Bugs::is_empty")]
     pub bugs: Bugs,
 }
@@ -33,7 +33,7 @@ pub enum Action {
     /// Expires a session.
     #[serde(rename = "x")]
     Expire {
-        /// The session.
+        /// The session that expires.
         #[serde(rename = "s")]
         session: SessionNumber,
         /// Ephemeral nodes up to this zxid stay; 0 except with a planted defect.
@@ -67,7 +67,7 @@ pub enum Action {
         /// What is read.
         #[serde(rename = "v")]
         view: View,
-        /// Whether it fires once or persistently.
+        /// Whether the watch fires once or persistently.
         #[serde(rename = "m")]
         mode: WatchMode,
     },
@@ -90,13 +90,13 @@ pub struct Writer {
 /// What is read of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum View {
-    /// Its value.
+    /// The value of the node.
     #[serde(rename = "d")]
     Data,
-    /// Whether it exists.
+    /// Whether the node exists.
     #[serde(rename = "e")]
     Existence,
-    /// The names of its children.
+    /// The names of the node's children.
     #[serde(rename = "c")]
     Children,
 }

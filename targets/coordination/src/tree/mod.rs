@@ -35,7 +35,7 @@ use watches::Watches;
 
 use crate::bugs::{Bug, Bugs};
 
-/// The whole state.
+/// The state machine of the service: its nodes, sessions and watches.
 #[derive(Clone, Debug, Default)]
 pub struct Tree {
     zxid: Zxid,

@@ -8,7 +8,7 @@ use ordalia_vocabulary::coordination::{Change, CreateMode, SessionNumber, Stat, 
 
 use super::path;
 
-/// One node.
+/// A node of the tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Node {
     pub value: Value,
@@ -28,15 +28,15 @@ impl Node {
 /// One changed node, for watches and for the sessions that own ephemeral nodes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Touched {
-    /// The node.
+    /// The path of the node.
     pub path: String,
     /// The change: created, changed or removed.
     pub what: Change,
-    /// The new version of its data; `None` for a removed node.
+    /// The new version of the node's data; `None` for a removed node.
     pub version: Option<u64>,
     /// The new version of the parent's children, if they changed.
     pub siblings: u64,
-    /// The session that owns it, if it is ephemeral.
+    /// The session that owns the node, if the node is ephemeral.
     pub owner: Option<SessionNumber>,
 }
 

@@ -10,7 +10,7 @@ pub const MAX_COMPONENT_BYTES: usize = 255;
 /// Checks that a text is a valid path.
 ///
 /// # Errors
-/// The path is invalid; the message says what was expected.
+/// Fails if the path is invalid. The message says what was expected.
 pub fn check(path: &str) -> Result<(), Refusal> {
     let wrong = |expected: &str| {
         let found: String = path.chars().take(80).collect();

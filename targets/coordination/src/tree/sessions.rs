@@ -20,13 +20,13 @@ pub const TIMEOUTS_MS: std::ops::RangeInclusive<u64> = 200..=600_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Session {
     pub timeout_ms: u64,
-    /// Its ephemeral nodes.
+    /// The paths of the session's ephemeral nodes.
     pub owned: BTreeSet<String>,
-    /// The paths that it watches.
+    /// The paths that the session watches.
     pub watched: BTreeSet<String>,
-    /// The events that it has not acknowledged.
+    /// The events that the session has not acknowledged.
     pub outbox: VecDeque<Event>,
-    /// The number of its last event.
+    /// The number of the session's last event.
     pub last_event: u64,
     pub last_write: Option<LastWrite>,
 }
@@ -79,7 +79,7 @@ pub struct Changes {
     pub touched: Vec<(u64, super::Touched)>,
     /// The whole state was replaced by a snapshot, so anything may have changed.
     pub replaced: bool,
-    /// The places in the code that were reached, which the tree cannot report itself.
+    /// The coverage points that were reached, which the tree cannot report itself.
     pub(crate) points: Vec<&'static str>,
 }
 
@@ -101,12 +101,12 @@ impl Changes {
 /// The end of a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Ended {
-    /// The session.
+    /// The session that ended.
     pub session: SessionNumber,
-    /// The zxid of its end.
+    /// The zxid of the session's end.
     pub zxid: u64,
-    /// The number of its last event.
+    /// The number of the session's last event.
     pub last_event: u64,
-    /// Whether the leader expired it. Otherwise its client closed it.
+    /// Whether the leader expired the session. Otherwise its client closed it.
     pub is_expired: bool,
 }

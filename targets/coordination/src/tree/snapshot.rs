@@ -11,7 +11,7 @@ use super::command::View;
 use super::nodes::Node;
 use super::sessions::{LastWrite, Session};
 
-/// The whole state.
+/// The replicated state of the tree, as it is stored in a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
     zxid: u64,

@@ -13,7 +13,7 @@ struct Watch {
     data: bool,
     /// A one-shot watch of the children.
     children: bool,
-    /// A persistent watch of both.
+    /// A persistent watch of the data and the children.
     persistent: bool,
 }
 

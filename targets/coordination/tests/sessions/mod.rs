@@ -32,7 +32,7 @@ const PATH: &str = "/a";
 struct Session {
     /// When the last confirmed heartbeat was sent.
     confirmed: Option<Time>,
-    /// When the first member expired it.
+    /// When the first member expired the session.
     ended: Option<Time>,
     is_watching: bool,
     events: Vec<Event>,

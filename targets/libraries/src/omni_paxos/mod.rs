@@ -25,7 +25,7 @@ const REJOIN: OptionInfo = OptionInfo::one_of(
     &["on", "off"],
     "whether a node that the library leaves outside begins an election",
 );
-/// The ticks after which it does so.
+/// The number of ticks after which a node that the library leaves outside begins an election.
 const PATIENCE: u32 = 80;
 
 /// A follower that has ignored so many `Prepare`s of its leader in a row has been forgotten by it.
@@ -40,13 +40,13 @@ pub struct Message {
     message: messages::Message<Entry>,
 }
 
-/// The library.
+/// The adapter of the library omnipaxos.
 pub struct Core {
     paxos: omnipaxos::OmniPaxos<Entry, Storage>,
     journal: Journal,
     decided: usize,
     rejoins: bool,
-    /// The ticks since it last led or followed.
+    /// The number of ticks since the node last led or followed.
     outside: u32,
     /// The `Prepare`s of its own ballot that it has ignored since the leader last sent entries.
     ignored: u32,

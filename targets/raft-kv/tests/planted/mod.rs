@@ -46,7 +46,7 @@ fn assert_first(bug: &str, rules: &str, names: &[&str]) {
     assert!(found.as_deref().is_some_and(|found| names.contains(&found)), "{bug}: found {found:?}");
 }
 
-/// The same without the rules, which would end the run before.
+/// Asserts that a bug violates these invariants. The rules are not checked, because they would end the run earlier.
 fn assert_violates(bug: &str, invariants: &[&str]) {
     assert_first(bug, "off", invariants);
 }

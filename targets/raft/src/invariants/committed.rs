@@ -5,9 +5,10 @@ use ordalia_node::NodeId;
 /// The term of each committed entry, and who showed it first.
 #[derive(Debug, Default)]
 pub(super) struct Committed {
-    /// By index, from 1. 0 if the entry was compacted away before any check saw it committed.
+    /// The term of each committed entry, by index from 1. It is 0 if the entry was compacted away before any check saw it
+    /// committed.
     terms: Vec<u64>,
-    /// From which index on a node showed them, in order.
+    /// From which index on each node showed the committed entries first, in order of index.
     shown: Vec<Shown>,
 }
 
@@ -32,7 +33,7 @@ impl Committed {
         self.terms.get(place).copied().filter(|term| *term > 0)
     }
 
-    /// Who showed a committed entry first.
+    /// The node that first showed the entry at this index as committed.
     pub fn shown(&self, index: u64) -> Option<Shown> {
         let after = self.shown.partition_point(|shown| shown.from <= index);
         self.shown.get(after.checked_sub(1)?).copied()

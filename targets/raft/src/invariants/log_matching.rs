@@ -40,7 +40,7 @@ impl fmt::Display for Identity {
 #[derive(Clone, Copy, Debug)]
 struct Known {
     term: u64,
-    /// The term of the entry before it.
+    /// The term of the entry before this one.
     after_term: u64,
     command: Identity,
     node: NodeId,
@@ -51,7 +51,7 @@ struct Known {
 pub(super) struct Entries {
     /// The first entry that was seen at each index, from 1. Mostly there is no other.
     first: Vec<Option<Known>>,
-    /// The others, by index and term.
+    /// The entries that differ from the first one seen at their index, by index and term.
     others: BTreeMap<(u64, u64), Known>,
 }
 

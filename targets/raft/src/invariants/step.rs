@@ -9,7 +9,7 @@ use crate::{Raft, StateMachine};
 /// durable state is checked, so this is also what the disk of the node holds at least.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Seen {
-    /// Differs after each start.
+    /// The incarnation of the node, which differs after each start.
     pub incarnation: u64,
     pub term: u64,
     pub vote: Option<NodeId>,
@@ -23,7 +23,7 @@ pub(super) struct Seen {
     pub last_term: u64,
     /// The sum of the leader's match indices. It changes when one of them does.
     pub matched: u64,
-    /// The last command of its clients that got the response of the state machine.
+    /// The last command of the node's clients that got the response of the state machine.
     pub acknowledged: u64,
     /// How many reads it got as the leader, and the last one that it answered.
     pub reads_arrived: u64,
@@ -79,13 +79,13 @@ impl<S: StateMachine> Step<'_, S> {
         self.before.incarnation != self.now.incarnation
     }
 
-    /// Whether it became the leader of a term.
+    /// Whether the node became the leader of a term in this step.
     pub fn is_elected(&self) -> bool {
         let led = self.before.is_leader && self.before.term == self.now.term && !self.restarted();
         self.now.is_leader && !led
     }
 
-    /// Whether its log is not the same as before.
+    /// Whether the step changed the node's log.
     pub fn log_changed(&self) -> bool {
         self.restarted() || (self.before.last, self.before.last_term) != (self.now.last, self.now.last_term)
     }

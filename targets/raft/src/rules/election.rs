@@ -44,7 +44,7 @@ pub(super) const TIMEOUT: InvariantInfo = InvariantInfo {
 pub(super) struct Election {
     /// The last request of a leader, or the start of the node.
     heard_leader: Time,
-    /// The peers that granted its current request for votes.
+    /// The peers that granted the node's current request for votes.
     voters: BTreeSet<NodeId>,
     is_timer_set: bool,
 }

@@ -39,7 +39,7 @@ pub(super) struct Peer {
 /// The account of one term as the leader.
 #[derive(Debug)]
 pub(super) struct Leadership {
-    /// In the order of their names.
+    /// The followers, in the order of their names.
     peers: Vec<Peer>,
     /// The index of the first entry of the term.
     first: u64,

@@ -73,7 +73,7 @@ impl Monitor {
     /// Lets the node handle an event, and checks what it did.
     ///
     /// # Errors
-    /// It broke a rule. The account no longer fits the node then.
+    /// Fails if the node broke a rule. After that, the monitor's account no longer matches the node.
     pub fn step<S: StateMachine>(
         &mut self,
         raft: &mut Raft<S>,

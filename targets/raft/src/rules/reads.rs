@@ -20,8 +20,9 @@ pub(super) const INFO: InvariantInfo = InvariantInfo {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Rounds {
     pub sent: u64,
-    /// The last one that a majority has responded to, and when it was sent.
+    /// The last round that a majority has responded to.
     pub confirmed: u64,
+    /// When the confirmed round was sent.
     pub confirmed_sent_at: Option<Time>,
 }
 

@@ -24,7 +24,7 @@ pub(super) const COMPACTION: InvariantInfo = InvariantInfo {
 /// The snapshot whose chunks arrive.
 #[derive(Debug, Default)]
 pub(super) struct Incoming {
-    /// The term of its sender, and its index.
+    /// The term of the snapshot's sender, and the index of the snapshot.
     id: (u64, u64),
     bytes: usize,
 }

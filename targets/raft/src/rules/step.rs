@@ -44,7 +44,7 @@ pub(super) struct State {
     pub commit: u64,
     pub last: u64,
     pub last_term: u64,
-    /// How many reads it got as the leader.
+    /// How many reads the node got as the leader.
     pub reads: u64,
 }
 
@@ -129,7 +129,7 @@ impl<S: StateMachine> Step<'_, S> {
     }
 }
 
-/// A node for a sentence.
+/// Names a node in a sentence.
 pub(super) fn name(node: Option<NodeId>) -> String {
     node.map_or("nobody".to_owned(), |node| node.to_string())
 }

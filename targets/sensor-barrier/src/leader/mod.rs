@@ -51,13 +51,13 @@ enum Step {
 #[derive(Debug)]
 pub(crate) struct Leader {
     epoch: u64,
-    /// The path of its candidate's node.
+    /// The path of the leader's node in the election.
     candidate: String,
     /// The version of `/leader` that it has set.
     version: u64,
     is_registered: bool,
     members: Members,
-    /// The sensors that it has seen leave; only a planted defect collects them.
+    /// The sensors that the leader has seen leave; only a planted defect collects them.
     departed: BTreeSet<String>,
     round: Round,
     sweep: Sweep,

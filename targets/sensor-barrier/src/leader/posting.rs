@@ -14,7 +14,7 @@ use crate::sensor::{Cx, LEADER};
 
 /// The time-out of a post.
 const TIMEOUT: Duration = Duration::from_millis(500);
-/// The maximum of attempts.
+/// The most attempts to post one mean.
 const ATTEMPTS: u32 = 2;
 
 /// A mean that is being posted.

@@ -39,9 +39,9 @@ pub(super) struct Counting {
 /// The outcome of counting a pass.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Counted {
-    /// It is counted, or it cannot be counted any more.
+    /// The pass is counted, or it cannot be counted any more.
     Settled,
-    /// It is unknown whether it is counted.
+    /// It is unknown whether the pass is counted.
     Unknown,
 }
 
@@ -56,7 +56,7 @@ impl Counting {
         self.round
     }
 
-    /// The pause is over.
+    /// Tries again when the pause is over.
     pub fn retry(&mut self, cx: &mut Cx<'_>) {
         if matches!(self.step, Step::Pausing) {
             self.step = read(cx);
@@ -143,7 +143,7 @@ impl Counting {
         Some(counted)
     }
 
-    /// The session ended during a pause.
+    /// Gives up, because the session ended during a pause.
     pub fn abandon(&self, cx: &mut Cx<'_>) {
         let error = ("session-expired", "the session ended between two attempts");
         self.end(NodeEventKind::Fail, error, Counted::Unknown, cx);

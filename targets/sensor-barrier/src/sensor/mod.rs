@@ -32,7 +32,7 @@ pub(crate) const LEADER: u16 = 1;
 /// The slot of events without a duration.
 pub(crate) const EVENTS: u16 = 2;
 
-/// The timers.
+/// The timers of a sensor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The session has something to send.
@@ -138,7 +138,7 @@ impl Sensor {
         self.session.received(session)
     }
 
-    /// A member's message.
+    /// Handles a message from a member of the ensemble.
     pub fn on_message(
         &mut self,
         from: NodeId,
@@ -160,7 +160,7 @@ impl Sensor {
         self.settle(env, out);
     }
 
-    /// A timer fired.
+    /// Handles a timer that has fired.
     pub fn on_timer(&mut self, timer: Timer, env: &mut Env, out: &mut Effects<SensorBarrier>) {
         self.update_session(env);
         let (participant, mut cx) = self.split(env, out);

@@ -50,7 +50,7 @@ pub(crate) struct Participant {
     passed: Option<u64>,
     /// A round whose pass is not known to be counted.
     uncounted: Option<u64>,
-    /// The round with which it continues; only a planted defect uses it.
+    /// The round with which the sensor continues; only a planted defect uses it.
     assumed: Option<u64>,
     step: Step,
     /// The level around which measurements vary, in tenths.
@@ -71,7 +71,7 @@ impl Participant {
         }
     }
 
-    /// The round in which it takes part, or else the last known round.
+    /// The round in which the sensor takes part, or else the last known round.
     pub fn round(&self) -> Option<u64> {
         match &self.step {
             Step::Measuring { round, .. } | Step::Writing { round, .. } | Step::Waiting { round, .. } => {
@@ -186,7 +186,7 @@ impl Participant {
         }
     }
 
-    /// The sampling period is over.
+    /// Handles the end of the sampling period.
     pub fn on_measured(&mut self, cx: &mut Cx<'_>) {
         let Step::Measuring { round, .. } = self.step else { return };
         // A random walk that returns slowly to 20.

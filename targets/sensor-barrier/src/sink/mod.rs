@@ -33,7 +33,7 @@ enum PostOutcome {
     BrokenAfter,
 }
 
-/// The API.
+/// The simulated API to which the leader posts the means.
 #[derive(Debug)]
 pub struct Sink {
     mode: Mode,
@@ -54,7 +54,7 @@ impl Sink {
         Self { mode, recorded: BTreeSet::new() }
     }
 
-    /// One post in three fails.
+    /// Draws the outcome of a post. Unless the mode is `Ok`, one post in three is slow or fails.
     fn outcome(&self, rng: &mut dyn FnMut() -> u64) -> PostOutcome {
         let mode = match (self.mode, rng() % 3) {
             (Mode::Ok, _) | (_, 1..) => return PostOutcome::Success,

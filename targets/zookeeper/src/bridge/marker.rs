@@ -22,7 +22,7 @@ const MAX_TRIES: usize = 4;
 #[derive(Debug)]
 pub(super) struct Marker {
     path: String,
-    /// Its last known version.
+    /// The last known version of the marker.
     version: u64,
     /// Whether a write may be in flight, or may have been carried out without a reply.
     is_uncertain: bool,

@@ -82,7 +82,7 @@ impl Bridge {
     /// Starts the endpoints. The servers may be started later.
     ///
     /// # Errors
-    /// An address cannot be listened on, or no thread can be started.
+    /// Fails if an address cannot be listened on, or if no thread can be started.
     pub fn start(places: &[EndpointPlace], sync_reads: bool) -> io::Result<Self> {
         let places = places.to_vec();
         let (running, stopped) = oneshot::channel();

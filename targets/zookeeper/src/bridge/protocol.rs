@@ -10,7 +10,7 @@ use ordalia_external::zookeeper::Code;
 
 /// The number of pings and their replies.
 const PING: i32 = -2;
-/// The number of watch events.
+/// The xid with which ZooKeeper marks watch events.
 const WATCH_EVENT: i32 = -1;
 
 /// A write in a transaction. `version` is the expected version.
@@ -33,7 +33,7 @@ pub(super) struct WatchLists {
     pub persistent: Vec<String>,
 }
 
-/// A request.
+/// A request of ZooKeeper's protocol.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Op {
     Ping,
@@ -144,7 +144,7 @@ impl Write {
 /// The fields of a node's stat that are used here.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct NodeStat {
-    /// The transaction that created it.
+    /// The zxid of the transaction that created the node.
     pub czxid: i64,
     /// The last transaction that set its data.
     pub mzxid: i64,

@@ -22,7 +22,7 @@ pub(super) struct Requester {
 /// Where to send the reply.
 #[derive(Debug)]
 pub(super) enum Route {
-    /// To another node, with the number of its request.
+    /// The reply goes to another node, with the number of its request.
     Peer(Arc<PeerLink>, u64),
     Client(ClientRoute),
 }

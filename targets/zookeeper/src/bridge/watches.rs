@@ -29,7 +29,7 @@ struct Watch {
     data: bool,
     /// One-time watch of the children.
     children: bool,
-    /// Persistent watch of both.
+    /// A persistent watch of the data and the children.
     persistent: bool,
     /// Whether the node existed at the last event or read.
     exists: bool,

@@ -19,7 +19,7 @@ use tokio::task::AbortHandle;
 use super::protocol::{self, Message, Op, Outcome, Reply, WatchEvent};
 use ordalia_external::zookeeper::Code;
 
-/// The maximum length of a message.
+/// The maximum length of a message, in bytes.
 const MAX_MESSAGE: usize = 4 << 20;
 /// The maximum length of a request. The limit of a server is 1 MiB (`jute.maxbuffer`).
 pub(super) const MAX_REQUEST: usize = 1_000_000;
@@ -89,12 +89,12 @@ impl ZkSession {
         Ok(zk)
     }
 
-    /// Its number, which is never 0.
+    /// The id of the session, which is never 0.
     pub fn id(&self) -> i64 {
         self.id
     }
 
-    /// The last transaction that it has seen.
+    /// The last transaction that the session has seen.
     pub fn last_zxid(&self) -> i64 {
         self.last_zxid
     }

@@ -7,9 +7,9 @@ use super::{Ending, Record, Release, Rounds};
 /// The result of comparing a recorded mean with its round's release.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Agreement {
-    /// It is the mean of the released values.
+    /// The recorded mean is the mean of the released values.
     Same,
-    /// It differs from this mean of the released values.
+    /// The recorded mean differs from this mean of the released values.
     Differs(f64),
     /// The round has no release.
     NothingReleased,

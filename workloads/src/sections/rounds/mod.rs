@@ -58,13 +58,13 @@ pub(crate) struct Rounds {
 #[derive(Debug, Default)]
 pub(crate) struct Sensor {
     pub name: String,
-    /// Its activities, sorted by their start.
+    /// The activities of the sensor, sorted by their start.
     pub bars: Vec<Bar>,
-    /// Its passes of the barrier, sorted by time.
+    /// The sensor's passes of the barrier, sorted by time.
     pub passes: Vec<Pass>,
-    /// When it was down or without a session, sorted by the start.
+    /// When the sensor was down or without a session, sorted by the start.
     pub absences: Vec<Absence>,
-    /// The times at which its sessions expired.
+    /// The times at which the sensor's sessions expired.
     pub expiries: Vec<u64>,
 }
 
@@ -80,7 +80,7 @@ pub(crate) enum Activity {
 pub(crate) enum Ending {
     /// The measurement is stored, or the barrier was passed.
     Done,
-    /// It failed.
+    /// The activity failed.
     Failed,
     /// The outcome is unknown, or the history ends before it.
     Unknown,
@@ -117,7 +117,7 @@ pub(crate) struct Release {
     pub epoch: u64,
     pub round: u64,
     pub start_ns: u64,
-    /// `None` if it never ended.
+    /// The end of the release; `None` if it never ended.
     pub end_ns: Option<u64>,
     pub ending: Ending,
     /// The measurements in the release, by sensor.
@@ -135,7 +135,7 @@ pub(crate) struct Record {
     /// The sender, if the call names it.
     pub sensor: String,
     pub epoch: Option<u64>,
-    /// False for a repetition, which is not recorded again.
+    /// Whether this is the first post of the mean. A repetition is not recorded again.
     pub first: bool,
 }
 
@@ -158,7 +158,7 @@ pub(crate) struct Change {
     pub at_ns: u64,
     pub name: String,
     pub value: String,
-    /// False if the sensor refused it.
+    /// Whether the sensor accepted the value.
     pub accepted: bool,
 }
 

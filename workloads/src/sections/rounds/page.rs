@@ -1,4 +1,4 @@
-//! The section on the rounds of sensors: metrics and plots.
+//! The section on the rounds of sensors: key numbers and plots.
 
 use maud::{Markup, html};
 use ordalia_report::{Plot, format};
@@ -45,7 +45,7 @@ fn differing(rounds: &Rounds) -> Markup {
     }
 }
 
-/// The metrics, and the rounds with problems.
+/// The key numbers, and the rounds with problems.
 fn metrics(rounds: &Rounds) -> Markup {
     let compared = rounds.compared();
     let count = |wanted: fn(Agreement) -> bool| compared.iter().filter(|one| wanted(one.agreement)).count();

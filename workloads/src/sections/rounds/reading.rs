@@ -15,7 +15,7 @@ use super::{Activity, Attempt, Bar, Change, Ending, Marks, Pass, Record, Release
 const NODE_EVENTS: [&str; 9] =
     ["measure", "wait", "increment", "lead", "post", "release", "session", "configured", "posted"];
 
-/// Larger numbers are rejected, because the axis could not show them.
+/// The largest magnitude of a number that the axis can show. Larger numbers are rejected.
 const MOST: f64 = 1e12;
 
 /// The rounds of a history, if it has measurements. `operations` are in order of invocation.

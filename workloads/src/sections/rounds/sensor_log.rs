@@ -37,9 +37,9 @@ impl SensorLog {
 /// Why a sensor did not take part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum AbsenceKind {
-    /// From a crash to the next event.
+    /// The sensor was down, from a crash to its next event.
     Down,
-    /// From the end of a session to the next session.
+    /// The sensor had no session, from the end of one to the start of the next.
     NoSession,
 }
 

@@ -20,7 +20,7 @@ const CLOSE_ROUNDS: usize = 4;
 /// The part of the rounds that a plot shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct View {
-    /// In nanoseconds since the start of the load.
+    /// The start of the view, in nanoseconds since the start of the load.
     pub start_ns: u64,
     pub end_ns: u64,
     /// The positions of the sensors shown.

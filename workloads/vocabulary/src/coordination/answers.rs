@@ -12,9 +12,9 @@ pub struct Stat {
     pub version: u64,
     /// How often a child was created or removed.
     pub children_version: u64,
-    /// The change that created it.
+    /// The zxid of the change that created the node.
     pub created: Zxid,
-    /// The change that set its value last.
+    /// The zxid of the change that last set the node's value.
     pub modified: Zxid,
     /// The session that owns an ephemeral node.
     pub owner: Option<SessionNumber>,
@@ -40,11 +40,11 @@ pub struct Event {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Change {
-    /// It was created.
+    /// The node was created.
     Created,
-    /// Its value was set.
+    /// The value of the node was set.
     Changed,
-    /// It was removed.
+    /// The node was removed.
     Removed,
     /// A child was created or removed.
     Children,
@@ -58,7 +58,7 @@ pub enum Change {
 pub enum CoordinationAnswer {
     /// The session was opened.
     SessionOpened {
-        /// Its number.
+        /// The number of the new session.
         session: SessionNumber,
     },
     /// The session was closed.
@@ -70,14 +70,14 @@ pub enum CoordinationAnswer {
     },
     /// The node was created.
     Created {
-        /// Its path, including the number of a sequential node.
+        /// The path of the created node, including the number of a sequential node.
         path: String,
         /// The node's metadata.
         stat: Stat,
     },
     /// The node's value.
     Got {
-        /// The value.
+        /// The value of the node.
         value: Value,
         /// The node's metadata.
         stat: Stat,
@@ -96,7 +96,7 @@ pub enum CoordinationAnswer {
     },
     /// The node's children.
     Listing {
-        /// Their names, sorted.
+        /// The names of the children, sorted.
         names: Vec<String>,
         /// The node's metadata.
         stat: Stat,
@@ -110,7 +110,7 @@ pub enum CoordinationAnswer {
     Checked,
     /// The node has applied all writes that were committed before the request.
     Synced {
-        /// The last change that it has applied.
+        /// The last change that the member has applied.
         zxid: Zxid,
     },
     /// The watches were removed.

@@ -27,19 +27,19 @@ pub enum CoordinationRequest {
     },
     /// Closes a session and removes its ephemeral nodes.
     CloseSession {
-        /// The session.
+        /// The session to close.
         session: SessionNumber,
     },
     /// Keeps a session open.
     Heartbeat {
-        /// The session.
+        /// The session to keep open.
         session: SessionNumber,
         /// The number of the last event received; 0 before the first.
         seen: u64,
     },
     /// Waits for events, for clients that are not peers. The request counts as a heartbeat.
     Events {
-        /// The session.
+        /// The session whose events are requested.
         session: SessionNumber,
         /// The number of the last event received; 0 before the first.
         after: u64,
@@ -50,10 +50,10 @@ pub enum CoordinationRequest {
     Create {
         /// The path. A sequential node gets a number after it.
         path: String,
-        /// Its value.
+        /// The value of the new node.
         #[serde(default)]
         value: Value,
-        /// The kind of the node.
+        /// Whether the new node is persistent or ephemeral, and whether its name gets a number.
         #[serde(default, skip_serializing_if = "CreateMode::is_default")]
         mode: CreateMode,
         /// The session of the request. An ephemeral node needs one.
@@ -67,7 +67,7 @@ pub enum CoordinationRequest {
     Get {
         /// The node's path.
         path: String,
-        /// Whether to set a watch.
+        /// The kind of watch to set; `None` to set none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<WatchMode>,
         /// The session that receives the events.
@@ -80,7 +80,7 @@ pub enum CoordinationRequest {
         path: String,
         /// The new value.
         value: Value,
-        /// The expected version.
+        /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
         /// The session of the request.
@@ -94,7 +94,7 @@ pub enum CoordinationRequest {
     Remove {
         /// The node's path.
         path: String,
-        /// The expected version.
+        /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
         /// The session of the request.
@@ -104,7 +104,7 @@ pub enum CoordinationRequest {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         seq: Option<u64>,
     },
-    /// Whether a node exists.
+    /// Asks whether a node exists.
     Exists {
         /// The node's path.
         path: String,
@@ -119,7 +119,7 @@ pub enum CoordinationRequest {
     Children {
         /// The node's path.
         path: String,
-        /// Whether to set a watch.
+        /// The kind of watch to set; `None` to set none.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         watch: Option<WatchMode>,
         /// The session that receives the events.
@@ -141,9 +141,9 @@ pub enum CoordinationRequest {
     Sync {},
     /// Removes a session's watches of a path.
     Unwatch {
-        /// The session.
+        /// The session whose watches are removed.
         session: SessionNumber,
-        /// The path.
+        /// The path whose watches are removed.
         path: String,
     },
     /// The simple form: reads a node's value.
@@ -243,32 +243,32 @@ impl CoordinationRequest {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum WriteOp {
-    /// As [`CoordinationRequest::Create`].
+    /// Creates a node, like [`CoordinationRequest::Create`].
     Create {
         /// The node's path.
         path: String,
-        /// Its value.
+        /// The value of the new node.
         #[serde(default)]
         value: Value,
-        /// The kind of the node.
+        /// Whether the new node is persistent or ephemeral, and whether its name gets a number.
         #[serde(default, skip_serializing_if = "CreateMode::is_default")]
         mode: CreateMode,
     },
-    /// As [`CoordinationRequest::Set`].
+    /// Changes a node's value, like [`CoordinationRequest::Set`].
     Set {
         /// The node's path.
         path: String,
         /// The new value.
         value: Value,
-        /// The expected version.
+        /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
     },
-    /// As [`CoordinationRequest::Remove`].
+    /// Removes a node without children, like [`CoordinationRequest::Remove`].
     Remove {
         /// The node's path.
         path: String,
-        /// The expected version.
+        /// The version that the node must have; `None` for any version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         version: Option<u64>,
     },
@@ -286,14 +286,14 @@ pub enum WriteOp {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum CreateMode {
-    /// It stays until it is removed.
+    /// The node stays until it is removed.
     #[default]
     Persistent,
-    /// It is removed when its session ends. It cannot have children.
+    /// The node is removed when its session ends. It cannot have children.
     Ephemeral,
-    /// It is persistent, and its name gets a ten-digit number, one more than the last one of the parent.
+    /// The node is persistent, and its name gets a ten-digit number, one more than the last one of the parent.
     Sequential,
-    /// It is ephemeral and sequential.
+    /// The node is removed when its session ends, and its name gets a ten-digit number.
     EphemeralSequential,
 }
 
@@ -303,7 +303,7 @@ impl CreateMode {
         matches!(self, Self::Ephemeral | Self::EphemeralSequential)
     }
 
-    /// Whether its name gets a number.
+    /// Whether the name of the node gets a number.
     pub const fn is_sequential(self) -> bool {
         matches!(self, Self::Sequential | Self::EphemeralSequential)
     }
@@ -317,9 +317,9 @@ impl CreateMode {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WatchMode {
-    /// It reports the next change: of the data for `get` and `exists`, of the children for `children`.
+    /// The watch reports the next change: of the data for `get` and `exists`, of the children for `children`.
     Once,
-    /// It reports all changes of the data and the children, until it is removed.
+    /// The watch reports all changes of the data and the children, until it is removed.
     Persistent,
 }
 

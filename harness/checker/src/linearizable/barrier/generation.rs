@@ -55,9 +55,9 @@ pub(super) struct Generation {
 struct Arrival {
     /// The first arrival.
     operation: usize,
-    /// Its invocation.
+    /// The index of the first arrival's invocation.
     invoke: u64,
-    /// Whether one of its arrivals is certain.
+    /// Whether the party has certainly arrived at least once.
     certain: bool,
 }
 
@@ -74,12 +74,12 @@ struct Passage {
 pub(super) struct TooEarly {
     /// The operation that passed.
     pub(super) passage: usize,
-    /// When it completed.
+    /// The index of the event that completed the passage.
     pub(super) complete: u64,
     pub(super) why: Why,
 }
 
-/// Why it was too early.
+/// Why a party passed the barrier too early.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Why {
     /// This party certainly arrived later.

@@ -37,7 +37,7 @@ use super::{
 };
 use crate::{Budget, Checker, History, Judgement, Scope, View, clients};
 
-/// For the command line and for lists.
+/// The entry of the model `barrier` in the list of models.
 pub(crate) const INFO: ModelInfo = ModelInfo {
     name: "barrier",
     about: "nobody passes before all have arrived: arrive, pass, await; begins with the number of parties",

@@ -18,7 +18,7 @@ use std::collections::BinaryHeap;
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::{Counter, CounterOp};
 
-/// The algorithm `counter`.
+/// The decision procedure `counter`, for histories of a counter.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct CounterRules;
 
@@ -69,9 +69,9 @@ struct Loose {
 /// The fixed positions, and the increments between them.
 struct Positions<'a> {
     task: &'a Task<Counter>,
-    /// Sorted by position.
+    /// The calls with a fixed position, sorted by position.
     fixed: Vec<Fixed>,
-    /// Sorted by invocation.
+    /// The increments without a result, sorted by invocation.
     loose: Vec<Loose>,
     /// Adds of 0, which fit everywhere.
     idle: Vec<usize>,
@@ -104,8 +104,10 @@ fn step_size(task: &Task<Counter>) -> Result<i128, Decision> {
 }
 
 impl<'a> Positions<'a> {
+    /// Computes the positions of the calls of a task.
+    ///
     /// # Errors
-    /// The algorithm cannot decide the history, or a value is impossible.
+    /// Fails if the algorithm cannot decide the history, or if a value is impossible.
     fn of(task: &'a Task<Counter>) -> Result<Self, Decision> {
         let step = step_size(task)?;
         let mut positions = Self { task, fixed: Vec::new(), loose: Vec::new(), idle: Vec::new() };

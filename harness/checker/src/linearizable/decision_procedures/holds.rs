@@ -12,11 +12,11 @@ use super::super::{
 use crate::linearizable::Model;
 use crate::models::{Fence, FencedLock, FencedLockOp, ValueToken};
 
-/// The algorithm `holds`.
+/// The decision procedure `holds`, for histories of a fenced lock.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Holds;
 
-/// No call.
+/// Stands for a missing call.
 const NONE: u32 = u32::MAX;
 
 /// The time for which a process held the lock.
@@ -31,9 +31,9 @@ struct Hold {
 /// The last call of a process.
 #[derive(Clone, Copy, Debug)]
 struct Process {
-    /// The completion of its last call; `None` if that call crashed.
+    /// The completion of the process's last call; `None` if that call crashed.
     ended: Option<u64>,
-    /// Its latest hold.
+    /// The latest hold of the process.
     hold: u32,
 }
 

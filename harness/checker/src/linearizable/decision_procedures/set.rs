@@ -11,7 +11,7 @@
 use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::{Elements, Set, SetOp};
 
-/// The algorithm `set`.
+/// The decision procedure `set`, for histories of a set.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetRules;
 
@@ -56,15 +56,15 @@ type Bound = (u64, Option<usize>);
 /// The place of an element in the arrangement.
 #[derive(Clone, Copy)]
 struct Element {
-    /// Whether it is in the initial set.
+    /// Whether the element is in the initial set.
     initial: bool,
-    /// The first of its adds.
+    /// The first add of the element, if there is one.
     add: Option<usize>,
-    /// Whether a `contains` found it.
+    /// Whether a `contains` found the element.
     found: bool,
     /// The number of different reads before its add.
     level: usize,
-    /// The latest invocation of a `contains` that did not find it.
+    /// The latest invocation of a `contains` that did not find the element.
     missed: Bound,
 }
 
@@ -80,8 +80,10 @@ struct Arrangement<'a> {
 }
 
 impl<'a> Arrangement<'a> {
+    /// Arranges the reads and elements of a task.
+    ///
     /// # Errors
-    /// There is no such arrangement.
+    /// Fails if no legal arrangement exists.
     fn of(task: &'a Task<Set>, numbers: usize) -> Result<Self, Decision> {
         let reads = reads(task);
         let none = Element { initial: false, add: None, found: false, level: usize::MAX, missed: (0, None) };

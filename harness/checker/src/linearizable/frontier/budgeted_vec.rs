@@ -19,7 +19,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     /// Adds an item.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn push(&mut self, item: T) -> Result<(), Limit> {
         if self.items.len() == self.items.capacity() {
             self.grow(self.items.len() + 1)?;
@@ -31,7 +31,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     /// Sets the length.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn resize(&mut self, length: usize, item: T) -> Result<(), Limit>
     where
         T: Clone,
@@ -46,7 +46,7 @@ impl<'a, T> BudgetedVec<'a, T> {
     /// Appends copies of items.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn copy(&mut self, items: &[T]) -> Result<(), Limit>
     where
         T: Copy,
@@ -70,7 +70,7 @@ impl<'a, T> BudgetedVec<'a, T> {
         Ok(())
     }
 
-    /// Empties it, and returns memory if the capacity is much larger than what was used.
+    /// Empties the list, and releases memory if the capacity is much larger than what was used.
     pub(super) fn clear(&mut self) {
         let used = self.items.len();
         self.items.clear();
@@ -102,7 +102,7 @@ impl<T> std::ops::DerefMut for BudgetedVec<'_, T> {
 }
 
 impl<T> BudgetedVec<'_, T> {
-    /// Shortens it.
+    /// Shortens the list to this length.
     pub(super) fn truncate(&mut self, length: usize) {
         self.items.truncate(length);
     }

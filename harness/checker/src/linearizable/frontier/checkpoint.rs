@@ -28,7 +28,7 @@ pub(super) struct Checkpoints<'a, K> {
 }
 
 impl<K> Checkpoints<'_, K> {
-    /// No checkpoints.
+    /// Creates an empty set of checkpoints.
     pub(super) fn new() -> Self {
         Self { earlier: None, later: None, next: 0 }
     }

@@ -9,7 +9,7 @@ use crate::linearizable::{BudgetTracker, Limit};
 /// A class of identical crashed calls.
 #[derive(Debug)]
 struct Class<'a> {
-    /// Their positions in the task, in order of invocation.
+    /// The positions of the calls of this class in the task, in order of invocation.
     members: BudgetedVec<'a, u32>,
     /// The number of members that are invoked.
     invoked: u32,
@@ -42,7 +42,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     /// Sorts the crashed calls of a task into classes. They must be the first classes in `objects`.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn new(objects: &mut Objects<'_>, tracker: &'a BudgetTracker) -> Result<Self, Limit> {
         let mut classes: Vec<Class<'a>> = Vec::new();
         let mut packs = BudgetedVec::new(tracker);
@@ -123,7 +123,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     /// are used.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn take(&mut self, used: u32, class: u32) -> Result<Option<(u32, u32)>, Limit> {
         let Class { invoked, word, shift, field, .. } = self.classes[class as usize];
         let count = self.pack(used)[word as usize] >> shift & field;
@@ -169,7 +169,7 @@ impl<'a, K: Mask> Crashes<'a, K> {
     /// to the new number.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn keep(&mut self, marks: &mut [u32]) -> Result<(), Limit> {
         let mut kept = 0;
         for (at, mark) in marks.iter_mut().enumerate() {

@@ -3,7 +3,7 @@
 use super::budgeted_vec::BudgetedVec;
 use crate::linearizable::{BudgetTracker, Limit};
 
-/// No number.
+/// Stands for a missing number.
 pub(super) const NONE: u32 = u32::MAX;
 
 /// Maps hashes to the numbers 0, 1, 2, …. The objects with these numbers are stored elsewhere.
@@ -41,7 +41,7 @@ impl<'a> Index<'a> {
     /// Assigns the next number to an object with that hash.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn add(&mut self, hash: u64) -> Result<u32, Limit> {
         if self.links.len() == self.heads.len() {
             self.rehash()?;

@@ -71,7 +71,7 @@ impl<'a, K: Mask> Layer<'a, K> {
         &self.entries
     }
 
-    /// Empties it.
+    /// Removes all configurations from the layer.
     pub(super) fn clear(&mut self) {
         if self.heads.len() / 8 > self.entries.len() {
             self.heads.clear();
@@ -84,7 +84,7 @@ impl<'a, K: Mask> Layer<'a, K> {
     /// it was added.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn add(
         &mut self,
         mut new: Configuration<K>,

@@ -26,7 +26,7 @@ impl<'a> Log<'a> {
     /// An empty tree.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Result<Self, Limit> {
         let mut nodes = BudgetedVec::new(tracker);
         nodes.push((NONE, NONE))?;
@@ -41,7 +41,7 @@ impl<'a> Log<'a> {
     /// Adds a call after that node.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn add(&mut self, parent: u32, call: u32) -> Result<u32, Limit> {
         self.nodes.push((parent, call))?;
         Ok(self.nodes.len() as u32 - 1)
@@ -56,7 +56,7 @@ impl<'a> Log<'a> {
     /// renumbers the nodes.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn keep<'b>(&mut self, in_use: impl Iterator<Item = &'b mut u32>) -> Result<(), Limit> {
         let in_use: Vec<&mut u32> = in_use.collect();
         self.marks.truncate(0);

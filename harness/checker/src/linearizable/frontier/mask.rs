@@ -4,18 +4,18 @@
 pub(super) trait Mask: Copy + Eq + Send + Sync {
     /// The number of slots.
     const SLOTS: usize;
-    /// No slot.
+    /// The set without any slot.
     const EMPTY: Self;
 
     /// The set with only that slot.
     fn only(slot: usize) -> Self;
-    /// The intersection.
+    /// The slots that are in both sets.
     fn and(self, other: Self) -> Self;
-    /// The union.
+    /// The slots that are in either set.
     fn or(self, other: Self) -> Self;
-    /// The difference.
+    /// The slots of this set that are not in `other`.
     fn without(self, other: Self) -> Self;
-    /// The lowest slot.
+    /// The lowest slot in the set; `None` if the set is empty.
     fn lowest(self) -> Option<usize>;
     /// The size of the set.
     fn count(self) -> usize;

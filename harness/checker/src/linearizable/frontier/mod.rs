@@ -70,7 +70,7 @@ use search::{Outcome, Search, Stop};
 
 use super::{Algorithm, BudgetTracker, Finding, Limit, Model, Reached, Task};
 
-/// The search.
+/// The algorithm `frontier`: it follows all reachable configurations, event by event (Lowe's just-in-time linearization).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Frontier;
 

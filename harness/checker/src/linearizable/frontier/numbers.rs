@@ -24,7 +24,7 @@ pub(super) struct Numbers<'a, M: Model> {
 }
 
 impl<'a, M: Model> Numbers<'a, M> {
-    /// No states and no classes.
+    /// Creates a numbering without any states or classes.
     pub(super) fn new(model: &'a M, task: &'a Task<M>, tracker: &'a BudgetTracker) -> Self {
         Self {
             model,
@@ -40,7 +40,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     /// The number of a state.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn number(&mut self, state: M::State) -> Result<u32, Limit> {
         let (hash, states) = (hash_of(&state), &self.states);
         if let Some(known) = self.state_index.find(hash, |known| states[known as usize] == state) {
@@ -54,7 +54,7 @@ impl<'a, M: Model> Numbers<'a, M> {
     /// The result of a search in terms of the model.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn finding(&self, outcome: Outcome) -> Result<Finding<M::State>, Limit> {
         let Self { model, task, tracker, .. } = *self;
         match outcome {

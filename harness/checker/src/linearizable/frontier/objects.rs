@@ -8,7 +8,7 @@ use crate::linearizable::{BudgetTracker, Limit};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Interval {
     pub(super) invoke: u64,
-    /// `None` if it may take effect at any later time, or never.
+    /// The index of the completion; `None` if the operation may take effect at any later time, or never.
     pub(super) complete: Option<u64>,
     pub(super) observes: bool,
 }
@@ -39,7 +39,7 @@ pub(super) trait Numbered {
     /// number.
     fn keep_states(&mut self, marks: &mut [u32]) -> Result<(), Limit>;
 
-    /// The same history with numbers of its own, and the numbers of these states there.
+    /// Creates a new numbering of the same history, and returns it with the numbers that `states` have in it.
     fn again(&self, states: &[u32]) -> Result<(Box<dyn Numbered + '_>, Vec<u32>), Limit>;
 }
 

@@ -9,11 +9,11 @@ use crate::linearizable::{BudgetTracker, Limit};
 /// A pending operation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Slot<K> {
-    /// Its position in the task.
+    /// The position of the call in the task.
     pub(super) call: u32,
-    /// Its class of identical operations.
+    /// The class of identical operations that the call belongs to.
     pub(super) class: u32,
-    /// The index of its completion.
+    /// The index of the call's completion.
     pub(super) complete: u64,
     /// The identical operations that complete earlier. They are placed first.
     pub(super) identical_before: K,
@@ -50,7 +50,7 @@ pub(super) struct Underway<'a, K> {
 }
 
 impl<'a, K: Mask> Pending<'a, K> {
-    /// No pending operation.
+    /// Creates an empty set of pending operations.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Self {
         Self {
             slots: BudgetedVec::new(tracker),
@@ -71,7 +71,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     /// Puts a call into the lowest free slot. `None` if there is none.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn begin(
         &mut self,
         call: usize,
@@ -133,7 +133,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     /// The slots of the pending operations that are legal in a state. Bits of free slots have no meaning.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     #[inline]
     pub(super) fn legal(&mut self, state: u32, objects: &mut Objects<'_>) -> Result<K, Limit> {
         match self.rows.get(state as usize) {
@@ -173,7 +173,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     /// Copies the pending operations.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn underway(&self, tracker: &'a BudgetTracker) -> Result<Underway<'a, K>, Limit> {
         let mut slots = BudgetedVec::new(tracker);
         slots.copy(&self.slots)?;
@@ -184,7 +184,7 @@ impl<'a, K: Mask> Pending<'a, K> {
     /// Restores a copy, and resets the cache of legal operations.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn restore(&mut self, copy: &Underway<'a, K>) -> Result<(), Limit> {
         self.slots.truncate(0);
         self.slots.copy(&copy.slots)?;

@@ -15,19 +15,19 @@ use super::objects::Objects;
 use super::search::{Search, Stop};
 use crate::linearizable::{BudgetTracker, Limit};
 
-/// If there are more states, the search gives up.
+/// The most states for which a refutation is tried.
 const MAX_STATES: usize = 64;
 
-/// If more steps are needed to find the states, it gives up.
+/// The most steps that may be spent on finding the states, before the refutation is given up.
 const MAX_STEPS: usize = 1 << 16;
 
-/// If there are more configurations at the start, it gives up.
+/// The most configurations with which a refutation may start.
 const MAX_CONFIGURATIONS: usize = 1 << 17;
 
 /// All states that operations of the known classes can lead to; `None` if there are too many.
 ///
 /// # Errors
-/// The memory ran out.
+/// Fails if the memory budget runs out.
 pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, Limit> {
     objects.reachable(MAX_STATES, MAX_STEPS)
 }

@@ -25,7 +25,7 @@ impl<M: Model> Replay<'_, M> {
     /// The order of all operations.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn order(
         &self,
         tracker: &BudgetTracker,

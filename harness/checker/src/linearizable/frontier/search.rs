@@ -30,7 +30,7 @@ pub(super) enum Stop {
 pub(super) enum Outcome {
     /// These mutators, with all observations between them, are a legal order.
     Legal {
-        /// In their order.
+        /// The positions of the mutators, in their legal order.
         mutators: Vec<u32>,
     },
     /// No order can reach a completion.
@@ -88,7 +88,7 @@ pub(super) struct Search<'a, K> {
     pub(super) points: Checkpoints<'a, K>,
     /// The beam width at level 0.
     width: usize,
-    /// How often it has gone back: the beam is wider on each level.
+    /// How often the search has gone back. The beam is wider on each level.
     level: u32,
     /// The most completions that were passed when it had to go back.
     pub(super) worst: u64,

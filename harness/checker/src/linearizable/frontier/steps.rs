@@ -49,7 +49,7 @@ impl<'a> Steps<'a> {
     /// Grows the cache for so many states.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn fit(&mut self, states: usize) -> Result<(), Limit> {
         let wanted = (64 * states).next_power_of_two().clamp(1 << 10, MAX_STEPS);
         if self.slots.len() >= wanted {

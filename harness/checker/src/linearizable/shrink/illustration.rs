@@ -13,7 +13,7 @@ use super::Trial;
 /// The number of starting points that are tried, each twice as far back as the previous one.
 const MAX_STARTS: usize = 20;
 
-/// If there are more operations, they are not removed one by one.
+/// The most operations that are removed one by one.
 const MAX_SHRUNK: usize = 400;
 
 /// A few pieces of a proof that fail alone; `None` if none are found.

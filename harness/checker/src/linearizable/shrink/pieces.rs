@@ -7,7 +7,7 @@ use crate::clients;
 
 /// The operations of one key.
 pub(super) struct Pieces<M: Model> {
-    /// The initial state.
+    /// The state of the object before the first operation.
     pub(super) init: M::State,
     /// The operations, in order of invocation.
     pub(super) pieces: Vec<Piece<M::Op>>,
@@ -16,17 +16,17 @@ pub(super) struct Pieces<M: Model> {
 /// An operation that can be left out.
 #[derive(Clone)]
 pub(super) struct Piece<Op> {
-    /// Its position in the history.
+    /// The position of the operation in the history.
     pub(super) source: usize,
     /// The parsed operation and its interval.
     pub(super) call: Call<Op>,
-    /// The operations that it depends on.
+    /// Which other operations this one depends on.
     pub(super) dependency: Dependency,
-    /// Whether it never changes the state.
+    /// Whether the operation never changes the state.
     pub(super) observation: bool,
     /// The parsed operation if its completion were unknown; `None` if the model ignores it then.
     open: Option<Op>,
-    /// Whether its completion is ignored.
+    /// Whether the completion of the operation is ignored.
     forgotten: bool,
 }
 
@@ -82,7 +82,7 @@ impl<M: Model> Pieces<M> {
         Task { init: self.init.clone(), calls }
     }
 
-    /// The positions of those whose completion is ignored.
+    /// The positions of the kept pieces whose completion is ignored.
     pub(super) fn forgotten(&self, kept: &[usize]) -> Vec<usize> {
         let forgotten = kept.iter().map(|at| &self.pieces[*at]).filter(|piece| piece.forgotten);
         forgotten.map(|piece| piece.source).collect()

@@ -33,7 +33,7 @@ impl<'a, M: Model> Trial<'a, M> {
     /// Whether the given pieces, in order, certainly have no legal order.
     ///
     /// # Errors
-    /// The time is up.
+    /// Fails if the time is up.
     pub(super) fn fails(&self, kept: &[usize]) -> Result<bool, Limit> {
         self.tracker.check_time()?;
         let task = self.pieces.task(kept);

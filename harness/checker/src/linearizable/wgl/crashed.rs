@@ -25,9 +25,9 @@ struct Class {
 /// One crashed call.
 #[derive(Clone, Copy, Debug)]
 struct Member {
-    /// Its position in the task.
+    /// The position of the call in the task.
     call: usize,
-    /// Its number among the crashed calls.
+    /// The number of the call among the crashed calls.
     number: usize,
     /// The last entry of the timeline before its invocation.
     opened: u32,

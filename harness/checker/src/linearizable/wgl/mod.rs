@@ -34,7 +34,7 @@ use timeline::{ENDS, Timeline};
 
 use super::{Algorithm, BudgetTracker, Call, Counterexample, Finding, Limit, Model, Task};
 
-/// The search.
+/// The algorithm `wgl`: the depth-first search of Wing and Gong, with Lowe's cache of configurations.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Wgl;
 
@@ -78,9 +78,9 @@ enum Kind {
 /// Where to look for the next choice.
 #[derive(Clone, Copy)]
 enum Cursor {
-    /// From that entry of the timeline on, and then among the crashed calls.
+    /// Looks from this entry of the timeline on, and then among the crashed calls.
     Entry(u32),
-    /// From that class of crashed calls on.
+    /// Looks from this class of crashed calls on.
     Class(usize),
 }
 

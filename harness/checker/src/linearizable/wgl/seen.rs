@@ -64,7 +64,7 @@ impl<'a, S: Clone + Eq + Hash> Seen<'a, S> {
     /// Adds a configuration, and returns whether it is new.
     ///
     /// # Errors
-    /// The memory ran out.
+    /// Fails if the memory budget runs out.
     pub(super) fn insert(&mut self, mut configuration: Configuration<S>) -> Result<bool, Limit> {
         if configuration.unobserved.is_some() {
             // If it failed with all continuations, it also fails with fewer.

@@ -36,7 +36,7 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     fits: |words| words.has(&["get", "put", "append", "delete", "set"], &["cas", "read", "write", "swap"]),
 };
 
-/// `kv-append`.
+/// The entry of the model `kv-append` in the list of models.
 pub(super) const APPEND_INFO: ModelInfo = ModelInfo {
     name: "kv-append",
     about: "kv whose keys read as the empty string until they are written",
@@ -44,7 +44,7 @@ pub(super) const APPEND_INFO: ModelInfo = ModelInfo {
     fits: |_| false,
 };
 
-/// Any value will do; nothing given, and null, stand for the empty string.
+/// Reads an initial value that may be anything. It is the empty string if null or none is given.
 fn empty(initial: Option<&Value>) -> Value {
     initial.filter(|value| !value.is_null()).cloned().unwrap_or_else(|| Value::String(String::new()))
 }

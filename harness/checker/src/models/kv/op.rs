@@ -6,9 +6,9 @@ use crate::linearizable::ValueId;
 /// The state of a key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Held {
-    /// A string.
+    /// The key holds a string.
     Text(Text),
-    /// Any other value; nil if the key is missing.
+    /// The key holds a value that is not a string; nil if the key is missing.
     Other(ValueId),
 }
 

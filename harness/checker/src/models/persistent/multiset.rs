@@ -138,12 +138,12 @@ impl Multiset {
         self.root.as_ref().map_or(0, |root| root.len())
     }
 
-    /// Whether it is empty.
+    /// Whether the multiset is empty.
     pub fn is_empty(&self) -> bool {
         self.root.is_none()
     }
 
-    /// How often it contains a value.
+    /// How often the multiset contains a value.
     pub fn count(&self, value: ValueId) -> u32 {
         let mut node = self.root.as_ref();
         while let Some(Node::Branch(branch)) = node.map(|node| &**node) {
@@ -155,7 +155,7 @@ impl Multiset {
         }
     }
 
-    /// Adds a value.
+    /// Returns a copy of the multiset with one more occurrence of the value.
     #[must_use]
     pub fn with(&self, value: ValueId) -> Self {
         let root = match &self.root {

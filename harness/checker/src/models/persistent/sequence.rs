@@ -87,12 +87,12 @@ impl Sequence {
         self.len
     }
 
-    /// Whether it is empty.
+    /// Whether the sequence is empty.
     pub fn is_empty(&self) -> bool {
         self.len == 0
     }
 
-    /// Appends a value.
+    /// Returns a copy of the sequence with the value appended.
     #[must_use]
     pub fn append(&self, value: ValueId) -> Self {
         // An empty sequence may still point to removed values.
@@ -105,12 +105,12 @@ impl Sequence {
         }
     }
 
-    /// The last value.
+    /// The last value; `None` if the sequence is empty.
     pub fn last(&self) -> Option<ValueId> {
         self.links().next().map(|link| link.value)
     }
 
-    /// The first value.
+    /// The first value; `None` if the sequence is empty.
     pub fn first(&self) -> Option<ValueId> {
         let mut link = self.last.as_ref().filter(|_| self.len > 0)?;
         let target = link.depth + 1 - self.len;

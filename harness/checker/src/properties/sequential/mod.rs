@@ -38,14 +38,14 @@ pub struct Sequential<M: Model> {
 }
 
 impl Sequential<Register> {
-    /// For registers with read, write and cas, with this initial value.
+    /// Creates the checker for registers with read, write and cas, with this initial value.
     pub fn registers(initial: Value) -> Self {
         Self { model: Register::with_cas(initial.clone()), sessions_of: Some(initial) }
     }
 }
 
 impl<M: Model> Sequential<M> {
-    /// For objects of any model.
+    /// Creates the checker for objects of any model.
     pub fn new(model: M) -> Self {
         Self { model, sessions_of: None }
     }

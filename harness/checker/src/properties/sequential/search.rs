@@ -12,7 +12,7 @@ pub(super) struct Step<'a, M: Model> {
     pub(super) operation: &'a Operation,
     /// The object, by number.
     key: usize,
-    /// Whether it certainly took effect.
+    /// Whether the operation certainly took effect.
     required: bool,
     observation: bool,
 }
@@ -24,7 +24,7 @@ pub(super) struct Program<'a, M: Model> {
     initial: Vec<M::State>,
     /// The number of operations that certainly took effect.
     pub(super) required: usize,
-    /// The number of them that show the state of an object.
+    /// The number of operations that show the state of an object.
     pub(super) observed: usize,
 }
 
@@ -32,7 +32,7 @@ impl<'a, M: Model> Program<'a, M> {
     /// Splits a history into sessions.
     ///
     /// # Errors
-    /// The first operation that the model does not support.
+    /// Fails at the first operation that the model does not support.
     pub(super) fn read(
         model: &M,
         operations: &'a [Operation],
@@ -69,9 +69,9 @@ impl<'a, M: Model> Program<'a, M> {
 
 /// The result of the search.
 pub(super) enum Answer {
-    /// There is an order.
+    /// A sequentially consistent order exists.
     Order,
-    /// There is none.
+    /// No sequentially consistent order exists.
     NoOrder,
 }
 
@@ -134,10 +134,10 @@ impl<'s, M: Model> Search<'s, M> {
         next.filter(|step| step.required).map(|step| (step, &there.states[step.key])).collect()
     }
 
-    /// Searches.
+    /// Searches for a sequentially consistent order.
     ///
     /// # Errors
-    /// The budget did not suffice.
+    /// Fails if the budget of time or memory runs out.
     pub(super) fn run(&mut self) -> Result<Answer, Limit> {
         self.tracker.check_time()?;
         let mut path: Vec<Frame<M::State>> = Vec::new();

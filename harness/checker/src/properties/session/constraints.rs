@@ -14,9 +14,9 @@ pub(super) struct Constraint<'a> {
     pub(super) from: usize,
     /// The later version; `None`: the initial value, so the constraint cannot be satisfied.
     pub(super) to: Option<usize>,
-    /// Whether it belongs to the guarantee; otherwise it is only assumed.
+    /// Whether the constraint belongs to the guarantee; otherwise it is only assumed.
     pub(super) own: bool,
-    /// The reason.
+    /// The operations that give rise to the constraint.
     pub(super) why: Why<'a>,
 }
 
@@ -43,7 +43,7 @@ const STEPS_PER_CLOCK_CHECK: usize = 1024;
 /// All constraints, by key.
 ///
 /// # Errors
-/// The time is up.
+/// Fails if the time is up.
 pub(super) fn constraints<'a>(
     guarantee: Guarantee,
     traces: &Traces<'a>,

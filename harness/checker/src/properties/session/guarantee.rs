@@ -1,6 +1,6 @@
 //! The four session guarantees, and their names.
 
-/// One of the four guarantees.
+/// One of the four session guarantees of Terry et al.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Guarantee {
     /// A read sees the earlier writes of its session.
@@ -14,7 +14,7 @@ pub enum Guarantee {
 }
 
 impl Guarantee {
-    /// All four.
+    /// All four session guarantees.
     pub const ALL: [Guarantee; 4] = [
         Guarantee::ReadYourWrites,
         Guarantee::MonotonicReads,
@@ -22,7 +22,7 @@ impl Guarantee {
         Guarantee::WritesFollowReads,
     ];
 
-    /// The name of its checker.
+    /// The name of the guarantee's checker, such as `read-your-writes`.
     pub fn name(self) -> &'static str {
         match self {
             Guarantee::ReadYourWrites => "read-your-writes",

@@ -47,7 +47,7 @@ use traces::Traces;
 use crate::linearizable::BudgetTracker;
 use crate::{Budget, Checker, Findings, Inputs, Judgement, Scope, View};
 
-/// Checks one guarantee.
+/// The checker of one session guarantee.
 #[derive(Clone, Debug)]
 pub struct SessionGuarantee {
     guarantee: Guarantee,
@@ -60,7 +60,7 @@ impl SessionGuarantee {
         Self { guarantee, initial: Value::Null }
     }
 
-    /// Sets another initial value.
+    /// Sets the initial value of the registers, which is nil by default.
     #[must_use]
     pub fn beginning_with(mut self, initial: Value) -> Self {
         self.initial = initial;

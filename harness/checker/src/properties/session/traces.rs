@@ -11,7 +11,7 @@ use crate::{Findings, message, wording};
 pub(super) struct Key<'a> {
     /// The key; `None` if the test has a single object.
     pub(super) name: Option<&'a Value>,
-    /// Its writes, by version.
+    /// The writes to the key, by version.
     pub(super) writes: Vec<Write<'a>>,
     /// The version of each value.
     versions: HashMap<&'a Value, usize>,
@@ -29,9 +29,9 @@ pub(super) struct Write<'a> {
 /// A read or a write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Access {
-    /// It read this version; `None`: the initial value.
+    /// The step read this version; `None` for the initial value.
     Read(Option<usize>),
-    /// It wrote this version.
+    /// The step wrote this version.
     Write(usize),
 }
 

@@ -66,7 +66,7 @@ impl Facts<'_> {
         });
     }
 
-    /// Two appends of one transaction keep their order.
+    /// Checks that two appends of one transaction keep their order.
     pub(super) fn check_own_order(&mut self, key: Id, earlier: Id, later: Id) {
         if self.known(later).position < self.known(earlier).position {
             let (writer, reader) = (self.history.writer(later), self.history.key(key).witness);

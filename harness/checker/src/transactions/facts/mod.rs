@@ -12,7 +12,8 @@ use crate::transactions::groups::Groups;
 use crate::transactions::history::Access;
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
 
-/// With fewer transactions that write, a history is an example such as write skew, in which no read has to see a write.
+/// The number of writing transactions below which a history counts as an example such as write skew, in which no read has
+/// to see a write.
 const MANY_WRITERS: usize = 10;
 
 /// A key and a version of it.
@@ -20,7 +21,8 @@ pub(crate) type Item = (Id, Id);
 
 pub(crate) struct Facts<'h> {
     pub history: &'h Transactions,
-    /// Ok, or with an unknown outcome and a write that was read. All others can be taken for aborted.
+    /// For each transaction, whether it was ok, or has an unknown outcome and a write that was read. All others can be
+    /// treated as aborted.
     pub is_committed: Vec<bool>,
     /// For each transaction, what it has read of others, in its order; and its last write of each key, sorted.
     pub reads: Groups<Item>,
@@ -34,13 +36,13 @@ pub(crate) struct Facts<'h> {
 /// What is known of a version. `NONE` stands for nothing.
 #[derive(Clone, Copy)]
 pub(crate) struct Known {
-    /// Its place in the longest list.
+    /// The position of the version in the longest list of its key.
     pub position: u32,
-    /// The version that its writer had read before.
+    /// The version that the writer of this version had read before.
     pub parent: Id,
     /// The first final version that has it as parent.
     pub child: Id,
-    /// The next write of its writer to the same key.
+    /// The next write of the same transaction to the same key.
     pub overwritten_by: Id,
 }
 
@@ -227,11 +229,11 @@ impl<'h> Facts<'h> {
                 (walked[at as usize], at) = (start, self.known(at).parent);
             }
             if at != NONE && walked[at as usize] == start {
-                let circle = std::iter::successors(Some(at), |version| {
+                let cycle = std::iter::successors(Some(at), |version| {
                     Some(self.known(*version).parent).filter(|parent| *parent != at)
                 });
                 let (versions, writers): (Vec<Id>, Vec<Id>) =
-                    circle.map(|version| (version, self.history.writer(version))).unzip();
+                    cycle.map(|version| (version, self.history.writer(version))).unzip();
                 self.report("cyclic-versions", Base::ReadCommitted, Subject::key(self.history.key_of(at)), &writers, |h| {
                     format!(
                         "in key {}, each of {} was written after its writer had read the next, in a cycle",

@@ -11,7 +11,7 @@ struct Touched {
     txn: Id,
     /// The version of another that it read first.
     read: Id,
-    /// The same if it read that before its first write.
+    /// The version that the transaction had read before its first write to the key; `NONE` if it had read none.
     parent: Id,
     first_write: Id,
     last_write: Id,

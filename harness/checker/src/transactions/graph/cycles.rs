@@ -61,7 +61,7 @@ impl<'g> Tangle<'g> {
         found
     }
 
-    /// Those of the edges whose target reaches their source in this view, or enough of them. One pass in topological order
+    /// Returns the edges whose target reaches their source in this view, or enough of them. One pass in topological order
     /// answers that for 128 edges.
     fn closed(&self, edges: impl Iterator<Item = (Id, Id)>) -> Vec<(Id, Id)> {
         let mut edges: Vec<_> = edges.filter(|(from, to)| self.of(*to) >= self.of(*from)).collect();

@@ -21,7 +21,7 @@ pub(crate) struct Graph {
     edges: Groups<u32>,
 }
 
-/// A graph in the making.
+/// The edges of a graph that is being built.
 pub(crate) struct Edges<'a> {
     facts: &'a Facts<'a>,
     nodes: Id,
@@ -81,7 +81,7 @@ impl<'a> Edges<'a> {
         (0..children.count()).for_each(|parent| self.miss(readers.get(parent), children.get(parent)));
     }
 
-    /// These readers have not seen these versions, which are in the order of their writers.
+    /// Adds the anti-dependencies of readers that have not seen these versions. The versions are in the order of their writers.
     fn miss(&mut self, readers: &[Id], versions: &[Id]) {
         let history = self.facts.history;
         let writers = versions.iter().map(|version| history.writer(*version));

@@ -16,7 +16,7 @@ pub(crate) struct View<'g> {
     graph: &'g Graph,
     /// A bit for each kind of edge.
     kinds: u8,
-    /// 1 if transactions are two vertices.
+    /// 1 if each transaction has two vertices, its start and its commit; otherwise 0.
     shift: u32,
 }
 
@@ -55,7 +55,7 @@ impl<'g> View<'g> {
         vertex >> self.shift
     }
 
-    /// `None` for a junction.
+    /// The transaction of a vertex; `None` for a junction.
     pub fn txn(self, vertex: Id) -> Option<Id> {
         Some(self.node(vertex)).filter(|node| *node < self.graph.txns)
     }
@@ -70,7 +70,7 @@ impl<'g> View<'g> {
         (from, Hop { to, kind, step: NONE })
     }
 
-    /// The first edge of a vertex from a place on. It moves the place behind it.
+    /// The next edge of a vertex, from the position `place` on. Advances `place` past that edge.
     fn next(self, vertex: Id, place: &mut u32) -> Option<Hop> {
         let (node, onward) = (self.node(vertex), |to| Hop { to, kind: Kind::Onward, step: NONE });
         let edges = self.graph.edges.get(node);

@@ -41,7 +41,7 @@ impl Atoms {
         }
     }
 
-    /// `"812"` for 812, and the reverse.
+    /// The atom with the same digits and the other type: `"812"` for 812, and the reverse. `None` if there is no such atom.
     pub fn twin(&self, atom: Atom) -> Option<Atom> {
         match self.value(atom) {
             _ if self.values.is_empty() => None,

@@ -13,7 +13,7 @@ use crate::transactions::{Id, NONE};
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
 const MOST_OPERATIONS: usize = 1 << 27;
 
-/// Makes [`Transactions`].
+/// Builds [`Transactions`] from events, one at a time.
 pub struct Builder {
     history: Transactions,
     keys: HashMap<Atom, Id>,
@@ -68,18 +68,18 @@ impl Builder {
         event.f == "txn" || event.value.get(0).is_some_and(|op| micro_op(op).is_ok())
     }
 
-    /// The history of these events.
+    /// Builds the transactions of these events.
     ///
     /// # Errors
-    /// The index of the first event that [`push`](Self::push) refuses, and why.
+    /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
     pub fn of(events: &[Event]) -> Result<Transactions, (u64, String)> {
         Self::default().finish_with(events)
     }
 
-    /// The history after these further events.
+    /// Adds these events, and returns the finished history.
     ///
     /// # Errors
-    /// As for [`of`](Self::of).
+    /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
     pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, String)> {
         events.iter().try_for_each(|event| self.push(event.clone()).map_err(|why| (event.index, why)))?;
         Ok(self.finish())
@@ -96,7 +96,7 @@ impl Builder {
     /// Takes the next event.
     ///
     /// # Errors
-    /// It is malformed, or does not follow from the events before it.
+    /// Fails if the event is malformed, or does not follow from the events before it.
     pub fn push(&mut self, mut event: Event) -> Result<(), String> {
         let (process, count) = (event.process, self.history.count());
         let invoked = self.open.remove(&process);
@@ -151,7 +151,7 @@ impl Builder {
     /// Takes the next transaction of a format without events.
     ///
     /// # Errors
-    /// There are too many.
+    /// Fails if there are too many transactions.
     pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), String> {
         let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
         self.begin(Process::Client(txn.session), outcome)?;

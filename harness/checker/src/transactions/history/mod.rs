@@ -25,9 +25,9 @@ pub struct Transactions {
     pub(crate) nodes: Vec<Option<Name>>,
     pub(crate) nemesis: Vec<Event>,
     atoms: Atoms,
-    /// Without invocations, nothing is known about real time.
+    /// Whether the history has invocations. Without them, nothing is known about real time.
     pub has_invocations: bool,
-    /// False if the processes are made up, so that nothing is known about sessions.
+    /// Whether the processes are real sessions. If they are made up, nothing is known about sessions.
     pub has_sessions: bool,
     /// The number of events that belong neither to a transaction nor to the nemesis.
     pub ignored: u64,
@@ -51,9 +51,9 @@ pub(crate) struct Txn {
     pub outcome: Outcome,
     pub process: Id,
     pub node: u16,
-    /// The last transaction of its process that was ok.
+    /// The last earlier transaction of the same process that was ok.
     pub previous: Id,
-    /// All transactions below this one had completed when it was invoked.
+    /// All transactions with a lower number than `after` had completed when this transaction was invoked.
     pub after: Id,
     /// The indices and times of its invocation and its completion. Both are the same if one is missing.
     pub events: [u32; 2],
@@ -63,7 +63,7 @@ pub(crate) struct Txn {
 /// A micro-operation. Only transactions that are ok keep their reads.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Op {
-    /// What it wrote or read; of a list, the last element.
+    /// The version that the operation wrote or read; for a list, the last element.
     pub version: Id,
     pub key: Id,
     pub kind: Access,
@@ -82,12 +82,12 @@ pub(crate) enum Access {
 pub(crate) struct Key {
     name: Atom,
     pub initial: Id,
-    /// `None` while only nil was read.
+    /// Whether the key holds a list or a register; `None` while only nil was read.
     pub is_list: Option<bool>,
     /// The longest list that was read, and its reader.
     pub longest: Vec<Id>,
     pub witness: Id,
-    /// Why it cannot be judged.
+    /// Why the key cannot be judged; `None` if it can.
     pub flaw: Option<Flaw>,
 }
 
@@ -117,7 +117,7 @@ impl Transactions {
         self.txns.len() as u32
     }
 
-    /// `list-append` if it has a list, or else `rw-register`.
+    /// The name of the model: `list-append` if the history has a list, or else `rw-register`.
     pub fn model(&self) -> &'static str {
         if self.keys.iter().any(|key| key.is_list == Some(true)) { "list-append" } else { "rw-register" }
     }

@@ -39,7 +39,7 @@ impl Chain {
     }
 }
 
-/// When a search gives up.
+/// The limits at which a search gives up.
 #[derive(Clone, Copy)]
 pub(crate) struct Limits {
     pub work: u64,
@@ -57,7 +57,7 @@ pub(crate) enum Stop {
 struct Taken {
     chains: [Chain; 2],
     otherwise: Vec<Edge>,
-    /// The guesses that it rests on; a guess rests on itself.
+    /// The guesses that the step rests on; a guess rests on itself.
     guesses: Vec<Id>,
     /// For a guess, the steps that rest on it.
     dependents: Vec<Id>,

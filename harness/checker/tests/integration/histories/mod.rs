@@ -3,7 +3,8 @@
 //! A file holds comments (`# …`), the checker (`checker: linearizable cas-register`), the verdict
 //! (`expect: invalid`), all reasons (`because: …`), details worth fixing (`detail legal: ["read 5"]`) and
 //! the events, each a millisecond after the one before it: `PROCESS[@NODE] TYPE F KEY VALUE [ERROR]`, a
-//! PROCESS being a client's number or a name such as `node:3`; or for a fault `nemesis PHASE KIND NUMBER [NODES]`. A line `at 1500` sets the time of the next event, in milliseconds.
+//! PROCESS being a client's number or a name such as `node:3`; or for a fault `nemesis PHASE KIND NUMBER [NODES]`. A line
+//! `at 1500` sets the time of the next event, in milliseconds.
 
 use std::path::PathBuf;
 

@@ -40,14 +40,14 @@ pub struct Certificate {
     /// The initial value of each object; absent for the default of the model.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub initial: Option<Value>,
-    /// The history that it belongs to.
+    /// The fingerprint of the history that the certificate belongs to.
     pub history: Fingerprint,
-    /// The verdict that is proved.
+    /// The verdict that is proved: true if the history is linearizable.
     pub valid: bool,
-    /// If valid, an order for each key.
+    /// A legal order for each key, if the history is linearizable.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub keys: Vec<KeyOrder>,
-    /// If invalid, the operations that have no legal order.
+    /// The operations that have no legal order; `None` if the history is linearizable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub violation: Option<Violation>,
 }
@@ -75,7 +75,7 @@ pub struct Violation {
     pub until: Option<u64>,
     /// The operations, by the index of their invocation.
     pub operations: Vec<u64>,
-    /// Those of them whose completion is ignored.
+    /// The operations of the violation whose completion is ignored.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<u64>,
 }
@@ -100,7 +100,7 @@ pub enum Proved {
 /// Why a certificate was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 pub enum Refusal {
-    /// It is wrong. The text says where, and what was expected.
+    /// The certificate is wrong. The text says where, and what was expected.
     #[error("the certificate does not hold: {0}")]
     Refuted(String),
     /// The model does not support the history.
@@ -128,18 +128,18 @@ pub enum NoProof {
 /// Why a certificate could not be read or written.
 #[derive(Debug, Error)]
 pub enum CertificateError {
-    /// The system refused.
+    /// The operating system returned an error.
     #[error(transparent)]
     Io(#[from] io::Error),
     /// The file is not a certificate.
     #[error("line {line}: expected a certificate, as `ordalia check --certificate` writes it: {source}")]
     Shape {
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: usize,
-        /// What the parser found.
+        /// The error of the JSON parser.
         source: serde_json::Error,
     },
-    /// It has another version.
+    /// The certificate has this version of the format, which is not supported.
     #[error("expected a certificate of version {VERSION}, found version {0}")]
     Version(u32),
 }
@@ -149,7 +149,7 @@ impl Certificate {
     /// needs a core that proves it.
     ///
     /// # Errors
-    /// There is no proof.
+    /// Fails if the verdict is unknown, or if it is invalid and no core proves it.
     pub fn of(
         model: &str,
         initial: Option<&Value>,
@@ -189,7 +189,7 @@ impl Certificate {
     /// Reads a certificate.
     ///
     /// # Errors
-    /// It cannot be read, or has another version.
+    /// Fails if the input cannot be read, is not a certificate, or has another version of the format.
     pub fn read(mut reader: impl Read) -> Result<Self, CertificateError> {
         let mut text = Vec::new();
         reader.read_to_end(&mut text)?;
@@ -201,10 +201,10 @@ impl Certificate {
         serde_json::from_slice(&text).map_err(shape)
     }
 
-    /// Writes it as JSON, each key's order on one line.
+    /// Writes the certificate as JSON, with each key's order on one line.
     ///
     /// # Errors
-    /// The writer failed.
+    /// Fails if the writer returns an error.
     pub fn write(&self, mut writer: impl Write) -> io::Result<()> {
         let head = Self { keys: Vec::new(), ..self.clone() };
         let head = serde_json::to_string(&head)?;
@@ -221,7 +221,7 @@ impl Certificate {
     }
 }
 
-/// The field that every version has.
+/// The only field that certificates of every version have.
 #[derive(Deserialize)]
 struct Version {
     #[serde(rename = "ordalia_certificate")]

@@ -17,10 +17,10 @@ pub struct Interval {
 /// The operations, nodes, key, times and values that show a finding.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Facts {
-    /// The operations that show it, each by the index of its invocation in the history. The most important ones are first.
+    /// The operations that show the finding, by the indices of their invocations in the history, the most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<u64>,
-    /// The one of these operations whose result is wrong. Absent if no single operation is wrong.
+    /// The cited operation whose result is wrong. Absent if no single operation is wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub wrong: Option<u64>,
     /// The names of the nodes that it is about, or that served its operations.
@@ -29,7 +29,7 @@ pub struct Facts {
     /// The key of the object. Absent if the test has a single object, or the finding is about several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
-    /// When it happened. Absent if it has no time.
+    /// The time span of the finding. Absent if it has no time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub interval: Option<Interval>,
     /// The values that would have been right. Long and deep values are cut.

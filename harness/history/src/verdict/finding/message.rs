@@ -16,7 +16,7 @@ use crate::{Process, Value};
 pub enum Part {
     /// Words, which are shown as they are.
     Text(String),
-    /// Who performed an operation: `client 2 at n1` in a run, and otherwise `process 2`.
+    /// The performer of an operation: `client 2 at n1` in a run, and otherwise `process 2`.
     Actor {
         /// The number of a client's process, or a name such as `"node:3"`.
         #[schemars(with = "Value")]
@@ -74,8 +74,8 @@ pub(super) fn render(parts: &[Part], concurrency: Option<u64>) -> String {
     parts.iter().map(render).collect()
 }
 
-/// A sentence or a part of one, with the facts that it mentions. [`message!`](crate::verdict::message) builds one from the functions
-/// in [`wording`](crate::verdict::wording).
+/// A sentence or a part of one, with the facts that it mentions. [`message!`](crate::verdict::message) builds one from the
+/// functions in [`wording`](crate::verdict::wording).
 ///
 /// It does not implement `Display`, so that `format!` cannot lose its facts.
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -30,7 +30,7 @@ pub struct Finding {
     pub valid: Verdict,
     /// The kind of anomaly, always the same word for the same kind: `lost`, `G1a`.
     pub kind: String,
-    /// The operations, nodes, key, times and values that show it.
+    /// The operations, nodes, key, times and values that show the finding.
     #[serde(flatten)]
     pub facts: Facts,
     /// What happened, as the parts of a sentence.
@@ -68,7 +68,7 @@ impl Finding {
         Self { property: property.to_owned(), ..Self::new(Verdict::Invalid, kind, message) }
     }
 
-    /// When it is evident, in nanoseconds since the start of the load. `None` if it has no time.
+    /// When the finding is evident, in nanoseconds since the start of the load. `None` if it has no time.
     pub fn time_ns(&self) -> Option<u64> {
         self.facts.interval.map(|interval| interval.end_ns)
     }

@@ -51,7 +51,7 @@ const MAX_FILE_BYTES: usize = 4 << 20;
 /// Reads and validates the file of a campaign.
 ///
 /// # Errors
-/// The file cannot be read, or is invalid. The error says where and why.
+/// Fails if the file cannot be read, or is invalid. The error says where and why.
 pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String), FileError> {
     let text = read_text(path)?;
     Ok((parse_plan(&text, path, catalog)?, text))
@@ -61,7 +61,7 @@ pub fn read_plan(path: &Path, catalog: &dyn PlanCatalog) -> Result<(Plan, String
 /// of the campaign.
 ///
 /// # Errors
-/// The text is invalid. The error says where and why.
+/// Fails if the text is invalid. The error says where and why.
 pub fn parse_plan(text: &str, path: &Path, catalog: &dyn PlanCatalog) -> Result<Plan, FileError> {
     let source = Source { path, text };
     if text.len() > MAX_FILE_BYTES {
@@ -86,7 +86,7 @@ struct File<'a, 'i> {
 type Value<'i> = Spanned<DeValue<'i>>;
 
 impl<'i> File<'_, 'i> {
-    /// Checked first, because other versions may have other keys.
+    /// Checks the version of the file. This comes first, because other versions may have other keys.
     fn check_version(&self) -> Result<(), FileError> {
         match self.table.get("version") {
             Some(value) if integer(value) != Some(VERSION) => {

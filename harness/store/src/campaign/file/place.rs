@@ -9,15 +9,15 @@ use crate::record::RecordError;
 /// Why a campaign's file is invalid.
 #[derive(Debug, Error)]
 pub enum FileError {
-    /// It cannot be read.
+    /// The file cannot be read.
     #[error(transparent)]
     Read(#[from] RecordError),
     /// A key or value is invalid.
     #[error("{}:{line}: {text}", path.display())]
     Wrong {
-        /// The file.
+        /// The path of the campaign's file.
         path: PathBuf,
-        /// The line, from 1.
+        /// The line number, counted from 1.
         line: usize,
         /// What was expected and found, and a similar name if there is one.
         text: String,

@@ -93,9 +93,9 @@ pub(super) enum Setting {
     Span(Duration),
     /// A file, and the checksum of its content.
     Schedule(PathBuf, String),
-    /// Something that is off by default.
+    /// The value of a key that is true or false, and false by default.
     Switch(bool),
-    /// A workload or faults.
+    /// The name of a workload, or a list of faults.
     Text(String),
 }
 
@@ -222,7 +222,7 @@ impl Reader<'_> {
         self.source.wrong(self.line(value), format!("{}: {why}", key.name()))
     }
 
-    /// A text.
+    /// Reads a value that must be a string.
     pub fn text(&self, value: &Value<'_>, what: &str, expected: &str) -> Result<String, FileError> {
         let text = value.get_ref().as_str().map(ToOwned::to_owned);
         text.ok_or_else(|| self.unexpected(value, what, expected))
@@ -290,7 +290,7 @@ impl Reader<'_> {
         }
     }
 
-    /// A range, or one seed.
+    /// Reads a range of seeds, or one seed.
     fn some_seeds(&self, value: &Value<'_>) -> Result<BTreeSet<u64>, FileError> {
         if let Some(text) = value.get_ref().as_str() {
             let range = Seeds::parse_range(text).map_err(|why| self.because(value, Key::Seeds, &why))?;

@@ -18,16 +18,16 @@ pub const VERSION: u32 = 1;
 /// The expected results of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Baseline {
-    /// [`VERSION`].
+    /// The version of the file's format: [`VERSION`].
     pub version: u32,
     /// The campaign's file, relative to the baseline's directory.
     pub campaign: String,
     /// The checksum of the campaign's matrix.
     pub plan: String,
-    /// The version of Ordalia that wrote it, for information.
+    /// The version of Ordalia that wrote the baseline. It is only for information.
     pub ordalia: String,
-    /// The machine on which it was measured. Metrics of real runs are compared only on the same machine, because the
-    /// speed of machines differs by more than the noise.
+    /// The machine on which the baseline was measured. Metrics of real runs are compared only on the same machine, because
+    /// the speed of machines differs by more than the noise.
     pub machine: String,
     /// The number of repetitions of real runs.
     pub repetitions: usize,
@@ -52,43 +52,43 @@ pub struct CellBaseline {
 /// A known finding.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct KnownFinding {
-    /// The checker that finds it.
+    /// The name of the checker that reports the finding.
     pub checker: String,
     /// The verdict: `false` for a violation, `"unknown"` if it could not be decided.
     pub verdict: Verdict,
     /// Why the finding is accepted.
     pub reason: String,
-    /// The seeds with which it was found in every repetition. At least one of them must find it again.
+    /// The seeds that showed the finding in every repetition. At least one of them must show it again.
     pub seeds: Vec<u64>,
 }
 
 /// Why a baseline cannot be used.
 #[derive(Debug, Error)]
 pub enum BaselineError {
-    /// It cannot be read or written.
+    /// The file of the baseline cannot be read or written.
     #[error(transparent)]
     Record(#[from] RecordError),
-    /// It has another version.
+    /// The baseline has another version of the format.
     #[error(
         "{}: expected a baseline of version {VERSION}, found {found}; write it again with ordalia gate --update",
         path.display()
     )]
     Version {
-        /// The file.
+        /// The path of the baseline.
         path: PathBuf,
-        /// Its version.
+        /// The version in the file.
         found: u32,
     },
-    /// It belongs to another matrix.
+    /// The baseline belongs to another matrix.
     #[error(
         "{}: the baseline belongs to another matrix of the campaign {campaign}: expected checksum {plan}, found {found}; \
          write it again with ordalia gate --update",
         path.display()
     )]
     Plan {
-        /// The file.
+        /// The path of the baseline.
         path: PathBuf,
-        /// The campaign.
+        /// The name of the campaign.
         campaign: String,
         /// The checksum in the baseline.
         found: String,
@@ -98,16 +98,16 @@ pub enum BaselineError {
     /// A known finding has no reason.
     #[error("{}: expected a reason why the finding of {checker} in {cell:?} is accepted, found none", path.display())]
     Reason {
-        /// The file.
+        /// The path of the baseline.
         path: PathBuf,
-        /// The cell.
+        /// The name of the cell.
         cell: String,
-        /// The checker.
+        /// The name of the checker that reported the finding.
         checker: String,
     },
 }
 
-/// Read first, because other versions have other fields.
+/// Only the version of a baseline. It is read first, because other versions have other fields.
 #[derive(Deserialize)]
 struct Versioned {
     version: u32,
@@ -117,7 +117,7 @@ impl Baseline {
     /// Reads a baseline.
     ///
     /// # Errors
-    /// It cannot be read, is of another version, or lists a finding without a reason.
+    /// Fails if the file cannot be read, has another version, or lists a finding without a reason.
     pub fn read(path: &Path) -> Result<Self, BaselineError> {
         let Versioned { version: found } =
             read_json(&ConfinedPath::new(path), "a baseline, with its version")?;
@@ -137,7 +137,7 @@ impl Baseline {
     /// Checks that the baseline belongs to this matrix. `path` is named in the error.
     ///
     /// # Errors
-    /// It belongs to another matrix.
+    /// Fails if the baseline belongs to another matrix.
     pub fn check_plan(&self, path: &Path, plan: &str) -> Result<(), BaselineError> {
         if self.plan == plan {
             return Ok(());
@@ -149,7 +149,7 @@ impl Baseline {
     /// Writes the baseline atomically.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, path: &Path) -> Result<(), BaselineError> {
         Ok(write_json(&ConfinedPath::new(path), self)?)
     }

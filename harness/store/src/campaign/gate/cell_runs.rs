@@ -12,7 +12,7 @@ use crate::plan::Mode;
 /// The completed runs of one cell of a campaign.
 #[derive(Clone, Debug)]
 pub struct CellRuns<'a> {
-    /// The cell.
+    /// The summary of the cell's results.
     pub cell: &'a CellSummary,
     /// The findings, the worst first.
     pub findings: Vec<&'a Finding>,
@@ -53,7 +53,7 @@ impl<'a> CellRuns<'a> {
         &self.cell.cell.name
     }
 
-    /// Whether it is simulated.
+    /// Whether the runs of the cell are simulated.
     pub fn is_simulated(&self) -> bool {
         self.cell.cell.plan.mode == Mode::Sim
     }

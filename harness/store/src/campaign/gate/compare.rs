@@ -15,45 +15,45 @@ use crate::campaign::{Finding, Summary};
 pub enum Concern {
     /// A new finding, or a known one with a worse verdict.
     NewFinding {
-        /// The cell.
+        /// The name of the cell.
         cell: String,
         /// The name of the target in that cell.
         target: String,
-        /// The finding.
+        /// The finding that the baseline does not list.
         finding: Finding,
         /// The number of runs of the cell.
         runs: usize,
     },
     /// A metric is worse by more than the noise.
     Worse {
-        /// The cell.
+        /// The name of the cell.
         cell: String,
-        /// The metric.
+        /// The metric that became worse.
         metric: Metric,
         /// The values before and now.
         worsening: Worsening,
     },
     /// A known finding was not found again, although a seed was run that had always found it.
     MissingFinding {
-        /// The cell.
+        /// The name of the cell.
         cell: String,
-        /// The checker that found it.
+        /// The name of the checker that reported the finding.
         checker: String,
-        /// Why it was accepted.
+        /// Why the baseline accepts the finding.
         reason: String,
         /// The number of runs of the cell.
         runs: usize,
     },
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
-        /// The cell.
+        /// The name of the cell.
         cell: String,
     },
 }
 
 impl Concern {
-    /// Its effect on the verdict. If a finding is missing or a cell was not run, it is unknown whether the checks
-    /// would have found anything.
+    /// The effect of the concern on the verdict. If a finding is missing or a cell was not run, it is unknown whether the
+    /// checks would have found anything.
     pub fn verdict(&self) -> Verdict {
         match self {
             Self::NewFinding { finding, .. } => finding.verdict,
@@ -62,7 +62,7 @@ impl Concern {
         }
     }
 
-    /// The cell.
+    /// The name of the cell that the concern is about.
     pub fn cell(&self) -> &str {
         match self {
             Self::NewFinding { cell, .. }
@@ -76,11 +76,11 @@ impl Concern {
 /// A known finding that was found again.
 #[derive(Clone, Debug, PartialEq)]
 pub struct KnownFound {
-    /// The cell.
+    /// The name of the cell.
     pub cell: String,
-    /// The checker.
+    /// The name of the checker that reported the finding.
     pub checker: String,
-    /// Why it is accepted.
+    /// Why the baseline accepts the finding.
     pub reason: String,
 }
 

@@ -9,7 +9,7 @@ use std::fmt::Write;
 use crate::campaign::gate::compare::{Concern, GateReport};
 use crate::campaign::gate::words::Words;
 
-/// The document.
+/// Formats the report as a JUnit XML document.
 pub fn junit(report: &GateReport) -> String {
     let mut cells: BTreeMap<&str, Vec<&Concern>> =
         report.cells.iter().map(|cell| (cell.as_str(), Vec::new())).collect();

@@ -43,7 +43,7 @@ pub type BySeed = BTreeMap<u64, Vec<f64>>;
 pub struct Worsening {
     /// The median over the seeds in the baseline.
     pub before: f64,
-    /// The median now.
+    /// The median of the current runs.
     pub now: f64,
     /// The largest worsening that would have been accepted, in the metric's unit.
     pub allowed: f64,
@@ -52,11 +52,11 @@ pub struct Worsening {
 /// The result of a comparison.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Change {
-    /// Not worse, or only within the noise.
+    /// The metric is not worse, or only within the noise.
     Noise,
-    /// Worse.
+    /// The metric is worse by more than the noise.
     Worse(Worsening),
-    /// Unknown, for this reason.
+    /// The values cannot be compared, for this reason.
     Unknown(&'static str),
 }
 

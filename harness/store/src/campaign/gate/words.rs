@@ -11,7 +11,7 @@ pub(crate) struct Words {
     pub title: String,
     /// The details, in a sentence.
     pub why: String,
-    /// The command that repeats it, if there is one.
+    /// The command that repeats the run behind the concern, if there is one.
     pub repeat: Option<String>,
 }
 

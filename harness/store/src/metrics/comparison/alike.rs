@@ -12,24 +12,24 @@ use crate::record::RunInfo;
 /// One run of one side.
 #[derive(Clone, Debug)]
 pub struct Entry {
-    /// The side, by its position.
+    /// The position of the run's side in the list of sides.
     pub side: usize,
-    /// Its settings.
+    /// The settings of the run.
     pub info: RunInfo,
-    /// Its faults.
+    /// The fault schedule of the run.
     pub schedule: Schedule,
-    /// The verdict.
+    /// The verdict on the run, with the judgement of each checker.
     pub verdict: TestVerdict,
-    /// Its metrics.
+    /// The metrics of the run.
     pub metrics: Metrics,
-    /// Its directory, as the page and `compare.json` name it.
+    /// The directory of the run, as the page and `compare.json` name it.
     pub directory: String,
 }
 
 /// The common settings of all runs of a comparison.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Conditions {
-    /// The workload.
+    /// The name of the workload.
     pub workload: String,
     /// The number of nodes.
     pub nodes: u16,
@@ -59,29 +59,29 @@ pub enum Unlike {
         many(*found, "run")
     )]
     Seeds {
-        /// The side.
+        /// The name of the side that has no run of the seed, or several.
         side: String,
-        /// The number of its runs.
+        /// The number of that side's runs with the seed.
         found: usize,
-        /// The other side.
+        /// The name of the side that it is compared with.
         other: String,
         /// The number of runs of the other side.
         expected: usize,
-        /// The seed.
+        /// The seed whose runs do not match.
         seed: u64,
     },
     /// A setting differs.
     #[error("the runs cannot be compared: {what} is {first} in {first_run} and {second} in {second_run}")]
     Setting {
-        /// The setting.
+        /// The name of the setting that differs.
         what: &'static str,
-        /// Its value in the first run.
+        /// The value of the setting in the first run.
         first: String,
-        /// The first run.
+        /// The directory of the first run.
         first_run: String,
-        /// Its value in the second run.
+        /// The value of the setting in the second run.
         second: String,
-        /// The second run.
+        /// The directory of the second run.
         second_run: String,
     },
     /// The faults differ.
@@ -91,15 +91,15 @@ pub enum Unlike {
         many(*first, "fault")
     )]
     Schedule {
-        /// The first run.
+        /// The directory of the first run.
         first_run: String,
-        /// Its number of faults.
+        /// The number of faults in the first run.
         first: usize,
-        /// The second run.
+        /// The directory of the second run.
         second_run: String,
-        /// Its number of faults.
+        /// The number of faults in the second run.
         second: usize,
-        /// Where they first differ.
+        /// The first difference between the two schedules, in words.
         difference: String,
     },
 }

@@ -25,7 +25,7 @@ pub struct Comparison {
     pub version: u32,
     /// The time of the comparison, RFC 3339 in UTC.
     pub made: String,
-    /// The command that repeats it.
+    /// The command that repeats the comparison.
     pub command: String,
     /// The worst verdict of all sides.
     pub verdict: Verdict,
@@ -43,14 +43,14 @@ pub struct Comparison {
     pub notes: Vec<String>,
 }
 
-/// One side.
+/// One of the systems that are compared, with the verdicts of its runs.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Side {
     /// The target as text: `kv --reads lease`.
     pub name: String,
     /// The target with its options.
     pub target: TargetSettings,
-    /// The worst verdict of its runs.
+    /// The worst verdict of the side's runs.
     pub verdict: Verdict,
     /// The number of valid runs.
     pub valid: u64,
@@ -58,35 +58,35 @@ pub struct Side {
     pub unknown: u64,
     /// The number of invalid runs.
     pub invalid: u64,
-    /// Why it is not valid: the checker and the reason of its worst run. Empty if it is valid.
+    /// Why the side is not valid: the checker and the reason of its worst run. Empty if it is valid.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
 }
 
-/// One run.
+/// One run of one side of a comparison.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct ComparedRun {
-    /// The side, by its position.
+    /// The position of the run's side in the list of sides.
     pub side: usize,
-    /// The seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// The verdict.
+    /// The verdict on the run.
     pub verdict: Verdict,
-    /// Why it is not valid: the worst checker and its first reason. Empty if it is valid.
+    /// Why the run is not valid: the worst checker and its first reason. Empty if it is valid.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub why: String,
-    /// Its directory, if possible relative to that of `compare.json`.
+    /// The directory of the run, if possible relative to that of `compare.json`.
     pub directory: String,
-    /// The command that repeats it.
+    /// The command that repeats the run.
     pub repeat: String,
-    /// Its metrics.
+    /// The metrics of the run.
     pub metrics: Metrics,
 }
 
 /// Compares runs. `names` are the names of the sides, in their order. The caller sets `made` and `command`.
 ///
 /// # Errors
-/// The runs cannot be compared. The error names two of them and the reason.
+/// Fails if the runs cannot be compared. The error names two of them and the reason.
 pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, Unlike> {
     entries.sort_by_key(|entry| (entry.info.seed, entry.side));
     let conditions = alike::conditions(names, &entries)?;

@@ -14,11 +14,11 @@ use crate::metrics::{AfterFault, Metrics, Quantiles};
 /// One metric of all sides.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Row {
-    /// Its name: `ok_per_s`, `unavailable_ms/kill/start`, …
+    /// The name of the metric: `ok_per_s`, `unavailable_ms/kill/start`, …
     pub metric: String,
-    /// The title.
+    /// The title of the metric in tables and plots.
     pub title: String,
-    /// Its unit.
+    /// The unit of the metric's values.
     pub unit: Unit,
     /// Whether higher or lower values are better.
     pub better: Better,
@@ -35,9 +35,9 @@ pub struct Middle {
     pub runs: usize,
     /// The median. `None` if no run has the metric.
     pub median: Option<f64>,
-    /// The minimum.
+    /// The smallest value. `None` if no run has the metric.
     pub least: Option<f64>,
-    /// The maximum.
+    /// The largest value. `None` if no run has the metric.
     pub greatest: Option<f64>,
 }
 
@@ -56,13 +56,13 @@ impl Middle {
 /// A metric with a row in the comparison.
 #[derive(Clone, Copy, Debug)]
 pub struct MetricInfo {
-    /// Its name in `compare.json`.
+    /// The name of the metric in `compare.json`.
     pub name: &'static str,
-    /// Its title.
+    /// The title of the metric in tables and plots.
     pub title: &'static str,
-    /// Its unit.
+    /// The unit of the metric's values.
     pub unit: Unit,
-    /// Which way is better.
+    /// Whether higher or lower values of the metric are better.
     pub better: Better,
     /// The metric of a run; `None` if the run has none.
     pub of: fn(&Metrics) -> Option<f64>,

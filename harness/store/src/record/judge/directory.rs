@@ -30,9 +30,9 @@ pub enum JudgeError {
     /// The history is not well formed.
     #[error("{place}: {source}")]
     Pairing {
-        /// The file, and the line.
+        /// The path of the history, and the line of the event.
         place: String,
-        /// What is wrong.
+        /// The event that cannot be paired, and why.
         source: PairError,
     },
 }
@@ -40,7 +40,7 @@ pub enum JudgeError {
 /// Judges a stored run with the checkers of its workload. Writes `verdict.json`, and the evidence files of the checkers.
 ///
 /// # Errors
-/// The run is still under way, or one of its files is missing or damaged.
+/// Fails if the run is still under way, or if one of its files is missing or damaged.
 pub fn judge_directory(
     directory: &RunDirectory,
     checkers: &[Box<dyn Checker>],

@@ -69,9 +69,9 @@ fn judge_kind(kind: &str, probed: &Probed, history: &History, judgement: &mut Ju
 struct Shortfall<'a> {
     /// A kind of operation that it does not serve; `None` if it serves none.
     kind: Option<&'a str>,
-    /// Whether it has replied to such a request, with a refusal.
+    /// Whether the node has replied to such a request, with a refusal.
     refuses: bool,
-    /// Whether it served such requests earlier in the run, and was now asked often enough to say that it has stopped.
+    /// Whether the node served such requests earlier in the run, and was now asked often enough to say that it has stopped.
     has_stopped: bool,
 }
 

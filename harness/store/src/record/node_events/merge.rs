@@ -57,8 +57,8 @@ struct Incarnation {
 /// it ended by itself, the time is unknown, and the time of its last event is used.
 ///
 /// # Errors
-/// A file cannot be read or written, or holds something else. Or the run is still under way: then its recorder appends
-/// to the history, which must not be replaced.
+/// Fails if a file cannot be read or written, or is malformed. Also fails if the run is still under way: then its recorder
+/// appends to the history, which must not be replaced.
 pub fn merge_node_events(
     directory: &RunDirectory,
     deaths: &[NodeDeath],

@@ -15,7 +15,7 @@ pub enum Actor {
 }
 
 impl Actor {
-    /// The `node` of its events in the history.
+    /// The value of the field `node` in this actor's events.
     pub fn name(self) -> Name {
         match self {
             Actor::ExternalService => Name::from("service"),
@@ -31,13 +31,13 @@ pub struct StoredEvent {
     pub slot: u16,
     /// The type of the event.
     pub kind: EventType,
-    /// The operation.
+    /// The name of the operation.
     pub f: Name,
     /// The key, where there are several objects.
     pub key: Option<Value>,
     /// The argument, or the result.
     pub value: Value,
-    /// Why it failed, or why the outcome is unknown.
+    /// Why the operation failed, or why its outcome is unknown.
     pub error: Option<OpError>,
 }
 

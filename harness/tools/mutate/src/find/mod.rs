@@ -23,20 +23,20 @@ use serde::{Deserialize, Serialize};
 use syn::spanned::Spanned;
 use syn::visit::Visit;
 
-/// One change of one place, as it is reported.
+/// One change at one source location, as it is reported.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Mutant {
     /// The file, from the directory of the workspace.
     pub file: String,
-    /// The line, from 1.
+    /// The line number, counted from 1.
     pub line: usize,
     /// The column in characters, from 1.
     pub column: usize,
-    /// The function.
+    /// The name of the function that contains the change.
     pub function: String,
     /// The expression or statement, on one line.
     pub expression: String,
-    /// What replaces it; `()` if it is removed.
+    /// The code that replaces the original; `()` if the original is removed.
     pub replacement: String,
 }
 
@@ -46,20 +46,20 @@ pub const ACTIVE: &str = "$ACTIVE";
 /// How a mutant is written into the source. The inserted texts have no line breaks, so all lines keep their numbers.
 #[derive(Clone, Debug)]
 pub struct Edit {
-    /// What it changes.
+    /// The mutant that this edit makes.
     pub mutant: Mutant,
-    /// The place in the source, in bytes.
+    /// The range of the original code in the source, in bytes.
     pub range: Range<usize>,
-    /// What is inserted before the place.
+    /// The text that is inserted before the range.
     pub before: String,
-    /// What is inserted after the place.
+    /// The text that is inserted after the range.
     pub after: String,
 }
 
 /// What a source file contains.
 #[derive(Debug, Default)]
 pub struct Found {
-    /// Its edits. Outer ones come before those within them.
+    /// The edits of the file. Outer ones come before those within them.
     pub edits: Vec<Edit>,
     /// The modules that are in files of their own.
     pub modules: Vec<String>,
@@ -68,7 +68,7 @@ pub struct Found {
 /// Finds what can be changed in a source file; `file` is its name in the reports.
 ///
 /// # Errors
-/// The source is no valid Rust.
+/// Fails if the source is not valid Rust.
 pub fn find(file: &str, source: &str) -> syn::Result<Found> {
     let mut finder = Finder {
         file,

@@ -158,7 +158,7 @@ fn has_effect(expr: &Expr) -> bool {
     }
 }
 
-/// Whether an expression only writes to the trace of a node, or marks a place as reached, which nothing depends on.
+/// Whether an expression only writes to the trace of a node, or marks a coverage point as reached, which nothing depends on.
 fn is_trace(expr: &Expr) -> bool {
     matches!(expr, Expr::MethodCall(call) if ["trace", "reachable", "sometimes"].iter().any(|name| call.method == name))
 }

@@ -39,7 +39,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::dissemination::{Dot, STORAGE, crashes, learned};
 
-/// The interval at which a node says what it has.
+/// The interval at which a node reports which messages it has delivered.
 const REPAIR_INTERVAL: Duration = Duration::from_millis(200);
 /// The most messages that are sent again at a time.
 const BATCH: usize = 200;
@@ -79,22 +79,22 @@ pub enum Message {
     Cast(Stamped),
     /// The sender has delivered this number of the receiver's messages.
     Have(u32),
-    /// The answer to it: the next ones.
+    /// The answer to `Have`: the sender's next messages.
     Again(Vec<Stamped>),
 }
 
-/// The timer.
+/// The timer at which a node reports which messages it has delivered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Repair;
 
-/// The node.
+/// A node that delivers broadcast messages in causal order.
 #[derive(Debug)]
 pub struct CausalBroadcast {
     id: NodeId,
     peers: Vec<NodeId>,
     vector: Vec<u32>,
     lamport: u64,
-    /// All delivered messages in order, and the places of its own among them.
+    /// All delivered messages, in order. `own` holds the positions of this node's own messages among them.
     delivered: Vec<Stamped>,
     own: Vec<usize>,
     held_back: BTreeMap<Dot, Stamped>,

@@ -39,7 +39,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::dissemination::{Dot, STORAGE, crashes, learned};
 
-/// The length of a round.
+/// The length of a round of gossip, in milliseconds.
 const ROUND_MS: u64 = 100;
 /// The most updates in a message.
 const BATCH: usize = 10_000;
@@ -69,23 +69,23 @@ pub type Digest = BTreeMap<NodeId, u32>;
 pub enum Message {
     /// Hot rumours.
     Rumours(Vec<(Dot, Update)>),
-    /// The answer to it: these were known.
+    /// The answer to `Rumours`: the updates that the sender knew already.
     Known(Vec<Dot>),
     /// Invites the receiver to pull.
     Push,
     /// Asks for the updates that this digest lacks.
     Pull(Digest),
-    /// Both.
+    /// Asks for the updates that this digest lacks. The receiver pulls in turn if the digest shows updates that it lacks.
     PushPull(Digest),
     /// The answer to a pull.
     Updates(Vec<(Dot, Update)>),
 }
 
-/// The timer.
+/// The timer that starts a round of gossip.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Round;
 
-/// The node.
+/// A node that spreads updates by gossip.
 #[derive(Debug)]
 pub struct Gossip {
     id: NodeId,

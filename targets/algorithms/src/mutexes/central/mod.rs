@@ -81,9 +81,9 @@ impl Token {
 /// What a node says to the coordinator. It numbers its requests itself.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Call {
-    /// It has stored the epoch, and these requests wait.
+    /// The sender has stored the epoch, and these requests of it wait.
     Joined(Vec<(u64, Key)>),
-    /// It has stored this epoch before, or a later one.
+    /// The sender has stored this epoch before, or a later one.
     Refused,
     /// A new request.
     Request(u64, Key),
@@ -91,7 +91,7 @@ pub enum Call {
     Release(u64, Key),
 }
 
-/// The timers.
+/// The timers of a node of `CentralMutex`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
     /// The timer of the election.
@@ -107,24 +107,24 @@ pub enum Timer {
 struct Waiting {
     key: Key,
     ticket: Ticket,
-    /// The epoch in which it was made.
+    /// The epoch in which the request was made.
     epoch: u64,
 }
 
-/// The node.
+/// A node of mutual exclusion with an elected coordinator.
 #[derive(Debug)]
 pub struct CentralMutex {
     id: NodeId,
     nodes: Vec<NodeId>,
     election: Bully,
-    /// The highest epoch that it has stored.
+    /// The highest epoch that the node has stored.
     epoch: u64,
     /// The coordinator of that epoch. It is forgotten in a crash, like the numbers of the requests.
     joined: Option<NodeId>,
     requests: u64,
     waiting: BTreeMap<u64, Waiting>,
     held: BTreeMap<u64, (Key, u64)>,
-    /// Its own work as the coordinator.
+    /// The state of this node as the coordinator; `None` while it is not the coordinator.
     coordinator: Option<Coordinator>,
     bugs: Bugs,
 }
@@ -301,7 +301,7 @@ impl CentralMutex {
         }
     }
 
-    /// Without a coordinator the request waits for the next one.
+    /// Sends a call to the coordinator. Without a coordinator nothing is sent, and the request waits for the next one.
     fn call(&mut self, call: Call, env: &mut Env, out: &mut Effects<Self>) {
         if let Some(coordinator) = self.joined {
             self.send(coordinator, Message::Call(self.epoch, call), env, out);

@@ -33,7 +33,7 @@ pub(super) const PROBE_INTERVAL: Duration = Duration::from_millis(30);
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Probe {
     key: Key,
-    /// The requests that it has passed in this lap. The first has sent it.
+    /// The requests that the probe has passed in this lap. The first of them has sent it.
     path: Vec<Stamp>,
     /// The path of the first lap, when that is over.
     first_lap: Vec<Stamp>,

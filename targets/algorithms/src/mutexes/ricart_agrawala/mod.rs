@@ -44,7 +44,7 @@ use serde::{Deserialize, Serialize};
 use crate::mutexes::REQUEST_TIMEOUT;
 use crate::mutexes::exclusion::{MUTUAL_EXCLUSION, TOKENS_RISE, mutual_exclusion, tokens_rise};
 
-/// After this time a client has lost its lock. It is long enough to wait for a second one.
+/// The time after which a client has lost its lock. It is long enough to wait for a second one.
 const HOLD_TIMEOUT: Duration = Duration::from_secs(1);
 
 ordalia_node::bugs! {
@@ -73,7 +73,7 @@ impl Stamp {
 pub enum Message {
     /// Asks for permission to take a lock.
     Request {
-        /// The lock.
+        /// The name of the lock.
         key: Key,
         /// The clock of the request.
         clock: u64,
@@ -90,9 +90,9 @@ pub enum Message {
 /// The timers of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// It has waited, or held its lock, for too long.
+    /// The request has waited, or held its lock, for too long.
     Expire(Stamp),
-    /// It looks for a deadlock.
+    /// The request starts to look for a deadlock.
     Probe(Stamp),
 }
 
@@ -107,7 +107,7 @@ struct Own {
     missing: BTreeSet<NodeId>,
 }
 
-/// The node.
+/// A node of mutual exclusion by Ricart and Agrawala.
 #[derive(Debug)]
 pub struct RicartAgrawala {
     id: NodeId,

@@ -14,11 +14,11 @@ use crate::bridge::protocol::NodeStat;
 /// What happens to a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::bridge) enum Delivery {
-    /// It is not carried out, and the connection breaks.
+    /// The request is not carried out, and the connection breaks.
     Lost,
-    /// It is carried out, and the connection breaks.
+    /// The request is carried out, and the connection breaks.
     Unanswered,
-    /// It is carried out and answered.
+    /// The request is carried out and answered.
     Answered,
 }
 

@@ -10,7 +10,7 @@ use super::Layout;
 use super::strips::strip_label;
 use crate::sections::rounds::{Change, Rounds, Scene};
 
-/// The height of a row.
+/// The height of a row, in pixels.
 pub(super) const ROW: f64 = 18.0;
 
 /// The most names drawn.
@@ -22,7 +22,7 @@ pub(super) fn names<'a>(scene: &Scene<'a>) -> Vec<&'a str> {
     names.into_iter().take(MOST_NAMES).collect()
 }
 
-/// All rows.
+/// Draws the rows of all configured names.
 pub(super) fn draw(
     frame: &Frame,
     layout: &Layout,

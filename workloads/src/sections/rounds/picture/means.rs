@@ -15,7 +15,7 @@ use crate::sections::rounds::{Agreement, Attempt, Compared, Ending, Release, Rou
 /// The height of the panel, with its legend.
 pub(super) const HEIGHT: f64 = 190.0;
 
-/// The height of the legend.
+/// The height of the legend, in pixels.
 const LEGEND: f64 = 26.0;
 
 /// The data of the panel.
@@ -65,7 +65,7 @@ impl<'a> Panel<'a> {
         frame.bottom() - (number - self.low) / (self.high - self.low) * Self::depth()
     }
 
-    /// The panel.
+    /// Draws the panel.
     pub(super) fn draw(&self, frame: &Frame, rounds: &Rounds, scene: &Scene<'_>) -> Markup {
         let entries = [
             ("mean of released values", palette::VIOLET, Mark::Line),

@@ -151,7 +151,7 @@ fn leadership_line(frame: &Frame, layout: &Layout, place: usize) -> f64 {
     frame.top() + layout.lanes + place as f64 * layout.lane + leadership_width(layout) / 2.0 + 0.5
 }
 
-/// The width of that line.
+/// The width of the leadership line of a lane, in pixels.
 fn leadership_width(layout: &Layout) -> f64 {
     match layout.lane {
         lane if lane >= 22.0 => 3.5,

@@ -7,7 +7,7 @@ use crate::linearizable::{Decision, ValueId};
 pub(super) struct Cover {
     /// From the end of a put to the start of its take, with the position of the pair; sorted.
     spans: Vec<(u64, u64, u32)>,
-    /// The same intervals, merged where they overlap.
+    /// The intervals of `spans`, merged where they overlap.
     joined: Vec<(u64, u64)>,
 }
 
@@ -74,7 +74,7 @@ impl Cover {
 /// For each take that found nothing, a time at which the buffer may have been empty.
 ///
 /// # Errors
-/// There is no such time for one of them.
+/// Fails if there is no such time for one of these takes.
 pub(super) fn free_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result<Vec<u64>, Decision> {
     if pairs.empties.is_empty() {
         return Ok(Vec::new());

@@ -24,7 +24,7 @@ use crate::linearizable::{Decision, ValueId};
 struct Loose {
     /// Positions of the pairs, sorted by the ends of their puts.
     pairs: Vec<usize>,
-    /// The ends of these puts.
+    /// The end of the put of each pair in `pairs`.
     put_by: Vec<u64>,
     /// The invocations of the crashed takes, and their calls.
     takes: Vec<(u64, u32)>,
@@ -59,7 +59,7 @@ impl Loose {
 /// Assigns values to the crashed takes, and returns a time for each take that found nothing.
 ///
 /// # Errors
-/// There are too few crashed takes, or they were invoked too late.
+/// Fails if there are too few crashed takes, or they were invoked too late.
 pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
     let loose = Loose::of(pairs);
     let overtaken = overtaken(history, pairs, &loose)?;
@@ -118,7 +118,7 @@ fn moments(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Result<
 }
 
 impl Pair {
-    /// Whether it was taken by a crashed take without a known value.
+    /// Whether the value of this pair was taken by a crashed take whose result is unknown.
     pub(super) fn is_taken_unknown(&self, pairs: &Pairs) -> bool {
         self.take != NO_CALL && pairs.unknown_takes.iter().any(|(_, call)| *call == self.take)
     }

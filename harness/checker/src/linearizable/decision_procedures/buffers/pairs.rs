@@ -3,13 +3,13 @@
 use crate::linearizable::{Call, Decision, ValueId};
 use crate::models::BufferOp;
 
-/// After all events.
+/// A time after all events.
 pub(super) const NEVER: u64 = u64::MAX;
 
-/// No call: the value is an initial one, or was never taken.
+/// Stands for a missing call: the value is an initial one, or was never taken.
 pub(super) const NO_CALL: u32 = u32::MAX;
 
-/// One value. Times are event indices, shifted to leave room for the initial values.
+/// The put and the take of one value. Times are event indices, shifted to leave room for the initial values.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pair {
     pub(super) value: ValueId,
@@ -110,7 +110,7 @@ impl BufferHistory<'_> {
         named.chain(initial).max().map_or(0, |most| most as usize + 1)
     }
 
-    /// The same, but with all crashed takes of unknown values in the proof.
+    /// The decision that these values and empty takes are illegal, with all takes of unknown values added to the proof.
     pub(super) fn illegal_with_unknown_takes(&self, values: &[ValueId], empties: &[u32]) -> Decision {
         let unknown = (0u32..).zip(self.calls).filter(|(_, call)| call.op == BufferOp::TakeUnknown);
         let extra: Vec<u32> = unknown.map(|(at, _)| at).filter(|_| self.initial.is_empty()).collect();
@@ -135,10 +135,10 @@ impl BufferHistory<'_> {
         others
     }
 
-    /// Abstains from histories that none of these algorithms can decide.
+    /// Checks that the algorithms for buffers can decide this history.
     ///
     /// # Errors
-    /// The history is one of these.
+    /// Fails with an abstention if there are too many calls, or if a completed take does not say which value it removed.
     pub(super) fn qualify(&self) -> Result<(), Decision> {
         if self.calls.len() >= NO_CALL as usize {
             return Err(Decision::Abstain("there are too many operations"));
@@ -153,8 +153,8 @@ impl BufferHistory<'_> {
     /// Pairs puts with takes.
     ///
     /// # Errors
-    /// The history is illegal: a value was taken without a put, taken twice, or taken before its put. Or the
-    /// values are not unique.
+    /// Fails if a value was taken without a put, taken twice, or taken before its put: then the history is illegal. Also
+    /// fails if the values are not unique.
     pub(super) fn pairs(&self) -> Result<Pairs, Decision> {
         self.qualify()?;
         let mut pairing = Pairing::new(*self);

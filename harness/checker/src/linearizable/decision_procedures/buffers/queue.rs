@@ -21,7 +21,7 @@ use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair, Pairs};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::FifoQueue;
 
-/// The algorithm `queue`.
+/// The decision procedure `queue`, for FIFO queues in which each value is put once.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct QueueRules;
 

@@ -20,7 +20,7 @@ use super::trees::{Coverage, Greatest};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::Stack;
 
-/// The algorithm `stack`.
+/// The decision procedure `stack`, for stacks on which each value is pushed once.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct StackRules;
 
@@ -127,7 +127,7 @@ impl<'a> Nesting<'a> {
     /// The calls in a legal order.
     ///
     /// # Errors
-    /// These values alone have no legal order.
+    /// Fails with some values that have no legal order even without the others.
     fn unfold(mut self, empties: &[Placed]) -> Result<Vec<Placed>, Vec<usize>> {
         let mut work = self.parts(0, self.values.len(), empties);
         while let Some(next) = work.pop() {

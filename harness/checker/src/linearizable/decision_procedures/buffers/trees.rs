@@ -105,7 +105,8 @@ impl Coverage {
         self.search(1, 0, self.leaves, (start, end), 0)
     }
 
-    /// The same in the subtree of a node that covers `low..high`. The recursion is as deep as the tree.
+    /// The first uncovered position of `within`, in the subtree of a node that covers `low..high`. The recursion is as deep
+    /// as the tree.
     fn search(
         &self,
         node: usize,

@@ -30,7 +30,7 @@ impl Bounds {
     /// Computes the bounds. Adds levels above the highest one, if refused calls need them.
     ///
     /// # Errors
-    /// A level must begin later than it can.
+    /// Fails if a level must begin later than it can.
     pub(super) fn of(levels: &mut Levels) -> Result<Self, Stop> {
         let mut limits = vec![Limit { time: 0, by: None, refused: false }];
         let mut level = 1;

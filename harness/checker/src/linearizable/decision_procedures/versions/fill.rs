@@ -10,9 +10,9 @@ use crate::linearizable::ValueId;
 #[derive(Default)]
 struct Equal<'a> {
     writes: Vec<&'a Span>,
-    /// The number of them that are invoked so far.
+    /// How many of these writes are invoked so far.
     begun: usize,
-    /// The invoked ones without a level.
+    /// The writes that are invoked, but have no level yet.
     waiting: Vec<&'a Span>,
 }
 
@@ -30,7 +30,7 @@ impl<'a> Equal<'a> {
 /// The call that wrote each level, beginning after the initial one.
 ///
 /// # Errors
-/// There are too few crashed writes.
+/// Fails if there are too few crashed writes.
 pub(super) fn fill(levels: &Levels, bounds: &Bounds) -> Result<Vec<usize>, Stop> {
     let mut equal: BTreeMap<ValueId, Equal<'_>> = BTreeMap::new();
     for (value, write) in &levels.free {

@@ -17,11 +17,11 @@ pub(super) enum Stop {
 pub(super) struct Span {
     pub(super) call: usize,
     pub(super) from: u64,
-    /// [`NEVER`] if the call crashed.
+    /// The index of the call's completion; [`NEVER`] if the call crashed.
     pub(super) by: u64,
 }
 
-/// After all events.
+/// A time after all events.
 pub(super) const NEVER: u64 = u64::MAX;
 
 impl Span {
@@ -34,7 +34,7 @@ impl Span {
 /// One version of the register.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Level {
-    /// The completed write or cas that created it.
+    /// The completed write or cas that created this version, if there is one.
     pub(super) writer: Option<Span>,
     /// The value, and a call that shows it.
     pub(super) value: Option<(ValueId, usize)>,
@@ -86,7 +86,7 @@ impl Levels {
     /// Collects the levels.
     ///
     /// # Errors
-    /// Two calls contradict each other, or a write returned no version.
+    /// Fails if two calls contradict each other, or if a write returned no version.
     pub(super) fn of(task: &Task<VersionedRegister>) -> Result<Self, Stop> {
         let base = task.init.map_or(0, |(_, version)| version.saturating_add(1));
         if base == u64::MAX {

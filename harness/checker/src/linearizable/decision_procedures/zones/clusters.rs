@@ -4,7 +4,7 @@ use super::clock::{Clock, Moment, NEVER};
 use crate::linearizable::{BudgetTracker, Limit, MemoryReservation, Task, ValueId};
 use crate::models::{Register, RegisterOp};
 
-/// No cluster, no call, no position.
+/// Stands for a missing cluster, call or position.
 pub(super) const NONE: u32 = u32::MAX;
 
 /// A flag in [`Clusters::of_call`] for the call that writes the value.
@@ -33,7 +33,7 @@ pub(super) struct Link {
 /// The clusters of a history with unique values.
 #[derive(Debug)]
 pub(super) struct Clusters {
-    /// Sorted by their last invocation, the latest first.
+    /// The clusters, sorted by their last invocation, the latest first.
     pub(super) list: Vec<Cluster>,
     /// The cluster of each call, with [`WRITES`] if it writes the value; [`NONE`] for a call that is left
     /// out.

@@ -38,7 +38,7 @@ use sweep::{Conflict, Zone, sweep};
 use super::super::{BudgetTracker, Decision, DecisionProcedure, Limit, MemoryReservation, Task};
 use crate::models::Register;
 
-/// The algorithm `zones`.
+/// The decision procedure `zones`, for histories of a register.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Zones;
 
@@ -111,7 +111,7 @@ fn arrange(
     Ok(Ok(places.fold(0, |place, at| clusters.put(at, place))))
 }
 
-/// The same without any cas: each cluster is a block.
+/// Gives each cluster its position in a history without any cas, where each cluster is a block of its own.
 fn arrange_clusters(
     clusters: &mut Clusters,
     reservation: &mut MemoryReservation<'_>,
