@@ -1,5 +1,7 @@
 //! Checkers of properties: linearizability of many models, and other consistency properties.
 //!
+//! To check a concurrent data structure, write its [`Sequential`] model and give its operations to a [`Recorder`].
+//!
 //! The interface of all checkers and their verdicts are in the crate `ordalia_history::verdict`, and are exported here
 //! as well. A checker knows nothing of processes, networks or targets.
 
@@ -7,6 +9,7 @@ mod initial;
 pub mod linearizable;
 pub mod models;
 pub mod properties;
+mod recorder;
 pub mod transactions;
 
 pub use initial::{NoValue, initial_value};
@@ -16,6 +19,7 @@ pub use ordalia_history::verdict::{
     Inputs, Judgement, Measured, Message, Metric, Progress, Recovery, Scope, Stats, TestVerdict, Unit,
     Verdict, View, WRITING_TXN, certificate, clients, gaps, message, recoveries, wording,
 };
+pub use recorder::{Pending, Recorder, Sequential};
 
 /// The checkers of this crate: the name in a verdict, and a short description.
 pub const CHECKERS: [(&str, &str); 4] = [

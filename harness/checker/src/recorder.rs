@@ -1,0 +1,276 @@
+//! Checks a concurrent data structure against a typed model, without files or JSON.
+
+use std::fmt::Debug;
+use std::hash::Hash;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use ordalia_history::{Event, EventType, Operation, Process, Value};
+
+use crate::linearizable::{Model, Parsed, Unsupported, Values};
+use crate::{Budget, Checker, History, Judgement, Linearizable, Verdict};
+
+/// The state of an object that one thread uses at a time: the specification of a concurrent one.
+///
+/// A search keeps many states, so they should be small. If an operation may have several results in one state,
+/// implement [`Model`] instead.
+pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync {
+    /// An operation with its arguments.
+    type Op: Clone + Eq + Hash + Debug + Send + Sync;
+    /// What an operation returns.
+    type Output: Clone + Eq + Hash + Debug + Send + Sync;
+
+    /// The state before the first operation.
+    fn init() -> Self;
+
+    /// Applies an operation, and returns its result.
+    fn step(&mut self, op: &Self::Op) -> Self::Output;
+}
+
+/// Records the operations of several threads on one object, and checks that they are linearizable.
+///
+/// It takes a lock before and after each operation, but not during it. `examples/own_model.rs` shows its use.
+#[derive(Debug)]
+pub struct Recorder<S: Sequential> {
+    started: Instant,
+    log: Mutex<Log<S>>,
+}
+
+#[derive(Debug)]
+struct Log<S: Sequential> {
+    events: Vec<Event>,
+    /// For each event, its operation if it is an invocation.
+    calls: Vec<Option<Call<S>>>,
+    /// The processes without an open operation. Operations that overlap need different processes.
+    idle: Vec<u64>,
+    processes: u64,
+}
+
+/// An operation, with its result if it has returned.
+type Call<S> = (<S as Sequential>::Op, Option<<S as Sequential>::Output>);
+
+/// An operation that was invoked. If it is dropped, its outcome is unknown: it may take effect at any later time.
+#[derive(Debug)]
+#[must_use = "without `complete`, the outcome of the operation is unknown"]
+pub struct Pending<'a, S: Sequential> {
+    recorder: &'a Recorder<S>,
+    invocation: usize,
+    process: u64,
+}
+
+impl<S: Sequential> Default for Recorder<S> {
+    fn default() -> Self {
+        let log = Log { events: Vec::new(), calls: Vec::new(), idle: Vec::new(), processes: 0 };
+        Self { started: Instant::now(), log: Mutex::new(log) }
+    }
+}
+
+impl<S: Sequential> Recorder<S> {
+    /// Records an operation that `perform` carries out, and returns its result.
+    pub fn record(&self, op: S::Op, perform: impl FnOnce() -> S::Output) -> S::Output {
+        let pending = self.invoke(op);
+        let output = perform();
+        pending.complete(output.clone());
+        output
+    }
+
+    /// Records the start of an operation. Call it before the operation can have any effect.
+    pub fn invoke(&self, op: S::Op) -> Pending<'_, S> {
+        let (name, mut log) = (format!("{op:?}"), self.log());
+        let process = log.idle.pop().unwrap_or(log.processes);
+        log.processes = log.processes.max(process + 1);
+        let invocation = log.events.len();
+        let event = Event {
+            index: invocation as u64,
+            time: self.now_ns(),
+            process: Process::Client(process),
+            kind: EventType::Invoke,
+            f: name.into(),
+            key: None,
+            value: Value::Null,
+            error: None,
+            node: None,
+            intended: None,
+        };
+        log.events.push(event);
+        log.calls.push(Some((op, None)));
+        Pending { recorder: self, invocation, process }
+    }
+
+    /// Checks the operations so far. The verdict is unknown if none has completed, or if the budget is too small.
+    pub fn check(&self, budget: &Budget) -> Judgement {
+        let log = self.log();
+        let (events, calls) = (log.events.clone(), log.calls.clone());
+        drop(log);
+        let history =
+            History::new(events).expect("a process has one operation at a time, and time does not go back");
+        Linearizable::new(Typed::<S> { calls }).check(&history, budget)
+    }
+
+    /// Checks the operations so far with the default [`Budget`].
+    ///
+    /// # Panics
+    /// Panics with the reasons if the verdict is invalid or unknown.
+    #[track_caller]
+    pub fn assert_linearizable(&self) {
+        let judgement = self.check(&Budget::default());
+        assert!(
+            judgement.valid == Verdict::Valid,
+            "the history is {}: {}",
+            judgement.valid,
+            judgement.reasons().join("\n")
+        );
+    }
+
+    fn log(&self) -> MutexGuard<'_, Log<S>> {
+        self.log.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// It is read under the lock, so that the times are in the order of the events.
+    fn now_ns(&self) -> u64 {
+        u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
+    }
+}
+
+impl<S: Sequential> Pending<'_, S> {
+    /// Records the result. Call it after the operation has returned.
+    pub fn complete(self, output: S::Output) {
+        let (value, mut log) = (Value::from(format!("{output:?}")), self.recorder.log());
+        let (index, time) = (log.events.len() as u64, self.recorder.now_ns());
+        let event = Event { index, time, kind: EventType::Ok, value, ..log.events[self.invocation].clone() };
+        log.events.push(event);
+        log.calls.push(None);
+        log.idle.push(self.process);
+        if let Some((_, result)) = &mut log.calls[self.invocation] {
+            *result = Some(output);
+        }
+    }
+}
+
+/// A [`Sequential`] as a [`Model`]. It parses nothing: the typed operations are found by the index of their invocation.
+struct Typed<S: Sequential> {
+    calls: Vec<Option<Call<S>>>,
+}
+
+impl<S: Sequential> Model for Typed<S> {
+    type State = S;
+    type Op = Call<S>;
+
+    fn name(&self) -> &'static str {
+        std::any::type_name::<S>()
+    }
+
+    fn object(&self) -> &'static str {
+        "object"
+    }
+
+    fn init(&self, _: &mut Values) -> S {
+        S::init()
+    }
+
+    fn parse(&self, operation: &Operation, _: &mut Values) -> Result<Parsed<Call<S>>, Unsupported> {
+        let call =
+            self.calls[operation.invoke_index as usize].clone().expect("every invocation has its call");
+        Ok(if call.1.is_some() { Parsed::Required(call) } else { Parsed::Optional(call) })
+    }
+
+    fn step(&self, state: &S, (op, seen): &Call<S>) -> Option<S> {
+        let mut next = state.clone();
+        let output = next.step(op);
+        seen.as_ref().is_none_or(|seen| *seen == output).then_some(next)
+    }
+
+    fn depends_on_state(&self, (_, seen): &Call<S>) -> bool {
+        seen.is_some()
+    }
+
+    fn show_state(&self, state: &S, _: &Values) -> String {
+        format!("{state:?}")
+    }
+
+    fn show(&self, (op, seen): &Call<S>, _: &Values) -> String {
+        seen.as_ref().map_or_else(|| format!("{op:?}"), |seen| format!("{op:?} → {seen:?}"))
+    }
+
+    fn claim(&self, (_, seen): &Call<S>, _: &Values) -> String {
+        seen.as_ref().map_or_else(|| "did not return".to_owned(), |seen| format!("returned {seen:?}"))
+    }
+
+    fn legal(&self, state: &S, (op, _): &Call<S>, values: &Values) -> String {
+        self.show(&(op.clone(), Some(state.clone().step(op))), values)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Barrier;
+    use std::sync::atomic::AtomicU64;
+    use std::sync::atomic::Ordering::SeqCst;
+
+    use super::*;
+
+    #[derive(Clone, Debug, PartialEq, Eq, Hash)]
+    struct Tickets(u64);
+
+    impl Sequential for Tickets {
+        type Op = &'static str;
+        type Output = u64;
+
+        fn init() -> Self {
+            Self(0)
+        }
+
+        fn step(&mut self, _: &&'static str) -> u64 {
+            self.0 += 1;
+            self.0
+        }
+    }
+
+    /// Two threads take 100 tickets each. Both are inside every operation when they pass the barrier.
+    fn race(take: impl Fn(&AtomicU64, &Barrier) -> u64 + Sync) -> Judgement {
+        let (recorder, last, barrier) = (Recorder::<Tickets>::default(), AtomicU64::new(0), Barrier::new(2));
+        std::thread::scope(|scope| {
+            for _ in 0..2 {
+                scope.spawn(|| (0..100).for_each(|_| _ = recorder.record("take", || take(&last, &barrier))));
+            }
+        });
+        recorder.check(&Budget::default())
+    }
+
+    #[test]
+    fn an_atomic_counter_is_linearizable() {
+        let judgement = race(|last, barrier| {
+            barrier.wait();
+            last.fetch_add(1, SeqCst) + 1
+        });
+        assert_eq!((judgement.valid, &judgement.details["operations"]), (Verdict::Valid, &Value::from(200)));
+    }
+
+    #[test]
+    fn a_lost_update_is_found() {
+        let judgement = race(|last, barrier| {
+            let ticket = last.load(SeqCst) + 1;
+            barrier.wait();
+            last.store(ticket, SeqCst);
+            ticket
+        });
+        assert_eq!(judgement.valid, Verdict::Invalid);
+        assert!(judgement.reasons()[0].contains("returned 1, but"), "{:?}", judgement.reasons());
+    }
+
+    #[test]
+    fn an_operation_that_never_returns_takes_effect_at_most_once() {
+        for (ticket, expected) in [(1, Verdict::Valid), (2, Verdict::Valid), (3, Verdict::Invalid)] {
+            let recorder = Recorder::<Tickets>::default();
+            drop(recorder.invoke("take"));
+            recorder.record("take", || ticket);
+            assert_eq!(recorder.check(&Budget::default()).valid, expected, "{ticket}");
+        }
+    }
+
+    #[test]
+    #[should_panic(expected = "the history is unknown")]
+    fn an_empty_history_does_not_pass() {
+        Recorder::<Tickets>::default().assert_linearizable();
+    }
+}
