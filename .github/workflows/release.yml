@@ -14,7 +14,7 @@ jobs:
       - uses: actions/checkout@v4
       - run: rustup update stable
       # Alone, the library gets no features from the other crates of the workspace.
-      - run: cargo check --locked -p own-node
+      - run: cargo check --locked -p ordalia
       - run: .ci/package dist
       - uses: actions/upload-artifact@v4
         with:

@@ -63,15 +63,20 @@ pub use versions::Versions;
 pub use watch::Watch;
 pub use word_count::WordCount;
 
-/// All workloads.
-pub static ALL: &[WorkloadInfo] = &[
+/// Reads, writes and cas on many keys; each key must be linearizable. The other workloads are found by their names.
+pub const fn register() -> WorkloadInfo {
     WorkloadInfo {
         name: register::NAME,
         about: "reads, writes and cas on many keys; each key must be linearizable",
         make: |settings| Box::new(Register::new(settings)),
         requires: register::REQUIRES,
         checkers: &[],
-    },
+    }
+}
+
+/// All workloads.
+pub static ALL: &[WorkloadInfo] = &[
+    register(),
     WorkloadInfo {
         name: store::STORE,
         about: "keys that are deleted and created again; each key must be linearizable",

@@ -17,7 +17,6 @@ use ordalia_algorithms::paxos::Paxos;
 use ordalia_algorithms::pbft::Pbft;
 use ordalia_algorithms::primary_backup::PrimaryBackup;
 use ordalia_coordination::Coordination;
-use ordalia_libraries::{OmniPaxos, RaftRs};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_zookeeper::WithZookeeper;
@@ -44,9 +43,12 @@ pub fn catalog() -> Catalog {
         .target::<Paxos>()
         .target::<PrimaryBackup>()
         .target::<Pbft>()
-        .target::<ByzantineRegister>()
-        .target::<RaftRs>()
-        .target::<OmniPaxos>()
+        .target::<ByzantineRegister>();
+    #[cfg(feature = "libraries")]
+    let targets = targets.target::<ordalia_libraries::RaftRs>().target::<ordalia_libraries::OmniPaxos>();
+    #[cfg(not(feature = "libraries"))]
+    let targets = targets.not_built("raft-rs", "libraries").not_built("omnipaxos", "libraries");
+    let targets = targets
         .target_with_transport::<Gateway>(ordalia_gateway_grpc::run, ordalia_gateway_grpc::client)
         .target::<BlockStore>()
         .target::<Chain>()

@@ -15,15 +15,15 @@ use crate::target::External;
 use crate::template::Values;
 
 const SHIPPED: [(&str, &str); 9] = [
-    ("etcd", include_str!("../../../targets/systems/etcd.toml")),
-    ("zookeeper", include_str!("../../../targets/systems/zookeeper.toml")),
-    ("redis", include_str!("../../../targets/systems/redis.toml")),
-    ("redis-sentinel", include_str!("../../../targets/systems/redis-sentinel.toml")),
-    ("redis-cluster", include_str!("../../../targets/systems/redis-cluster.toml")),
-    ("nats", include_str!("../../../targets/systems/nats.toml")),
-    ("postgres", include_str!("../../../targets/systems/postgres.toml")),
-    ("mariadb", include_str!("../../../targets/systems/mariadb.toml")),
-    ("maelstrom", include_str!("../../../targets/systems/maelstrom.toml")),
+    ("etcd", include_str!("../systems/etcd.toml")),
+    ("zookeeper", include_str!("../systems/zookeeper.toml")),
+    ("redis", include_str!("../systems/redis.toml")),
+    ("redis-sentinel", include_str!("../systems/redis-sentinel.toml")),
+    ("redis-cluster", include_str!("../systems/redis-cluster.toml")),
+    ("nats", include_str!("../systems/nats.toml")),
+    ("postgres", include_str!("../systems/postgres.toml")),
+    ("mariadb", include_str!("../systems/mariadb.toml")),
+    ("maelstrom", include_str!("../systems/maelstrom.toml")),
 ];
 
 /// The option that every file has.

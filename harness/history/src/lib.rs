@@ -30,9 +30,11 @@ mod read_error;
 mod reading;
 mod recorded;
 pub mod sessions;
+#[cfg(feature = "compression")]
 mod sink;
 mod source;
 pub mod verdict;
+#[cfg(feature = "compression")]
 mod zstd;
 
 pub use detect::detect;
@@ -49,5 +51,6 @@ pub use read_error::{ParseError, ReadError, too_large};
 pub use reading::{Dropped, Reading, Setting};
 pub use recorded::Recorded;
 pub use serde_json::Value;
+#[cfg(feature = "compression")]
 pub use sink::Sink;
 pub use source::{decompress, open};

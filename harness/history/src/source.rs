@@ -4,9 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
-use flate2::bufread::MultiGzDecoder;
-
-use crate::{ParseError, ReadError, zstd};
+use crate::{ParseError, ReadError};
 
 /// The longest line or operation. A longer one is an error, and must not fill the memory.
 pub(crate) const MAX_FORM_BYTES: usize = 32 << 20;
@@ -16,6 +14,9 @@ pub(crate) const CHUNK_BYTES: usize = 64 << 10;
 
 /// The first bytes of gzip files (RFC 1952, section 2.3.1).
 const GZIP: [u8; 2] = [0x1f, 0x8b];
+
+/// The first bytes of a zstd frame (RFC 8878, section 3.1.1).
+const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
 
 /// A compressed file may hold this many times its size; histories hold about 20 times theirs. A file of a few kilobytes
 /// with gigabytes of zeros must not fill the memory.
@@ -45,19 +46,26 @@ pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     // The size of a pipe is unknown.
     let most = if meta.is_file() { meta.len().saturating_mul(MAX_EXPANSION) } else { u64::MAX };
     let left = most.max(EXPANDED_BYTES);
-    let (magic, file) = with_head(BufReader::with_capacity(CHUNK_BYTES, file), zstd::MAGIC.len())?;
-    if magic.starts_with(&GZIP) {
-        return Ok(expanded(MultiGzDecoder::new(file), left));
-    }
-    if magic == zstd::MAGIC {
-        return Ok(expanded(zstd::Decoder::new(file), left));
-    }
-    Ok(Box::new(file))
+    let (magic, file) = with_head(BufReader::with_capacity(CHUNK_BYTES, file), ZSTD.len())?;
+    let content: Box<dyn Read> = match (magic.starts_with(&GZIP), magic == ZSTD) {
+        (false, false) => return Ok(Box::new(file)),
+        (is_gzip, _) => decoder(file, is_gzip)?,
+    };
+    Ok(Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, left })))
 }
 
-/// The decompressed content, up to this number of bytes.
-fn expanded(content: impl Read + 'static, left: u64) -> Box<dyn BufRead> {
-    Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, left }))
+#[cfg(feature = "compression")]
+fn decoder(file: impl BufRead + 'static, is_gzip: bool) -> io::Result<Box<dyn Read>> {
+    Ok(match is_gzip {
+        true => Box::new(flate2::bufread::MultiGzDecoder::new(file)),
+        false => Box::new(crate::zstd::Decoder::new(file)),
+    })
+}
+
+#[cfg(not(feature = "compression"))]
+fn decoder(_: impl BufRead, _: bool) -> io::Result<Box<dyn Read>> {
+    let why = "the file is compressed, which needs the feature `compression` of ordalia-history";
+    Err(io::Error::new(io::ErrorKind::Unsupported, why))
 }
 
 /// A stream that fails if it is longer than expected.

@@ -6,9 +6,6 @@ use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
-/// The first bytes of a frame (RFC 8878, section 3.1.1).
-pub(crate) const MAGIC: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-
 /// The largest window of a frame in bytes; it is kept in memory. The `zstd` tool has the same default limit.
 const MAX_WINDOW_BYTES: u64 = 128 << 20;
 

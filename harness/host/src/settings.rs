@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use ordalia_node::{NodeConfig, NodeId};
 
 /// How to run one real node.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, serde::Serialize, serde::Deserialize)]
 pub struct HostSettings {
     /// The configuration of the node.
     pub config: NodeConfig,
@@ -32,6 +32,9 @@ pub struct HostSettings {
 }
 
 impl HostSettings {
+    /// The environment variable with all these settings as JSON, for a node that is started by a test function.
+    pub const VARIABLE: &str = "ORDALIA_NODE";
+
     /// The environment variable for the [token](HostSettings::token). Unlike arguments, other users cannot read it.
     pub const TOKEN: &str = "ORDALIA_TOKEN";
 

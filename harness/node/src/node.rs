@@ -180,7 +180,7 @@ pub enum Input<N: Node> {
 pub struct Ticket(pub u64);
 
 /// The configuration of a node.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct NodeConfig {
     /// This node.
     pub id: NodeId,

@@ -1,18 +1,13 @@
 //! The targets and workloads of a program.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 
-use anyhow::Context;
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_history::Value;
-use ordalia_host::HostSettings;
-use ordalia_node::{BugInfo, Claim, Node, NodeInfo, OptionInfo, Topology};
+use ordalia_node::{Claim, Node, NodeInfo, Topology};
 use ordalia_report::Section;
-use ordalia_runner::BuiltIn;
-use ordalia_runner::target::{Backing, MakeClient, System, Target};
 use ordalia_sim::Simulate;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::TargetSettings;
@@ -20,25 +15,33 @@ use ordalia_store::record::TargetSettings;
 use crate::Failure;
 
 mod check;
+#[cfg(feature = "real")]
+mod real;
 mod reports;
+#[cfg(feature = "real")]
 mod startable;
 
+#[cfg(feature = "real")]
+pub use real::{ENSEMBLE, Files, MakeMixed, MixedEntry, RunNode, StoreEntry, SystemEntry};
+#[cfg(feature = "real")]
 pub use startable::{Startable, is_required};
 
 /// The targets and workloads of a program. Their names are unique. The first target is the default.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     targets: Vec<TargetEntry>,
+    #[cfg(feature = "real")]
     systems: Vec<SystemEntry>,
+    #[cfg(feature = "real")]
     files: Option<Files>,
+    #[cfg(feature = "real")]
     mixed: Vec<MixedEntry>,
     workloads: Vec<WorkloadInfo>,
     sections: Vec<Section>,
     program: Option<String>,
+    /// The targets that this build lacks, each with the cargo feature that adds it.
+    not_built: Vec<(&'static str, &'static str)>,
 }
-
-/// A function that runs one node in this process, until the node ends.
-pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
 
 /// A target whose nodes are part of this program.
 #[derive(Clone, Copy, Debug)]
@@ -48,10 +51,13 @@ pub struct TargetEntry {
     /// Its cluster: sizes, groups, links, fault model and invariants.
     pub topology: Topology,
     /// Runs one node in this process, until the node ends.
+    #[cfg(feature = "real")]
     pub host: RunNode,
     /// Its clients in real runs, if they do not use the wire protocol.
-    pub own_client: Option<MakeClient>,
+    #[cfg(feature = "real")]
+    pub own_client: Option<ordalia_runner::target::MakeClient>,
     /// An installed store for its external service.
+    #[cfg(feature = "real")]
     pub store: Option<StoreEntry>,
     /// Simulates one test.
     pub simulate: Simulate,
@@ -73,8 +79,11 @@ impl TargetEntry {
         Self {
             info: N::INFO,
             topology: Topology::of::<N>(),
+            #[cfg(feature = "real")]
             host: ordalia_host::run::<N>,
+            #[cfg(feature = "real")]
             own_client: None,
+            #[cfg(feature = "real")]
             store: None,
             simulate: ordalia_sim::simulate::<N>,
             check_options: ordalia_sim::check_options::<N>,
@@ -90,12 +99,6 @@ impl TargetEntry {
         self.workloads.first().copied().unwrap_or_default()
     }
 
-    /// The installed store, if a plan selects it.
-    pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<StoreEntry> {
-        self.store
-            .filter(|store| plan.options.get(store.option.0).is_some_and(|value| value == store.option.1))
-    }
-
     /// Checks that a cluster can have this number of nodes with these options.
     ///
     /// # Errors
@@ -104,80 +107,6 @@ impl TargetEntry {
         let refused = |why| Failure::usage(format!("{}: {why}", self.info.name));
         (self.topology.check_size)(nodes, options).map_err(refused)
     }
-
-    /// The target with the options and bugs of a plan. Its nodes run this executable, or the one in the plan.
-    ///
-    /// # Errors
-    /// The executable does not exist.
-    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Failure> {
-        let executable = match &plan.executable {
-            None => std::env::current_exe().context("cannot find the running executable")?,
-            Some(build) if !build.is_file() => {
-                let why = format!("--executable {}: no such file", build.display());
-                return Err(Failure::wrong("target", why));
-            }
-            Some(build) => build.canonicalize().with_context(|| build.display().to_string())?,
-        };
-        let TestPlan { options, bugs, .. } = plan.clone();
-        let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
-        Ok(BuiltIn {
-            executable,
-            info: self.info,
-            topology: self.topology,
-            settings,
-            own_client: self.own_client,
-            backing: self.chosen_store(plan).map(|store| store.backing),
-        })
-    }
-}
-
-/// An external system. The simulator cannot run it.
-pub type SystemEntry = &'static dyn System;
-
-/// How a program makes targets of files.
-#[derive(Clone, Copy, Debug)]
-pub struct Files {
-    /// Reads a file. The error names the line.
-    pub load: fn(&Path) -> Result<SystemEntry, String>,
-    /// The text of a new file.
-    pub template: &'static str,
-}
-
-/// An installed store that can stand behind the external service of a target.
-#[derive(Clone, Copy, Debug)]
-pub struct StoreEntry {
-    /// The option that selects it, with its value.
-    pub option: (&'static str, &'static str),
-    /// Starts it.
-    pub backing: Backing,
-}
-
-/// The option that selects the ensemble.
-pub const ENSEMBLE: &str = "ensemble";
-
-/// Makes a target that uses an external system as its ensemble. The error says what is not installed.
-pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
-
-/// A target of this program that can use an external system as its ensemble.
-#[derive(Clone, Copy, Debug)]
-pub struct MixedEntry {
-    /// The target.
-    pub target: &'static str,
-    /// The system; this is also the value of `--ensemble`.
-    pub system: &'static str,
-    /// How many of the nodes are servers of the system.
-    pub servers: u16,
-    /// Makes the target with the system as its ensemble. The arguments are the target with the same number of built-in
-    /// servers, and its settings for `run.json`.
-    pub installed: MakeMixed,
-    /// The bugs of the built-in ensemble, which this target does not have.
-    pub absent_bugs: &'static [BugInfo],
-    /// The options of the built-in ensemble, which this target does not have.
-    pub absent_options: &'static [OptionInfo],
-    /// Exceptions: options of the built-in ensemble that the system has too, with the supported values.
-    pub kept: &'static [(&'static str, &'static [&'static str])],
-    /// A note for the user.
-    pub note: &'static str,
 }
 
 impl Catalog {
@@ -188,34 +117,6 @@ impl Catalog {
         self
     }
 
-    /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
-    #[must_use]
-    pub fn target_with_transport<N: Node + 'static>(mut self, host: RunNode, client: MakeClient) -> Self {
-        self.targets.push(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() });
-        self
-    }
-
-    /// Adds a target whose external service can have an installed store.
-    #[must_use]
-    pub fn target_with_store<N: Node + 'static>(mut self, store: StoreEntry) -> Self {
-        self.targets.push(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() });
-        self
-    }
-
-    /// Lets files be targets.
-    #[must_use]
-    pub fn with_files(self, files: Files) -> Self {
-        Self { files: Some(files), ..self }
-    }
-
-    /// How this program makes targets of files.
-    ///
-    /// # Errors
-    /// Fails if the program does not take files as targets.
-    pub fn files(&self) -> Result<Files, Failure> {
-        self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
-    }
-
     /// The names of the workloads whose requests a target supports.
     pub fn workloads_for(&self, info: &NodeInfo) -> String {
         let possible =
@@ -223,18 +124,16 @@ impl Catalog {
         possible.map(|workload| workload.name).collect::<Vec<_>>().join(", ")
     }
 
-    /// Adds an external system.
+    /// Notes that a target is absent because the program was built without this cargo feature.
     #[must_use]
-    pub fn system(mut self, entry: SystemEntry) -> Self {
-        self.systems.push(entry);
+    pub fn not_built(mut self, target: &'static str, feature: &'static str) -> Self {
+        self.not_built.push((target, feature));
         self
     }
 
-    /// Adds an external system as the ensemble of a target.
-    #[must_use]
-    pub fn mixed(mut self, entry: MixedEntry) -> Self {
-        self.mixed.push(entry);
-        self
+    fn check_built(&self, name: &str) -> Result<(), Failure> {
+        let absent = self.not_built.iter().find(|(target, _)| *target == name);
+        absent.map_or(Ok(()), |(target, feature)| Err(Failure::not_built(target, feature)))
     }
 
     /// Adds a workload.
@@ -242,6 +141,12 @@ impl Catalog {
     pub fn workload(mut self, info: WorkloadInfo) -> Self {
         self.workloads.push(info);
         self
+    }
+
+    /// Adds a workload in place of any other of the same name.
+    pub(crate) fn preferring(mut self, info: WorkloadInfo) -> Self {
+        self.workloads.retain(|other| other.name != info.name);
+        self.workload(info)
     }
 
     /// Adds a section to the reports. It appears if a run has data for it.
@@ -267,16 +172,6 @@ impl Catalog {
         &self.targets
     }
 
-    /// The external systems.
-    pub fn systems(&self) -> &[SystemEntry] {
-        &self.systems
-    }
-
-    /// The targets that can use an external system as their ensemble.
-    pub fn mixed_entries(&self) -> &[MixedEntry] {
-        &self.mixed
-    }
-
     /// The workloads.
     pub fn workloads(&self) -> &[WorkloadInfo] {
         &self.workloads
@@ -299,7 +194,10 @@ impl Catalog {
 
     /// The name, requests, options and bugs of every target.
     pub fn infos(&self) -> impl Iterator<Item = &NodeInfo> {
-        self.targets.iter().map(|target| &target.info).chain(self.systems.iter().map(|system| system.info()))
+        let infos = self.targets.iter().map(|target| &target.info);
+        #[cfg(feature = "real")]
+        let infos = infos.chain(self.systems.iter().map(|system| system.info()));
+        infos
     }
 
     /// The name of the default target.
@@ -307,60 +205,21 @@ impl Catalog {
         self.infos().next().map_or("", |info| info.name)
     }
 
-    /// The target of that name, for real processes.
-    ///
-    /// # Errors
-    /// There is no such target. The message lists all targets.
-    pub fn startable(&self, name: &str) -> Result<Startable, Failure> {
-        if TestPlan::is_file(name) {
-            return (self.files()?.load)(Path::new(name))
-                .map(Startable::System)
-                .map_err(|why| Failure::wrong("target", why));
-        }
-        if name.contains('/') && self.files.is_some() {
-            let why = format!(
-                "expected a name or a .toml file, found {name:?}; `new target` writes a file for a server, and `run --maelstrom` takes a program"
-            );
-            return Err(Failure::wrong("target", why));
-        }
-        let system = self.systems.iter().find(|system| system.info().name == name);
-        let target = self.targets.iter().find(|target| target.info.name == name);
-        match (system, target) {
-            (Some(system), _) => Ok(Startable::System(*system)),
-            (None, Some(target)) => Ok(Startable::Own(*target)),
-            (None, None) => Err(unknown("target", "target", name, self.infos().map(|info| info.name))),
-        }
-    }
-
-    /// The target of that name, for real processes. If the options select an external system as the ensemble, the
-    /// target uses it.
-    pub fn startable_with(
-        &self,
-        name: &str,
-        options: &BTreeMap<String, String>,
-    ) -> Result<Startable, Failure> {
-        let found = self.startable(name)?;
-        let Startable::Own(entry) = found else { return Ok(found) };
-        let requested = options.get(ENSEMBLE);
-        let is_requested = |mixed: &&MixedEntry| {
-            mixed.target == entry.info.name && requested.is_some_and(|it| it == mixed.system)
-        };
-        Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| Startable::Mixed(entry, *mixed)))
-    }
-
     /// The target of that name, if its nodes are part of this program.
     ///
     /// # Errors
     /// There is no such target. The message lists all targets.
     pub fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
-        if TestPlan::is_file(name) || self.systems.iter().any(|system| system.info().name == name) {
+        self.check_built(name)?;
+        if let Some(found) = self.targets.iter().find(|target| target.info.name == name) {
+            return Ok(*found);
+        }
+        if TestPlan::is_file(name) || self.infos().any(|info| info.name == name) {
             return Err(Failure::usage(format!(
                 "{name} is an external system, which only runs as real processes: ordalia run {name}"
             )));
         }
-        let names = || self.targets.iter().map(|target| target.info.name);
-        let found = self.targets.iter().find(|target| target.info.name == name);
-        found.copied().ok_or_else(|| unknown("target", "target", name, names()))
+        Err(unknown("target", "target", name, self.targets.iter().map(|target| target.info.name)))
     }
 
     /// The workload of that name.
@@ -388,6 +247,7 @@ impl Catalog {
                 let what = format!("value of --{name}");
                 return Err(unknown("options", &what, value, option.values.iter().copied()));
             }
+            #[cfg(feature = "real")]
             if name == ENSEMBLE && self.systems.iter().any(|system| system.info().name == value) {
                 return Err(self.no_ensemble(info.name, value));
             }
@@ -399,21 +259,6 @@ impl Catalog {
             }
         }
         Ok(())
-    }
-
-    /// The error if an external system cannot be the ensemble.
-    fn no_ensemble(&self, target: &str, system: &str) -> Failure {
-        let is_mixed = self.mixed.iter().any(|mixed| mixed.target == target && mixed.system == system);
-        Failure::usage(match is_mixed {
-            true => format!(
-                "--ensemble {system}: {system} is an external system, which only runs as real processes: \
-                 ordalia run {target} --ensemble {system}"
-            ),
-            false => format!(
-                "--ensemble {system}: {target} cannot use {system} as its ensemble; give a number of nodes, such \
-                 as 3, or test {system} itself: ordalia run {system}"
-            ),
-        })
     }
 }
 

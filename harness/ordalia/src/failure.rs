@@ -25,6 +25,11 @@ impl Failure {
         Failure::Usage(PlanError::together(text))
     }
 
+    /// Wrong usage: `what` needs a cargo feature that this program was built without.
+    pub fn not_built(what: &str, feature: &str) -> Self {
+        Self::usage(format!("{what} is not in this build; build the program with --features {feature}"))
+    }
+
     /// Wrong usage, with the setting that is wrong and a message.
     pub fn wrong(setting: &'static str, text: impl Into<String>) -> Self {
         Failure::Usage(PlanError::new(setting, text))

@@ -1,4 +1,22 @@
-//! Tests of distributed systems under faults, as a library.
+//! Tests of distributed systems under faults, from `cargo test`.
+//!
+//! Implement [`node::Node`], and call [`sim`] in a test. Each seed is a simulated run with its own cluster, load and
+//! faults, whose history is checked:
+//!
+//! ```
+//! # include!(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/integration/store.rs"));
+//! use ordalia::workloads::register;
+//!
+//! # fn main() {
+//! ordalia::sim::<Store>().workload(register()).seeds(0..200).assert_valid();
+//! # }
+//! ```
+//!
+//! A failure prints the finding, the shrunk schedule, the path of a report, and the value of `ORDALIA_SEED` that
+//! repeats it. With the feature `real`, `real::<Store>()` tests the same node as real processes, and `system` tests
+//! any program that a target file describes. The crate `ordalia-cli` gives your node the whole command line.
+//!
+//! The modules below are what these tests and the command line are made of. They print nothing.
 //!
 //! | module | does |
 //! |---|---|
@@ -6,16 +24,17 @@
 //! | [`sweep`] | runs the simulated tests of many seeds |
 //! | [`mutants`] | counts the seeds until planted bugs are found |
 //! | [`claims`] | tests the claims of targets within their assumptions and beyond them |
-//! | [`comparison`] | compares several targets under the same faults |
-//! | [`campaign`] | runs or resumes a matrix of tests |
+//! | `comparison` (feature `real`) | compares several targets under the same faults |
+//! | `campaign` (feature `real`) | runs or resumes a matrix of tests |
 //! | [`store`] | finds and removes stored runs |
 //! | [`requests`] | records which workloads make the requests of each target |
-//!
-//! This crate names no target and no workload.
 
+mod builder;
+#[cfg(feature = "real")]
 pub mod campaign;
 pub mod catalog;
 pub mod claims;
+#[cfg(feature = "real")]
 pub mod comparison;
 mod failure;
 pub mod mutants;
@@ -24,15 +43,22 @@ pub mod store;
 pub mod sweep;
 pub mod test;
 
+#[cfg(feature = "real")]
+pub use builder::{Real, real, system};
+pub use builder::{Simulated, Test, sim};
 pub use catalog::Catalog;
 pub use failure::Failure;
 /// The checkers of histories.
 pub use ordalia_checker as checker;
 /// The interface of workloads.
-pub use ordalia_generator as workload;
+pub use ordalia_generator as generator;
 /// Recorded histories.
 pub use ordalia_history as history;
 /// The interface of nodes.
 pub use ordalia_node as node;
 /// The reports.
 pub use ordalia_report as report;
+/// The requests and answers of the built-in workloads.
+pub use ordalia_vocabulary as vocabulary;
+/// The built-in workloads.
+pub use ordalia_workloads as workloads;

@@ -105,6 +105,7 @@ impl Reporter<'_> {
     ///
     /// # Errors
     /// Fails if a file cannot be written, if a plot cannot be drawn, or if no font is installed.
+    #[cfg(feature = "png")]
     pub fn draw_png(&self, run: &RunDirectory) -> Result<(), ReportError> {
         let loaded = Loaded::read(run);
         let (plots, sections) = (plots::all(&loaded)?, section::Shown::all(&loaded, self.sections)?);

@@ -31,6 +31,40 @@ pub struct BuiltIn {
     pub own_client: Option<MakeClient>,
     /// The installed store behind its external service.
     pub backing: Option<Backing>,
+    /// If the executable is a test program: the name of the test function that runs a node. It gets its settings in
+    /// [`HostSettings::VARIABLE`], because a test program accepts no arguments of ours.
+    pub test_function: Option<String>,
+}
+
+impl BuiltIn {
+    /// Changes a launch so that it runs a test function.
+    fn in_test_function(&self, name: &str, place: &NodePlace, mut launch: LaunchSpec) -> LaunchSpec {
+        let TargetSettings { mut options, bugs, .. } = self.settings.clone();
+        if let Some(url) = &place.service_url {
+            options.entry(NodeConfig::API_URL.to_owned()).or_insert_with(|| url.clone());
+        }
+        let settings = HostSettings {
+            config: NodeConfig {
+                id: place.node,
+                nodes: place.nodes.clone(),
+                options,
+                bugs: bugs.into_iter().collect(),
+            },
+            listen: place.listen,
+            peers: place.peers.clone(),
+            data: place.data.clone(),
+            events: Some(place.events.clone()),
+            token: place.token.clone(),
+            seed: 0,
+            reuse_port: true,
+            exit_on_stdin_eof: true,
+        };
+        // A path that is not UTF-8 has no JSON. The node then ends, and its log says that it has no settings.
+        let settings = serde_json::to_string(&settings).unwrap_or_default();
+        launch.env.extend([(HostSettings::VARIABLE.to_owned(), settings)]);
+        launch.args = [name, "--exact", "--include-ignored", "--nocapture"].map(str::to_owned).into();
+        launch
+    }
 }
 
 impl Target for BuiltIn {
@@ -103,13 +137,17 @@ impl Target for BuiltIn {
             (HostSettings::ADDRESSES, addresses.join(",")),
             (ORDER_VARIABLE, place.order_file().display().to_string()),
         ];
-        LaunchSpec {
+        let launch = LaunchSpec {
             program: self.executable.clone(),
             args,
             env: env.map(|(name, value)| (name.to_owned(), value)).into(),
             data_directory: place.data.clone(),
             log_file: place.log.clone(),
             ..LaunchSpec::default()
+        };
+        match &self.test_function {
+            Some(name) => self.in_test_function(name, place, launch),
+            None => launch,
         }
     }
 

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_generator::{LoadShape, WorkloadSettings};
+use ordalia_generator::WorkloadSettings;
 use ordalia_nemesis::Schedule;
 use ordalia_store::plan::TestPlan;
 
@@ -20,12 +20,6 @@ pub struct TestSettings {
     pub command: String,
 }
 
-/// The shape of the load that a plan gives. A plan has no bursts.
-pub fn load_shape(plan: &TestPlan) -> LoadShape {
-    let TestPlan { keys, value_bytes, max_txn_length, max_writes_per_key, .. } = *plan;
-    LoadShape { keys, value_bytes, max_txn_length, max_writes_per_key, bursts: None }
-}
-
 impl TestSettings {
     /// The seed of all random numbers.
     pub fn seed(&self) -> u64 {
@@ -39,7 +33,7 @@ impl TestSettings {
             threads: self.threads(),
             nodes: self.schedule.nodes,
             rate: self.plan.real_rate().0,
-            shape: load_shape(&self.plan),
+            shape: self.plan.load_shape(),
         }
     }
 

@@ -232,6 +232,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
 fn sensors() -> BuiltIn {
     BuiltIn {
         own_client: None,
+        test_function: None,
         backing: None,
         executable: std::env::current_exe().unwrap(),
         info: Sensor::INFO,

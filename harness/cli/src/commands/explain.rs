@@ -12,10 +12,10 @@ use crate::commands::list;
 use crate::exit::Outcome;
 use crate::streams::stdout;
 
-const GLOSSARY: &str = include_str!("../../../docs/glossary.md");
+// These files are links to the documents, so that the package of this crate contains them.
+const GLOSSARY: &str = include_str!("explain/glossary.md");
 /// The pages whose tables have a row for each checker or model.
-const TABLES: [&str; 2] =
-    [include_str!("../../../docs/properties.md"), include_str!("../../../docs/models.md")];
+const TABLES: [&str; 2] = [include_str!("explain/properties.md"), include_str!("explain/models.md")];
 /// Parts of names that have an entry of their own.
 const AFFIXES: [&str; 4] = ["strong-session-", "strong-", "-process", "-realtime"];
 

@@ -17,6 +17,9 @@ use crate::streams::{stdout, wrapped};
 
 /// Checks a stored run and writes its report.
 pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
+    if args.png && !cfg!(feature = "png") {
+        return Err(ordalia::Failure::not_built("--png", "png"));
+    }
     // From the verdict to the page, nobody else may change the run.
     let directory = RunDirectory::open(&args.run)?.locked()?;
     let info = info_of(&directory)?;
@@ -34,6 +37,7 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     let budget = TestPlan { check_time, check_memory, ..plan }.budget();
     let verdict = judge_directory(&directory, &workload.checkers_for(&info.target.options), &budget)?;
     show(catalog, &directory, &verdict, args.json)?;
+    #[cfg(feature = "png")]
     if args.png {
         catalog.reporter(&directory).draw_png(&directory)?;
     }

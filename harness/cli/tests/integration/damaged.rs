@@ -10,8 +10,8 @@ use std::fs;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use ordalia::checker::Budget;
+use ordalia::generator::WorkloadSettings;
 use ordalia::test::{SimTest, info_of};
-use ordalia::workload::WorkloadSettings;
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::record::{RunDirectory, judge_directory};
 use serde_json::{Value, json};

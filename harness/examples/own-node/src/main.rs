@@ -1,15 +1,13 @@
-//! How to test your own node: `cargo run -- run`, `sim --seeds 0..100`, `mutants`, `compare 'ids' 'ids --bug …'`.
+//! How to test your own node: `cargo run --features cli -- run`, `sim --seeds 0..100`, `mutants`, `compare 'ids' 'ids --bug …'`.
 
-mod ids;
-
-use ids::{Answer, Ids, Request};
 use ordalia::Catalog;
 use ordalia::checker::properties::UniqueIds;
 use ordalia::checker::{Checker, Stats};
 use ordalia::node::{Body, Value};
-use ordalia::workload::{
+use ordalia::generator::{
     Completion, Generator, Op, Reply, Workload, WorkloadInfo, WorkloadSettings, generators,
 };
+use own_node::ids::{Answer, Ids, Request};
 
 const INFO: WorkloadInfo = WorkloadInfo {
     name: "unique-ids",

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
@@ -104,7 +103,8 @@ pub struct CheckerInfo {
 }
 
 /// What all checkers of a test concluded: `verdict.json`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct TestVerdict {
     /// The worst verdict of all checkers.
     pub valid: Verdict,
@@ -135,15 +135,6 @@ impl TestVerdict {
         self.valid = self.valid.max(judgement.valid);
         self.checkers.insert(name.to_owned(), judgement.of_property(name));
     }
-
-    /// The JSON Schema of `verdict.json`, made from these types.
-    pub fn schema() -> Value {
-        schemars::generate::SchemaSettings::default()
-            .for_serialize()
-            .into_generator()
-            .into_root_schema_for::<Self>()
-            .into()
-    }
 }
 
 #[cfg(test)]
@@ -153,7 +144,8 @@ mod tests {
     #[test]
     fn the_published_schema_is_that_of_the_types() {
         let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/verdict.schema.json");
-        let schema = format!("{:#}\n", TestVerdict::schema());
+        let generator = schemars::generate::SchemaSettings::default().for_serialize().into_generator();
+        let schema = format!("{:#}\n", Value::from(generator.into_root_schema_for::<TestVerdict>()));
         if std::env::var_os("UPDATE_GOLDEN").is_some() {
             std::fs::write(path, &schema).unwrap();
         }

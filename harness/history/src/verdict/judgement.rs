@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
@@ -10,9 +9,10 @@ use crate::verdict::finding::shallow;
 use crate::verdict::{Finding, Message, Verdict};
 
 /// The result of a checker: a verdict with its findings.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(into = "Written", try_from = "Stored")]
-#[schemars(with = "Written")]
+#[cfg_attr(test, schemars(with = "Written"))]
 pub struct Judgement {
     /// Whether the property holds, is violated, or could not be decided.
     pub valid: Verdict,
@@ -103,8 +103,9 @@ impl Judgement {
 }
 
 /// The result of one checker. All other members are what this checker counted and measured.
-#[derive(Serialize, JsonSchema)]
-#[schemars(rename = "Judgement")]
+#[derive(Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[cfg_attr(test, schemars(rename = "Judgement"))]
 struct Written {
     valid: Verdict,
     /// The findings as sentences, for people. Their wording can change; programs should read `findings`.

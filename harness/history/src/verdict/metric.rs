@@ -1,12 +1,12 @@
 //! Metrics that only some workloads have, such as the time until a crash is detected.
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::{History, Unit};
 
 /// Whether higher or lower values of the metric are better.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "lowercase")]
 pub enum Better {
     /// Higher values are better.
@@ -18,7 +18,8 @@ pub enum Better {
 }
 
 /// A metric that a checker has measured. Reports show it, and comparisons have a row or a curve for it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Metric {
     /// The name of the metric in files and on the command line: `detection_ms`.
     pub name: String,

@@ -1,9 +1,7 @@
 //! The three verdicts.
 
-use std::borrow::Cow;
 use std::fmt;
 
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::Value;
 
@@ -63,13 +61,14 @@ impl<'de> Deserialize<'de> for Verdict {
     }
 }
 
-impl JsonSchema for Verdict {
-    fn schema_name() -> Cow<'static, str> {
+#[cfg(test)]
+impl schemars::JsonSchema for Verdict {
+    fn schema_name() -> std::borrow::Cow<'static, str> {
         "Verdict".into()
     }
 
-    fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        json_schema!({"description": "True is valid, and false is invalid.", "enum": [true, false, "unknown"]})
+    fn json_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+        schemars::json_schema!({"description": "True is valid, and false is invalid.", "enum": [true, false, "unknown"]})
     }
 }
 

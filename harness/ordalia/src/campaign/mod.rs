@@ -87,8 +87,8 @@ impl Campaign<'_> {
             name: self.plan.name.clone(),
             checksum: self.plan.checksum(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            binary: ordalia_runner::binary_checksum(),
-            started: ordalia_runner::time_text(),
+            binary: ordalia_store::record::binary_checksum(),
+            started: ordalia_store::record::time_text(),
             cells: self.plan.cells.clone(),
         };
         let stored =
@@ -106,7 +106,7 @@ impl Campaign<'_> {
             )),
             Stored::Nothing => {}
         }
-        let stamp = ordalia_runner::time_stamp();
+        let stamp = ordalia_store::record::time_stamp();
         let directory = CampaignDirectory::create(&self.results, &stamp, &record, self.text)?;
         let runs: u64 = self.plan.cells.iter().map(|cell| cell.plan.seeds.len()).sum();
         let (runs, cells) = (many(runs, "run"), many(self.plan.cells.len(), "cell"));

@@ -63,7 +63,7 @@ impl Catalog {
             no_invariants: true,
             ..TestPlan::default()
         };
-        crate::test::resolve(self, &plan).ok()?;
+        crate::test::resolve_simulated(self, &plan).ok()?;
         Some(format!("{} --fail-fast", plan.command(self.program())))
     }
 }

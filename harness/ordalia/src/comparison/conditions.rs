@@ -30,7 +30,7 @@ impl Conditions {
         mut notes: Vec<String>,
     ) -> Result<Self, Failure> {
         plan.workload.get_or_insert_with(|| sides[0].entry.workload().to_owned());
-        let given = resolve(catalog, &sides[0].plan(&plan))?.schedule;
+        let given = resolve(catalog, &sides[0].plan(&plan))?.1.schedule;
         let own = sides.iter().map(|side| side.entry.nodes()).min().unwrap_or(1);
         let nodes = plan.nodes.or(given.as_ref().map(|schedule| schedule.nodes)).unwrap_or(own);
         plan.nodes = Some(nodes);

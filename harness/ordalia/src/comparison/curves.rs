@@ -104,7 +104,7 @@ impl Sides<'_> {
         notes.sort();
         notes.dedup();
         Curves {
-            made: ordalia_runner::time_text(),
+            made: ordalia_store::record::time_text(),
             command: command.to_string(),
             workload: steps.iter().find_map(|step| step.conditions.plan.workload.clone()).unwrap_or_default(),
             simulated: self.plan.mode == Mode::Sim,

@@ -24,7 +24,7 @@ impl Directory {
     /// Creates the directory.
     pub(super) fn create(results: &Path) -> Result<Self, Failure> {
         let parent = ConfinedPath::new(results).join("comparisons");
-        let name = create_directory(&parent, &ordalia_runner::time_stamp())?;
+        let name = create_directory(&parent, &ordalia_store::record::time_stamp())?;
         let root = parent.path().join(name);
         Ok(Self { _lock: DirectoryLock::new(&root)?, root })
     }

@@ -201,7 +201,7 @@ impl Runs {
             comparison.verdict = comparison.verdict.max(Verdict::Unknown);
         }
         comparison.notes = notes;
-        comparison.made = ordalia_runner::time_text();
+        comparison.made = ordalia_store::record::time_text();
         comparison.command = command;
         directory.write(&comparison, &places.into_iter().zip(runs).collect::<Vec<_>>())?;
         directory.point_latest(results)?;

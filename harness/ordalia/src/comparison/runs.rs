@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use ordalia_nemesis::Schedule;
-use ordalia_runner::{Observer, load_shape};
+use ordalia_runner::Observer;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
@@ -76,7 +76,7 @@ impl Sides<'_> {
         settings.schedule = schedule.clone();
         settings.target.options = plan.options.clone();
         settings.drawn.clear();
-        settings.shape = load_shape(&plan);
+        settings.shape = plan.load_shape();
         Ok(test.with(&settings))
     }
 

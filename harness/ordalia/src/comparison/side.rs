@@ -35,7 +35,7 @@ impl Side {
         let plan = common.with_target(text).map_err(|why| about(Failure::usage(why)))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
         let alone = TestPlan { workload: None, nodes: None, liars: None, schedule: None, ..plan.clone() };
-        let entry = resolve(catalog, &alone).map_err(about)?.target;
+        let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
         if let (Mode::Sim, Startable::Own(own)) = (plan.mode, entry) {
             let scope = simulated_scope(&own, &plan);

@@ -44,7 +44,7 @@ pub fn remove(
     let root = results.join(directory);
     let _lock = DirectoryLock::new(&root)?;
     let bytes = bytes_of(&root);
-    let line = Removed { at: ordalia_runner::time_text(), directory, bytes, verdict, command, why };
+    let line = Removed { at: ordalia_store::record::time_text(), directory, bytes, verdict, command, why };
     append_line(&ConfinedPath::new(results).join("removed.jsonl"), &line)?;
     fs::remove_dir_all(&root).with_context(|| root.display().to_string())?;
     Ok(bytes)

@@ -34,12 +34,13 @@ pub fn keep(
 ) -> Result<Kept, Failure> {
     let mut run = test.run(Watch { status: true, trace: true, ..Watch::default() });
     let name = format!("{}.{}.sim", test.settings.target.name, test.workload_name());
-    let directory = RunDirectory::create(results, &name, &ordalia_runner::time_stamp(), test.settings.seed)?;
+    let directory =
+        RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
     on_directory(directory.root());
     env!("CARGO_PKG_VERSION").clone_into(&mut run.info.version);
-    run.info.binary = ordalia_runner::binary_checksum();
+    run.info.binary = ordalia_store::record::binary_checksum();
     run.info.command = test.command.clone().unwrap_or_else(|| repeat_command(catalog, directory.root()));
-    run.info.started = ordalia_runner::time_text();
+    run.info.started = ordalia_store::record::time_text();
     run.info.faults = vec!["schedule".to_owned()];
     run.info.set_budget(budget);
     run.store(&test.settings.schedule, &directory)?;

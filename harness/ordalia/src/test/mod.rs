@@ -1,11 +1,13 @@
 //! Checks a test plan against the catalog and runs it, simulated or with real processes.
 //!
-//! [`SimTests`] are the simulated tests of a plan, one for each seed, and [`RealTest`] is one test with real processes.
+//! [`SimTests`] are the simulated tests of a plan, one for each seed, and `RealTest` is one test with real processes.
 //! Both check the plan when they are created. They print nothing, and can run several times.
 
+#[cfg(feature = "real")]
 mod drawn;
 mod keep;
 mod rate;
+#[cfg(feature = "real")]
 mod real;
 mod resolve;
 mod scope;
@@ -16,12 +18,19 @@ mod stored;
 
 pub use keep::{Kept, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
-use ordalia_nemesis::{Profile, ProfileError, Schedule, Subject, generate_for};
+use ordalia_nemesis::{Profile, ProfileError};
+#[cfg(feature = "real")]
+use ordalia_nemesis::{Schedule, Subject, generate_for};
 use ordalia_store::plan::{TestPlan, span, unknown};
 pub use rate::with_usual_rate;
+#[cfg(feature = "real")]
 pub use real::{RealTest, as_usage, block_on, runtime};
-pub(crate) use resolve::{Resolved, resolve};
-pub(crate) use scope::{check_schedule, real as real_scope, simulated as simulated_scope};
+#[cfg(feature = "real")]
+pub(crate) use resolve::resolve;
+pub(crate) use resolve::{Resolved, resolve_simulated};
+#[cfg(feature = "real")]
+pub(crate) use scope::real as real_scope;
+pub(crate) use scope::{check_schedule, simulated as simulated_scope};
 pub use searching::Searched;
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
@@ -75,6 +84,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
 ///
 /// # Errors
 /// None of the faults is possible with this cluster and time limit, or there would be too many.
+#[cfg(feature = "real")]
 pub(crate) fn random_schedule(
     plan: &TestPlan,
     seed: u64,

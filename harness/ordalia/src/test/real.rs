@@ -8,7 +8,7 @@ use ordalia_generator::Workload;
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, Subject};
 use ordalia_node::{Group, NodeId};
 use ordalia_runner::target::{Target, Transport};
-use ordalia_runner::{Observer, TestSettings, check_test, run_test};
+use ordalia_runner::{BuiltIn, Observer, TestSettings, check_test, run_test};
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{RunDirectory, judge_directory};
 use tokio::runtime::Runtime;
@@ -18,6 +18,7 @@ use super::drawn::{draw, possible};
 use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, with_usual_rate, wrong_faults};
 use crate::Catalog;
 use crate::Failure;
+use crate::catalog::Startable;
 
 /// The async runtime of clients, proxies and faults. It has a single thread, because the nodes need the other
 /// processors, and switching between threads costs more than it gains.
@@ -52,7 +53,7 @@ impl RealTest {
     /// # Errors
     /// The plan names something that does not exist, or its settings do not fit together.
     pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
-        let Resolved { target: entry, workload, schedule, nodes } = resolve(catalog, given)?;
+        let (entry, Resolved { workload, schedule, nodes }) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
         let (plan, drawn) = match given.draw {
             true => draw(catalog, &entry, given, seed).map(|(plan, faults)| (plan, Some(faults)))?,
@@ -99,6 +100,22 @@ impl RealTest {
     /// The same test with a workload that is not in the catalog.
     pub fn with_workload(self, workload: Box<dyn Workload>) -> Self {
         Self { workload, ..self }
+    }
+
+    /// The same test, whose nodes are started by running this test function of the running executable again. `command`
+    /// repeats the test.
+    pub(crate) fn in_test_function(
+        mut self,
+        catalog: &Catalog,
+        name: &str,
+        command: String,
+    ) -> Result<Self, Failure> {
+        let plan = &self.settings.plan;
+        if let Startable::Own(own) = catalog.startable(&plan.target)? {
+            self.target = Box::new(BuiltIn { test_function: Some(name.to_owned()), ..own.built_in(plan)? });
+        }
+        self.settings.command = command;
+        Ok(self)
     }
 
     /// The settings. Their `command` repeats the test.

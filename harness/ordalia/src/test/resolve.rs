@@ -5,49 +5,85 @@ use std::path::Path;
 
 use ordalia_generator::{WorkloadInfo, unsupported};
 use ordalia_nemesis::Schedule;
-use ordalia_runner::load_shape;
-use ordalia_store::plan::{Mode, TestPlan};
+use ordalia_node::NodeInfo;
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
-use crate::Catalog;
-use crate::Failure;
+#[cfg(feature = "real")]
 use crate::catalog::Startable;
+use crate::catalog::{TargetEntry, check_bugs};
+use crate::{Catalog, Failure};
 
-/// A plan whose names were looked up.
+/// The settings of a plan whose names were looked up, apart from its target.
 pub(crate) struct Resolved {
-    /// The target.
-    pub target: Startable,
-    /// The workload.
     pub workload: WorkloadInfo,
-    /// The recorded schedule.
+    /// The recorded schedule, if the plan names one.
     pub schedule: Option<Schedule>,
     /// The number of nodes, if the plan or its schedule has one.
     pub nodes: Option<u16>,
 }
 
-/// Looks up the names of a plan, and checks that its values are possible and fit together.
+/// Looks up the names of a simulated plan, and checks that its values are possible and fit together.
 ///
 /// # Errors
-/// A name is unknown, or a value is not possible. The message says what is possible.
-pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Failure> {
-    let target = match plan.mode {
-        Mode::Sim => Startable::Own(catalog.find_target(&plan.target)?),
-        Mode::Real => catalog.startable_with(&plan.target, &plan.options)?,
-    };
-    if plan.mode == Mode::Sim && plan.executable.is_some() {
+/// Fails if a name is unknown, or a value is not possible. The message says what is possible.
+pub(crate) fn resolve_simulated(
+    catalog: &Catalog,
+    plan: &TestPlan,
+) -> Result<(TargetEntry, Resolved), Failure> {
+    let target = catalog.find_target(&plan.target)?;
+    if plan.executable.is_some() {
         let why = "--executable needs real processes; the simulator can only run this build";
         return Err(Failure::wrong("target", why));
     }
-    if let (Mode::Sim, Startable::Own(own)) = (plan.mode, target)
-        && let Some((name, value)) = own.chosen_store(plan).map(|store| store.option)
-    {
+    #[cfg(feature = "real")]
+    if let Some((name, value)) = target.chosen_store(plan).map(|store| store.option) {
         return Err(Failure::wrong("options", format!("--{name} {value} needs real processes: ordalia run")));
     }
+    check_bugs(&target.info, &plan.bugs)?;
+    catalog.check_options(&target.info, &plan.options)?;
+    let check_size = |nodes| target.check_size(nodes, &plan.options);
+    let resolved = settings(catalog, plan, &target.info, target.workload(), &check_size)?;
+    check_own(&target, plan, resolved.nodes)?;
+    Ok((target, resolved))
+}
+
+/// Looks up the names of a simulated or real plan, and checks that its values are possible and fit together.
+///
+/// # Errors
+/// Fails if a name is unknown, or a value is not possible. The message says what is possible.
+#[cfg(feature = "real")]
+pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, Resolved), Failure> {
+    if plan.mode == ordalia_store::plan::Mode::Sim {
+        return resolve_simulated(catalog, plan).map(|(own, resolved)| (Startable::Own(own), resolved));
+    }
+    let target = catalog.startable_with(&plan.target, &plan.options)?;
     target.check(catalog, &plan.options, &plan.bugs)?;
-    let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(target.workload()))?;
-    if let Some(request) = unsupported(workload.requires, target.info().supports) {
-        let possible = catalog.workloads_for(target.info());
-        let (target, workload) = (target.info().name, workload.name);
+    let check_size = |nodes| target.check_size(nodes, &plan.options);
+    let completed = TestPlan { nodes: plan.nodes, ..target.with_usual(plan.clone()) };
+    let resolved = settings(catalog, &completed, target.info(), target.workload(), &check_size)?;
+    match &target {
+        Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
+        other if plan.liars.is_some() => {
+            return Err(Failure::usage(format!("--liars: the nodes of {} cannot lie", other.info().name)));
+        }
+        _ => {}
+    }
+    Ok((target, resolved))
+}
+
+/// Checks the workload, the load, the schedule and the number of nodes, for a target of any kind.
+fn settings(
+    catalog: &Catalog,
+    plan: &TestPlan,
+    info: &NodeInfo,
+    default_workload: &str,
+    check_size: &dyn Fn(u16) -> Result<(), Failure>,
+) -> Result<Resolved, Failure> {
+    let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(default_workload))?;
+    if let Some(request) = unsupported(workload.requires, info.supports) {
+        let possible = catalog.workloads_for(info);
+        let (target, workload) = (info.name, workload.name);
         let why = format!(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );
@@ -55,30 +91,25 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<Resolved, Fa
     }
     let schedule = plan.schedule.as_deref().map(read_schedule).transpose()?;
     let nodes = plan.nodes.or(schedule.as_ref().map(|schedule| schedule.nodes));
-    TestPlan { nodes, ..target.with_usual(plan.clone()) }.check().map_err(Failure::Usage)?;
-    load_shape(plan).check().map_err(Failure::usage)?;
+    TestPlan { nodes, ..plan.clone() }.check().map_err(Failure::Usage)?;
+    plan.load_shape().check().map_err(Failure::usage)?;
     if let Some(nodes) = nodes {
-        target.check_size(nodes, &plan.options)?;
+        check_size(nodes)?;
         let fits = schedule.iter().try_for_each(|schedule| schedule.check_fits(nodes));
         fits.map_err(|error| Failure::wrong("schedule", error.to_string()))?;
     }
-    if let (Startable::Own(own), None, false) = (target, &plan.executable, plan.options.is_empty()) {
-        let settings =
-            TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
-        (own.check_options)(settings, nodes.unwrap_or(own.nodes))
-            .map_err(|why| Failure::wrong("options", why))?;
-    }
-    check_liars(&target, plan, nodes.unwrap_or(target.nodes()))?;
-    Ok(Resolved { target, workload, schedule, nodes })
+    Ok(Resolved { workload, schedule, nodes })
 }
 
-/// Checks that the cluster has the requested number of liars, and tolerates them.
-fn check_liars(target: &Startable, plan: &TestPlan, nodes: u16) -> Result<(), Failure> {
+/// Checks that the nodes of this program accept their options, and tolerate the requested number of Byzantine nodes.
+fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(), Failure> {
+    let (name, nodes) = (own.info.name, nodes.unwrap_or(own.nodes));
+    if plan.executable.is_none() && !plan.options.is_empty() {
+        let settings =
+            TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
+        (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
+    }
     let Some(liars) = plan.liars else { return Ok(()) };
-    let name = target.info().name;
-    let Startable::Own(own) = target else {
-        return Err(Failure::usage(format!("--liars: the nodes of {name} cannot lie")));
-    };
     let tolerated = (own.topology.fault_model)(&plan.options).assumes.liars.of(nodes);
     if liars > nodes {
         return Err(Failure::usage(format!(

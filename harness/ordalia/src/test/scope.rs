@@ -3,6 +3,7 @@
 
 use ordalia_nemesis::{FaultKind, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId};
+#[cfg(feature = "real")]
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
 
@@ -29,6 +30,7 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
 }
 
 /// The faults that a target can have with real processes. `default_nodes` is its default number of nodes.
+#[cfg(feature = "real")]
 pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> Scope {
     let nodes = NodeId::all(plan.nodes.unwrap_or_default().max(default_nodes));
     let has_links = nodes.iter().any(|node| !target.neighbours(*node, &nodes).is_empty());

@@ -18,12 +18,12 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{
-    Resolved, check_length, check_schedule, impossible_faults, resolve, simulated_scope, target_of,
+    Resolved, check_length, check_schedule, impossible_faults, resolve_simulated, simulated_scope, target_of,
     wrong_faults,
 };
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::{Startable, TargetEntry};
+use crate::catalog::TargetEntry;
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
@@ -93,8 +93,8 @@ impl SimTest {
         let SimFile { workload, settings, command, .. } = SimFile::read(&file)?;
         let (workload, nodes) = (Some(workload), Some(settings.nodes));
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
-        let Resolved { target, workload, .. } = resolve(catalog, &plan)?;
-        Ok(Self { target: own(target)?, workload, settings, command })
+        let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
+        Ok(Self { target, workload, settings, command })
     }
 
     /// Writes the test to a file that [`SimTest::read`] can read.
@@ -191,14 +191,6 @@ impl SimTest {
     }
 }
 
-/// The target, if the simulator can run it.
-fn own(target: Startable) -> Result<TargetEntry, Failure> {
-    match target {
-        Startable::Own(target) => Ok(target),
-        other => Err(Failure::usage(format!("{} cannot be simulated", other.info().name))),
-    }
-}
-
 /// The simulated tests of a plan, one for each seed.
 pub struct SimTests {
     program: String,
@@ -217,8 +209,7 @@ impl SimTests {
     /// The plan names something that does not exist, or its settings do not fit together.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
-        let Resolved { target, workload, schedule, nodes } = resolve(catalog, &plan)?;
-        let target = own(target)?;
+        let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
         // A number of liars is meant for one size.
         plan.nodes = plan.nodes.or(plan.liars.map(|_| target.nodes));
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
@@ -266,6 +257,7 @@ impl SimTests {
     }
 
     /// The same tests, but a drawn cluster has at most this number of nodes, if the target can have it.
+    #[cfg(feature = "real")]
     pub(super) fn with_at_most(mut self, nodes: u16) -> Self {
         if self.target.check_size(nodes, &self.swarm.plan.options).is_ok() {
             self.swarm.sizes.iter_mut().for_each(|size| *size = nodes.min(*size));

@@ -11,8 +11,8 @@ use ordalia_generator::{
 };
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{
-    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, merge_node_events, read_assertions,
-    write_json,
+    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, binary_checksum, merge_node_events,
+    read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -27,7 +27,6 @@ use crate::logs::compact_logs;
 use crate::monitor::{SharedView, mark_logs, watch};
 use crate::observer::Observer;
 use crate::stalls::StallMeter;
-use crate::stamp::{binary_checksum, time_stamp, time_text};
 use crate::target::Target;
 use crate::timeouts::Timeouts;
 use crate::wires::has_router;

@@ -80,6 +80,7 @@ pub fn a_cluster_that_answers_no_client_is_found() {
     let results = tempfile::tempdir().unwrap();
     let target = Foreign(BuiltIn {
         own_client: None,
+        test_function: None,
         backing: None,
         executable: std::env::current_exe().unwrap(),
         info: Mute::INFO,

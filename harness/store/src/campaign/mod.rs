@@ -20,6 +20,7 @@ mod detection;
 mod directory;
 mod error;
 mod executor;
+#[cfg(feature = "campaign-files")]
 mod file;
 pub mod gate;
 mod journal;
@@ -34,6 +35,7 @@ pub use detection::Detection;
 pub use directory::{CampaignDirectory, Stored};
 pub use error::CampaignError;
 pub use executor::{JobExecutor, JobOutcome};
+#[cfg(feature = "campaign-files")]
 pub use file::{FileError, parse_plan, read_plan};
 pub use journal::{JobId, Journal, Line, Past};
 pub use plan::{Plan, PlanRecord, StopEarly};

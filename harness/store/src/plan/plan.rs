@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use ordalia_generator::LoadShape;
 use ordalia_history::verdict::Budget;
 use serde::{Deserialize, Serialize};
 
@@ -122,6 +123,12 @@ pub struct TestPlan {
 }
 
 impl TestPlan {
+    /// The shape of the load. A plan has no bursts.
+    pub fn load_shape(&self) -> LoadShape {
+        let Self { keys, value_bytes, max_txn_length, max_writes_per_key, .. } = *self;
+        LoadShape { keys, value_bytes, max_txn_length, max_writes_per_key, bursts: None }
+    }
+
     /// The length of the load, or its default.
     pub fn time_limit(&self) -> Duration {
         self.time_limit.unwrap_or(match self.mode {

@@ -6,12 +6,14 @@
 
 use std::fs::File;
 use std::io::{self, ErrorKind, Write};
+use std::os::fd::OwnedFd;
 use std::path::{Component, Display, Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use cap_fs_ext::{DirExt, FollowSymlinks, OpenOptionsFollowExt, OpenOptionsSyncExt};
-use cap_std::ambient_authority;
-use cap_std::fs::{Dir, FileTypeExt, Metadata, MetadataExt, OpenOptions};
+use rustix::fs::{
+    AtFlags, Dir, FileType, Mode, OFlags, Stat, fstat, mkdirat, open, openat, renameat, statat, unlinkat,
+};
+use rustix::io::Errno;
 
 /// The ending of a file that is being written, and is renamed when it is complete.
 const PART: &str = ".part";
@@ -59,7 +61,7 @@ impl ConfinedPath {
 
     /// Whether there is anything of this name, including something that [`open`](Self::open) refuses.
     pub fn exists(&self) -> bool {
-        let found = self.parent().and_then(|(parent, name)| parent.symlink_metadata(name));
+        let found = self.parent().and_then(|(parent, name)| examine(&parent, name));
         !found.is_err_and(|error| matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory))
     }
 
@@ -80,7 +82,7 @@ impl ConfinedPath {
     pub fn open(&self) -> io::Result<File> {
         match self.below.as_os_str().is_empty() {
             true => File::open(&self.root),
-            false => self.open_with(OpenOptions::new().read(true)),
+            false => self.open_with(OFlags::RDONLY),
         }
     }
 
@@ -89,7 +91,7 @@ impl ConfinedPath {
     /// # Errors
     /// Fails if it cannot be opened, or is a link, a pipe, a device or a directory.
     pub fn open_to_append(&self) -> io::Result<File> {
-        self.open_with(OpenOptions::new().read(true).append(true).create(true))
+        self.open_with(OFlags::RDWR | OFlags::APPEND | OFlags::CREATE)
     }
 
     /// Creates or replaces the file with this content, as [`replace`](Self::replace) does.
@@ -108,8 +110,9 @@ impl ConfinedPath {
     pub fn replace<T>(&self, write: impl FnOnce(&File) -> io::Result<T>) -> io::Result<T> {
         let (parent, name) = self.parent()?;
         let (part, file) = create_part(&parent)?;
-        let written = write(&file).and_then(|value| parent.rename(&part, &parent, name).map(|()| value));
-        written.inspect_err(|_| drop(parent.remove_file(&part)))
+        let written =
+            write(&file).and_then(|value| Ok(renameat(&parent, &part, &parent, name).map(|()| value)?));
+        written.inspect_err(|_| _ = unlinkat(&parent, &part, AtFlags::empty()))
     }
 
     /// Removes the file or link, if it exists.
@@ -117,7 +120,7 @@ impl ConfinedPath {
     /// # Errors
     /// Fails if it cannot be removed.
     pub fn remove(&self) -> io::Result<()> {
-        match self.parent().and_then(|(parent, name)| parent.remove_file(name)) {
+        match self.parent().and_then(|(parent, name)| Ok(unlinkat(&parent, name, AtFlags::empty())?)) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
             removed => removed,
         }
@@ -129,8 +132,9 @@ impl ConfinedPath {
     /// Fails if one cannot be created, or if one below the root is not a directory.
     pub fn create_dir_all(&self) -> io::Result<()> {
         std::fs::create_dir_all(&self.root)?;
-        let create = |parent: Dir, name| match parent.create_dir(plain(name)?) {
-            Err(error) if error.kind() != ErrorKind::AlreadyExists => Err(error),
+        let create = |parent: OwnedFd, name| match mkdirat(&parent, plain(name)?, Mode::from_raw_mode(0o777))
+        {
+            Err(error) if error != Errno::EXIST => Err(error.into()),
             _ => enter(parent, name),
         };
         self.below.components().try_fold(open_root(&self.root)?, create).map(drop)
@@ -146,10 +150,20 @@ impl ConfinedPath {
             directory => directory?,
         };
         let mut entries = Vec::new();
-        for entry in directory.entries()? {
+        for entry in Dir::read_from(&directory)? {
             let entry = entry?;
-            let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
-            entries.extend(entry.file_name().into_string().ok().map(|name| (name, is_directory)));
+            let Some(name) = entry.file_name().to_str().ok().filter(|name| !matches!(*name, "." | ".."))
+            else {
+                continue;
+            };
+            let is_directory = match entry.file_type() {
+                // Some file systems do not list the types.
+                FileType::Unknown => {
+                    examine(&directory, Path::new(name)).is_ok_and(|found| type_of(&found).is_dir())
+                }
+                listed => listed.is_dir(),
+            };
+            entries.push((name.to_owned(), is_directory));
         }
         entries.sort();
         Ok(entries)
@@ -161,13 +175,13 @@ impl ConfinedPath {
         self.entries()?.into_iter().filter(is_part).try_for_each(|(name, _)| self.join(name).remove())
     }
 
-    fn open_with(&self, options: &mut OpenOptions) -> io::Result<File> {
+    fn open_with(&self, flags: OFlags) -> io::Result<File> {
         let (parent, name) = self.parent()?;
         // Merely opening a device can have effects, so the entry is examined first. It may change in between.
-        parent.symlink_metadata(name).map_or(Ok(()), |found| expect_file(&found))?;
-        let file = parent.open_with(name, options.follow(FollowSymlinks::No).nonblock(true))?;
-        expect_file(&file.metadata()?)?;
-        Ok(file.into_std())
+        examine(&parent, name).map_or(Ok(()), |found| expect_file(&found))?;
+        let file = open_entry(&parent, name, flags | OFlags::NONBLOCK)?;
+        expect_file(&fstat(&file)?)?;
+        Ok(file.into())
     }
 
     /// The root and the rest. If there is no rest, the last component of the root becomes it.
@@ -179,7 +193,7 @@ impl ConfinedPath {
     }
 
     /// The open directory that contains this path, and its name there.
-    fn parent(&self) -> io::Result<(Dir, &Path)> {
+    fn parent(&self) -> io::Result<(OwnedFd, &Path)> {
         let (root, below) = self.split();
         let mut components = below.components();
         let name = plain(components.next_back().unwrap_or(Component::CurDir))?;
@@ -193,19 +207,33 @@ impl AsRef<Path> for ConfinedPath {
     }
 }
 
-fn open_root(root: &Path) -> io::Result<Dir> {
-    Dir::open_ambient_dir(Path::new(".").join(root), ambient_authority())
+fn open_root(root: &Path) -> io::Result<OwnedFd> {
+    Ok(open(Path::new(".").join(root), OFlags::DIRECTORY | OFlags::CLOEXEC, Mode::empty())?)
 }
 
-fn descend(root: &Path, below: &Path) -> io::Result<Dir> {
+/// Opens an entry of a directory, unless it is a symbolic link.
+fn open_entry(parent: &OwnedFd, name: &Path, flags: OFlags) -> io::Result<OwnedFd> {
+    Ok(openat(parent, name, flags | OFlags::NOFOLLOW | OFlags::CLOEXEC, Mode::from_raw_mode(0o666))?)
+}
+
+/// The status of an entry of a directory itself, not of what it links to.
+fn examine(parent: &OwnedFd, name: &Path) -> io::Result<Stat> {
+    Ok(statat(parent, name, AtFlags::SYMLINK_NOFOLLOW)?)
+}
+
+fn type_of(found: &Stat) -> FileType {
+    FileType::from_raw_mode(found.st_mode)
+}
+
+fn descend(root: &Path, below: &Path) -> io::Result<OwnedFd> {
     below.components().try_fold(open_root(root)?, enter)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "a step of a fold, which closes the parent")]
-fn enter(parent: Dir, component: Component<'_>) -> io::Result<Dir> {
+fn enter(parent: OwnedFd, component: Component<'_>) -> io::Result<OwnedFd> {
     let name = plain(component)?;
-    match parent.symlink_metadata(name)? {
-        found if found.is_dir() => parent.open_dir_nofollow(name),
+    match examine(&parent, name)? {
+        found if type_of(&found).is_dir() => open_entry(&parent, name, OFlags::DIRECTORY),
         found => Err(refusal(&format!("{} to be a directory", name.display()), kind_of(&found))),
     }
 }
@@ -218,16 +246,16 @@ fn plain(component: Component<'_>) -> io::Result<&Path> {
     }
 }
 
-fn expect_file(found: &Metadata) -> io::Result<()> {
-    match (found.is_file(), found.nlink()) {
+fn expect_file(found: &Stat) -> io::Result<()> {
+    match (type_of(found).is_file(), found.st_nlink) {
         (true, ..=1) => Ok(()),
         (true, _) => Err(refusal("a file with one name", "a hard link, whose other name may be elsewhere")),
         (false, _) => Err(refusal("a regular file", kind_of(found))),
     }
 }
 
-fn kind_of(found: &Metadata) -> &'static str {
-    match found.file_type() {
+fn kind_of(found: &Stat) -> &'static str {
+    match type_of(found) {
         kind if kind.is_symlink() => "a symbolic link",
         kind if kind.is_dir() => "a directory",
         kind if kind.is_file() => "a file",
@@ -242,13 +270,13 @@ fn refusal(expected: &str, found: &str) -> io::Error {
 }
 
 /// Creates an empty file with an unused name.
-fn create_part(parent: &Dir) -> io::Result<(String, File)> {
+fn create_part(parent: &OwnedFd) -> io::Result<(String, File)> {
     static PARTS: AtomicU64 = AtomicU64::new(0);
     loop {
         let name = format!(".{}-{}{PART}", std::process::id(), PARTS.fetch_add(1, Ordering::Relaxed));
-        match parent.open_with(&name, OpenOptions::new().write(true).create_new(true)) {
+        match open_entry(parent, Path::new(&name), OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL) {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-            file => return Ok((name, file?.into_std())),
+            file => return Ok((name, file?.into())),
         }
     }
 }

@@ -38,6 +38,17 @@ impl RunDirectory {
         Ok(Self { root, lock })
     }
 
+    /// Writes `run.json` of a run that this user is making. With the feature `seal`, it also seals the file.
+    ///
+    /// # Errors
+    /// Fails if `run.json` cannot be written.
+    pub fn write_info(&self, info: &super::RunInfo) -> Result<(), RecordError> {
+        write_json(&self.run_json(), info)?;
+        #[cfg(feature = "seal")]
+        self.seal_as_own();
+        Ok(())
+    }
+
     /// Opens the directory of a stored run for reading. Writers must hold its lock: see [`RunDirectory::locked`].
     ///
     /// # Errors

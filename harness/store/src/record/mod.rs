@@ -3,7 +3,7 @@
 //! | file | content |
 //! |---|---|
 //! | `run.json` | [`RunInfo`]: every setting, the seed, the command that repeats it |
-//! | `run.seal` | shows its maker that `run.json` is unchanged: [`RunDirectory::was_made_here`] |
+//! | `run.seal` | shows its maker that `run.json` is unchanged: `RunDirectory::was_made_here` |
 //! | `schedule.json` | the fault schedule |
 //! | `history.jsonl` | the history, one event a line, in time order; `history.jsonl.zst` if compressed |
 //! | `faults.jsonl` | [`FaultRecord`]: the injected faults, with evidence |
@@ -38,9 +38,11 @@ mod lock;
 mod node_events;
 mod nodes;
 mod numbers;
+#[cfg(feature = "seal")]
 mod origin;
 mod reading;
 mod samples;
+mod stamp;
 mod trace;
 mod traffic;
 
@@ -65,5 +67,6 @@ pub use nodes::{Ending, NodeLog, Retry};
 pub use ordalia_history::verdict::Finding;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
 pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
+pub use stamp::{binary_checksum, time_stamp, time_stamp_before, time_text};
 pub use trace::{Happened, TraceEvent};
 pub use traffic::Traffic;

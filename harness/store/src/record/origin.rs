@@ -13,23 +13,18 @@ use std::path::{Path, PathBuf};
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::Sha256;
 
+use crate::record::RunDirectory;
 use crate::record::reading::read_bytes;
-use crate::record::{RecordError, RunDirectory, RunInfo, write_json};
 
 const SEAL: &str = "run.seal";
 
 type Key = [u8; 32];
 
 impl RunDirectory {
-    /// Writes `run.json` of a run that this user is making, and seals it.
-    ///
-    /// # Errors
-    /// Fails if `run.json` cannot be written. A run that cannot be sealed, for example because the user has no home
-    /// directory, only counts as made elsewhere.
-    pub fn write_info(&self, info: &RunInfo) -> Result<(), RecordError> {
-        write_json(&self.run_json(), info)?;
+    /// Seals `run.json`. A run that cannot be sealed, for example because the user has no home directory, only counts
+    /// as made elsewhere.
+    pub(super) fn seal_as_own(&self) {
         key_file().and_then(|file| self.seal(&read_or_create_key(&file).ok()?));
-        Ok(())
     }
 
     /// Whether this user has made the run at this path and from the present working directory, and `run.json` is

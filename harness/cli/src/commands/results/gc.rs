@@ -64,8 +64,8 @@ fn why(args: &GcArgs) -> String {
 }
 
 fn plan<'a>(results: &Path, all: &'a [StoredRun], args: &GcArgs) -> Result<GcPlan<'a>, Failure> {
-    let cutoff = args.older_than.map(ordalia_runner::time_stamp_before);
-    let fresh = ordalia_runner::time_stamp_before(args.spare);
+    let cutoff = args.older_than.map(ordalia_store::record::time_stamp_before);
+    let fresh = ordalia_store::record::time_stamp_before(args.spare);
     let removing = args.older_than.is_some() || args.keep.is_some();
     let references = references(results)?;
     let mut seen: BTreeMap<&str, usize> = BTreeMap::new();

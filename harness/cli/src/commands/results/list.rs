@@ -28,7 +28,7 @@ fn row_or_note(run: &StoredRun) -> Option<Row> {
 /// Lists the stored runs, the newest first.
 pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let limit = if args.limit == 0 { usize::MAX } else { args.limit };
-    let since = args.since.map(ordalia_runner::time_stamp_before);
+    let since = args.since.map(ordalia_store::record::time_stamp_before);
     let all = runs(&results_directory(results)?)?;
     let named = all.iter().filter(|run| name_matches(run, args, since.as_deref()));
     let rows =

@@ -13,5 +13,5 @@ use crate::support;
 /// Runs a command in a new directory; expects a status, and a text in its output.
 #[track_caller]
 fn expect(command: &str, status: i32, text: &str) -> String {
-    crate::support::expect_in(crate::support::results().path(), command, status, text)
+    support::expect_in(support::results().path(), command, status, text)
 }

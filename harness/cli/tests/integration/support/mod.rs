@@ -137,6 +137,9 @@ pub fn sources(directory: &Path, found: &mut Vec<PathBuf>) {
     for entry in fs::read_dir(directory).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
+        if path.is_symlink() {
+            continue;
+        }
         if path.is_dir() {
             if !["docs", "examples", "tests", "benches", "target"].contains(&name) {
                 sources(&path, found);

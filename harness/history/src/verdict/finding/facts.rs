@@ -1,12 +1,12 @@
 //! The facts of a finding: what a report needs to draw it.
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::{Operation, Value};
 
 /// A span of time, in nanoseconds since the start of the load. Both ends belong to it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Interval {
     /// The time of the earliest event that the finding rests on.
     pub start_ns: u64,
@@ -15,7 +15,8 @@ pub struct Interval {
 }
 
 /// The operations, nodes, key, times and values that show a finding.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Facts {
     /// The operations that show the finding, by the indices of their invocations in the history, the most important first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

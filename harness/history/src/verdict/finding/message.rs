@@ -3,7 +3,6 @@
 use std::cell::{Cell, RefCell};
 use std::fmt::{self, Write};
 
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::Facts;
@@ -11,7 +10,8 @@ use crate::verdict::text;
 use crate::{Process, Value};
 
 /// A part of a sentence.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "snake_case")]
 pub enum Part {
     /// Words, which are shown as they are.
@@ -19,7 +19,7 @@ pub enum Part {
     /// The performer of an operation: `client 2 at n1` in a run, and otherwise `process 2`.
     Actor {
         /// The number of a client's process, or a name such as `"node:3"`.
-        #[schemars(with = "Value")]
+        #[cfg_attr(test, schemars(with = "Value"))]
         process: Process,
         /// The node that served the operation, if it is known.
         #[serde(default, skip_serializing_if = "Option::is_none")]

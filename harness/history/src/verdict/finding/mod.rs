@@ -14,14 +14,14 @@ pub(crate) use bounded::{bounded, shallow};
 pub use collector::Findings;
 pub use facts::{Facts, Interval};
 pub use message::{Message, MessageWriter, Part};
-use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::verdict::Verdict;
 use crate::{FaultWindow, Numbering};
 
 /// A violation of a property, or a reason why the property could not be decided.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
     /// The name of the property, which is that of its checker: `linearizable`.
     #[serde(default)]

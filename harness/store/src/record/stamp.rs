@@ -9,7 +9,7 @@ use jiff::{SignedDuration, Timestamp};
 const STAMP: &str = "%Y%m%dT%H%M%SZ";
 
 /// The current time in UTC, in a `strftime` format.
-pub(crate) fn now_text(form: &str) -> String {
+fn now_text(form: &str) -> String {
     Timestamp::now().strftime(form).to_string()
 }
 

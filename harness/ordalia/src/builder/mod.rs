@@ -1,0 +1,147 @@
+//! A test as one expression, for `#[test]` functions.
+
+#[cfg(feature = "real")]
+mod real;
+mod simulated;
+
+use std::env::{self, VarError};
+use std::ops::Range;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use ordalia_generator::WorkloadInfo;
+use ordalia_history::verdict::text::printable;
+use ordalia_report::Reporter;
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::RunDirectory;
+#[cfg(feature = "real")]
+pub use real::{Real, real, system};
+pub use simulated::{Simulated, sim};
+
+use crate::{Catalog, Failure};
+
+/// The environment variable that replaces the seeds of every test by one seed.
+const SEED: &str = "ORDALIA_SEED";
+
+/// The settings of a test. Its `assert_valid` runs it; `Driver` says whether in the simulator or with real processes.
+///
+/// In the simulator, each seed draws what is left open. The settings are checked when the test runs.
+#[derive(Clone, Debug)]
+#[must_use = "a test runs only when `assert_valid` is called"]
+pub struct Test<Driver> {
+    catalog: Catalog,
+    plan: TestPlan,
+    seeds: Range<u64>,
+    results: PathBuf,
+    driver: Driver,
+}
+
+impl<Driver> Test<Driver> {
+    fn new(catalog: Catalog, target: &str, seeds: Range<u64>, driver: Driver) -> Self {
+        let catalog = ordalia_workloads::ALL.iter().copied().fold(catalog, Catalog::workload);
+        let catalog = ordalia_workloads::sections::ALL.iter().copied().fold(catalog, Catalog::section);
+        let plan = TestPlan { target: target.to_owned(), ..TestPlan::default() };
+        let builds = env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
+        Self { catalog, plan, seeds, results: builds.join("ordalia"), driver }
+    }
+
+    /// Sets the workload: one of [`workloads`](crate::workloads), or your own. The default is that of the target.
+    pub fn workload(mut self, workload: WorkloadInfo) -> Self {
+        self.catalog = self.catalog.preferring(workload);
+        self.workload_named(workload.name)
+    }
+
+    /// Sets a built-in workload by its name, such as `"unique-ids"`.
+    pub fn workload_named(self, name: &str) -> Self {
+        self.plan(|plan| plan.workload = Some(name.to_owned()))
+    }
+
+    /// Sets the seeds, one for each run. If the environment variable `ORDALIA_SEED` is set, only that seed is run.
+    pub fn seeds(self, seeds: Range<u64>) -> Self {
+        Self { seeds, ..self }
+    }
+
+    /// Sets the number of nodes.
+    pub fn nodes(self, nodes: u16) -> Self {
+        self.plan(|plan| plan.nodes = Some(nodes))
+    }
+
+    /// Sets the kinds of fault, separated by commas: `"kill,partition"`, or `"none"`.
+    pub fn faults(self, faults: &str) -> Self {
+        self.plan(|plan| plan.faults = Some(faults.to_owned()))
+    }
+
+    /// Sets how long the clients invoke operations in each run.
+    pub fn time_limit(self, limit: Duration) -> Self {
+        self.plan(|plan| plan.time_limit = Some(limit))
+    }
+
+    /// Sets an option that the target declares.
+    pub fn option(self, name: &str, value: &str) -> Self {
+        self.plan(|plan| plan.options.extend([(name.to_owned(), value.to_owned())]))
+    }
+
+    /// Plants a bug that the target declares.
+    pub fn bug(self, name: &str) -> Self {
+        self.plan(|plan| plan.bugs.push(name.to_owned()))
+    }
+
+    /// Changes any other setting of the plan, such as the rate. Its mode and its seeds are not taken from here.
+    pub fn plan(mut self, change: impl FnOnce(&mut TestPlan)) -> Self {
+        change(&mut self.plan);
+        self
+    }
+
+    /// Sets the directory for stored runs. The default is `ordalia` in `$CARGO_TARGET_DIR`, or else `target/ordalia`.
+    pub fn results(self, directory: impl Into<PathBuf>) -> Self {
+        Self { results: directory.into(), ..self }
+    }
+
+    /// The seeds to run, at least one.
+    fn chosen_seeds(&self) -> Result<Range<u64>, Failure> {
+        let wrong = |found: &dyn std::fmt::Debug| {
+            Failure::usage(format!("{SEED}: expected a seed such as 7, found {found:?}"))
+        };
+        match env::var(SEED) {
+            Ok(text) => text
+                .parse()
+                .ok()
+                .and_then(|seed: u64| Some(seed..seed.checked_add(1)?))
+                .ok_or_else(|| wrong(&text)),
+            Err(VarError::NotUnicode(text)) => Err(wrong(&text)),
+            Err(VarError::NotPresent) if self.seeds.is_empty() => {
+                Err(Failure::usage(format!("expected at least one seed, found {:?}", self.seeds)))
+            }
+            Err(VarError::NotPresent) => Ok(self.seeds.clone()),
+        }
+    }
+
+    /// Writes the report of a run, and returns its summary: the verdict, the finding and the path of the page.
+    fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Failure> {
+        let reporter =
+            Reporter { commands: vec![("repeat", repeat_command(seed))], ..self.catalog.reporter(run) };
+        reporter.draw(run)?;
+        Ok(reporter.summary(run))
+    }
+}
+
+/// The name of the running test function, which the test harness gives to its thread. It is empty elsewhere.
+fn test_function() -> String {
+    std::thread::current().name().filter(|name| *name != "main").unwrap_or_default().to_owned()
+}
+
+/// The command that runs the running test function again with only this seed.
+fn repeat_command(seed: u64) -> String {
+    format!("{SEED}={seed} cargo test {}", test_function()).trim_end().to_owned()
+}
+
+/// Panics unless the test was run and has no failure to describe.
+#[track_caller]
+fn conclude(failure: Result<Option<String>, Failure>) {
+    match failure {
+        Ok(None) => {}
+        // Much of the text comes from the nodes, which must not control the terminal.
+        Ok(Some(description)) => panic!("{}", printable(&description)),
+        Err(error) => panic!("the test has no verdict: {}", printable(&error.to_string())),
+    }
+}

@@ -1,0 +1,93 @@
+//! Runs with real processes as a test.
+
+use std::{env, process};
+
+use anyhow::Context;
+use ordalia_checker::Verdict;
+use ordalia_host::{HostError, HostSettings};
+use ordalia_node::Node;
+use ordalia_runner::{PANICKED, Silent};
+use ordalia_store::plan::{Mode, TestPlan};
+use tokio::sync::watch;
+
+use super::{Test, conclude, repeat_command, test_function};
+use crate::catalog::Files;
+use crate::test::RealTest;
+use crate::{Catalog, Failure};
+
+/// Marks a [`Test`] that runs real processes.
+#[derive(Clone, Copy, Debug)]
+pub struct Real;
+
+/// A test of nodes of type `N` as real processes, by default with the seed 0.
+///
+/// Each node is the test program itself, started again with only the running test function. In such a process this
+/// function runs the node and never returns. So call it first in the test function, on the thread of the test, and for
+/// only one type of node: whatever comes before it is also done by every node.
+///
+/// # Panics
+/// In the process of a node, it panics if the node cannot run. The message is then in the node's log.
+pub fn real<N: Node + 'static>() -> Test<Real> {
+    if let Ok(settings) = env::var(HostSettings::VARIABLE) {
+        match run_node::<N>(&settings) {
+            Ok(()) => process::exit(0),
+            Err(error) if matches!(error.downcast_ref(), Some(HostError::Panicked { .. })) => {
+                process::exit(PANICKED.into())
+            }
+            Err(error) => panic!("the node cannot run: {error:#}"),
+        }
+    }
+    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..1, Real)
+}
+
+fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
+    let settings = serde_json::from_str(settings).context("expected the settings of a node as JSON")?;
+    // After a restart, a node must not draw the same numbers again.
+    Ok(ordalia_host::run::<N>(HostSettings { seed: rand::random(), ..settings })?)
+}
+
+/// A test of any program, by default with the seed 0. `target` is the path of a target file, which ends in `.toml`, or
+/// the name of a built-in one.
+///
+/// A test program has several threads, so it cannot enter a user namespace. Links can therefore be cut only by proxies.
+pub fn system(target: &str) -> Test<Real> {
+    let files = Files { load: ordalia_external::load, template: ordalia_external::TEMPLATE };
+    let catalog = ordalia_external::shipped().fold(Catalog::default().with_files(files), Catalog::system);
+    Test::new(catalog, target, 0..1, Real)
+}
+
+impl Test<Real> {
+    /// Runs the seeds one after the other, until one is not valid. All runs are stored.
+    ///
+    /// # Panics
+    /// Panics if a run is invalid or unknown, or cannot be made. The message has the finding, the path of a report, and
+    /// the command that repeats the seed: the same operations and faults, but not the same timing.
+    #[track_caller]
+    pub fn assert_valid(self) {
+        conclude(self.first_failure());
+    }
+
+    fn first_failure(&self) -> Result<Option<String>, Failure> {
+        if env::var_os(HostSettings::VARIABLE).is_some() {
+            return Err(Failure::usage(
+                "this process is a node: expected `real` to come first in the test function",
+            ));
+        }
+        let (results, (_sender, never)) = (std::path::absolute(&self.results)?, watch::channel(false));
+        for seed in self.chosen_seeds()? {
+            let (plan, command) =
+                (TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) }, repeat_command(seed));
+            let test = RealTest::new(&self.catalog, &plan, &results)?;
+            let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
+            let (run, verdict) = test.run(&Silent, never.clone())?;
+            if verdict.valid != Verdict::Valid {
+                let summary = self.report(&run, seed)?;
+                return Ok(Some(format!(
+                    "seed {seed} is {}\n\n{summary}repeat      {command}",
+                    verdict.valid
+                )));
+            }
+        }
+        Ok(None)
+    }
+}

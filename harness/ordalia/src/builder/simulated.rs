@@ -1,0 +1,97 @@
+//! A sweep of simulated runs as a test.
+
+use std::sync::atomic::AtomicBool;
+use std::time::Duration;
+
+use ordalia_checker::Verdict;
+use ordalia_history::verdict::text::many;
+use ordalia_node::Node;
+
+use super::{Test, conclude, repeat_command};
+use crate::sweep::{Sweep, processors};
+use crate::test::{SimTest, SimTests, fault_lines, keep, shrink};
+use crate::{Catalog, Failure};
+
+/// Marks a [`Test`] that runs in the simulator.
+#[derive(Clone, Copy, Debug)]
+pub struct Simulated {
+    shrink_time: Duration,
+}
+
+/// A test of nodes of type `N` in the simulator, by default with the seeds `0..100`. See the [crate](crate) for an example.
+pub fn sim<N: Node + 'static>() -> Test<Simulated> {
+    let driver = Simulated { shrink_time: Duration::from_secs(30) };
+    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..100, driver)
+}
+
+impl Test<Simulated> {
+    /// Limits the time for shrinking a failing run. The default is 30 seconds.
+    pub fn shrink_time(self, shrink_time: Duration) -> Self {
+        Self { driver: Simulated { shrink_time }, ..self }
+    }
+
+    /// Runs the seeds in parallel, until one is invalid. Nothing is stored if all are valid.
+    ///
+    /// # Panics
+    /// Panics if a run is invalid or unknown, or if the settings are wrong. The message has the finding, the shrunk
+    /// schedule, the path of a report, and the command that repeats the seed.
+    #[track_caller]
+    pub fn assert_valid(self) {
+        conclude(self.first_failure());
+    }
+
+    fn first_failure(&self) -> Result<Option<String>, Failure> {
+        if self.plan.workload.is_none() && self.catalog.find_target(&self.plan.target)?.workloads.is_empty() {
+            return Err(Failure::usage(
+                "expected a workload: call `workload`, or list some in Node::WORKLOADS",
+            ));
+        }
+        let tests = SimTests::with_all_workloads(&self.catalog, &self.plan)?;
+        let sweep = Sweep {
+            tests: &tests,
+            seeds: self.chosen_seeds()?,
+            jobs: processors(),
+            time: None,
+            fail_fast: true,
+            check_determinism: false,
+            demands_points: false,
+        };
+        let swept = sweep.run(&AtomicBool::new(false), &|_| {})?;
+        let verdict = swept.verdict();
+        match swept.failures.first().or(swept.unknowns.first()) {
+            Some((seed, checker, why)) => {
+                let details = self.describe(
+                    tests.test(*seed),
+                    *seed,
+                    (verdict == Verdict::Invalid).then_some(checker.as_str()),
+                )?;
+                Ok(Some(format!("seed {seed} is {verdict}: {checker}: {why}\n\n{details}")))
+            }
+            None => Ok((verdict != Verdict::Valid).then(|| format!("the sweep is {verdict}"))),
+        }
+    }
+
+    /// Stores a run that is not valid, and describes it. It is shrunk first if a checker has `failed`.
+    fn describe(&self, mut test: SimTest, seed: u64, failed: Option<&str>) -> Result<String, Failure> {
+        let (budget, command) = (self.plan.budget(), repeat_command(seed));
+        if let Some(checker) = failed {
+            test = test.with(&shrink(&test, &[checker], &budget, self.driver.shrink_time)?.settings);
+        }
+        test.command = Some(command.clone());
+        let kept = keep(&self.catalog, &test, &std::path::absolute(&self.results)?, &budget, &|_| {})?;
+        let (title, faults) =
+            (if failed.is_some() { "shrunk to" } else { "ran" }, fault_lines(&test.settings));
+        let sizes = [
+            many(test.settings.nodes, "node"),
+            many(kept.operations, "operation"),
+            many(faults.len(), "fault"),
+        ];
+        let schedule: String = faults.iter().flat_map(|fault| ["  ", fault, "\n"]).collect();
+        let summary = self.report(&kept.directory, seed)?;
+        Ok(format!(
+            "{title} {}\n{schedule}  with {}\n\n{summary}repeat      {command}",
+            sizes.join(", "),
+            test.described()
+        ))
+    }
+}

@@ -1,0 +1,212 @@
+//! The parts of a catalog that only tests with real processes need.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::Context;
+use ordalia_host::HostSettings;
+use ordalia_node::{BugInfo, Node, OptionInfo};
+use ordalia_runner::BuiltIn;
+use ordalia_runner::target::{Backing, MakeClient, System, Target};
+use ordalia_store::plan::TestPlan;
+use ordalia_store::record::TargetSettings;
+
+use super::{Catalog, Startable, TargetEntry, unknown};
+use crate::Failure;
+
+/// The option that selects the ensemble.
+pub const ENSEMBLE: &str = "ensemble";
+
+/// A function that runs one node in this process, until the node ends.
+pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
+
+/// An external system. The simulator cannot run it.
+pub type SystemEntry = &'static dyn System;
+
+/// How a program makes targets of files.
+#[derive(Clone, Copy, Debug)]
+pub struct Files {
+    /// Reads a file. The error names the line.
+    pub load: fn(&Path) -> Result<SystemEntry, String>,
+    /// The text of a new file.
+    pub template: &'static str,
+}
+
+/// An installed store that can stand behind the external service of a target.
+#[derive(Clone, Copy, Debug)]
+pub struct StoreEntry {
+    /// The option that selects it, with its value.
+    pub option: (&'static str, &'static str),
+    /// Starts it.
+    pub backing: Backing,
+}
+
+/// Makes a target that uses an external system as its ensemble. The error says what is not installed.
+pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Target>, String>;
+
+/// A target of this program that can use an external system as its ensemble.
+#[derive(Clone, Copy, Debug)]
+pub struct MixedEntry {
+    /// The target.
+    pub target: &'static str,
+    /// The system; this is also the value of `--ensemble`.
+    pub system: &'static str,
+    /// How many of the nodes are servers of the system.
+    pub servers: u16,
+    /// Makes the target with the system as its ensemble. The arguments are the target with the same number of built-in
+    /// servers, and its settings for `run.json`.
+    pub installed: MakeMixed,
+    /// The bugs of the built-in ensemble, which this target does not have.
+    pub absent_bugs: &'static [BugInfo],
+    /// The options of the built-in ensemble, which this target does not have.
+    pub absent_options: &'static [OptionInfo],
+    /// Exceptions: options of the built-in ensemble that the system has too, with the supported values.
+    pub kept: &'static [(&'static str, &'static [&'static str])],
+    /// A note for the user.
+    pub note: &'static str,
+}
+
+impl TargetEntry {
+    /// The installed store, if a plan selects it.
+    pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<StoreEntry> {
+        self.store
+            .filter(|store| plan.options.get(store.option.0).is_some_and(|value| value == store.option.1))
+    }
+
+    /// The target with the options and bugs of a plan. Its nodes run this executable, or the one in the plan.
+    ///
+    /// # Errors
+    /// The executable does not exist.
+    pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Failure> {
+        let executable = match &plan.executable {
+            None => std::env::current_exe().context("cannot find the running executable")?,
+            Some(build) if !build.is_file() => {
+                let why = format!("--executable {}: no such file", build.display());
+                return Err(Failure::wrong("target", why));
+            }
+            Some(build) => build.canonicalize().with_context(|| build.display().to_string())?,
+        };
+        let TestPlan { options, bugs, .. } = plan.clone();
+        let settings = TargetSettings { name: self.info.name.to_owned(), options, bugs };
+        Ok(BuiltIn {
+            executable,
+            info: self.info,
+            topology: self.topology,
+            settings,
+            own_client: self.own_client,
+            test_function: None,
+            backing: self.chosen_store(plan).map(|store| store.backing),
+        })
+    }
+}
+
+impl Catalog {
+    /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
+    #[must_use]
+    pub fn target_with_transport<N: Node + 'static>(mut self, host: RunNode, client: MakeClient) -> Self {
+        self.targets.push(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() });
+        self
+    }
+
+    /// Adds a target whose external service can have an installed store.
+    #[must_use]
+    pub fn target_with_store<N: Node + 'static>(mut self, store: StoreEntry) -> Self {
+        self.targets.push(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() });
+        self
+    }
+
+    /// Lets files be targets.
+    #[must_use]
+    pub fn with_files(self, files: Files) -> Self {
+        Self { files: Some(files), ..self }
+    }
+
+    /// How this program makes targets of files.
+    ///
+    /// # Errors
+    /// Fails if the program does not take files as targets.
+    pub fn files(&self) -> Result<Files, Failure> {
+        self.files.ok_or_else(|| Failure::usage("this program does not take files as targets"))
+    }
+
+    /// Adds an external system.
+    #[must_use]
+    pub fn system(mut self, entry: SystemEntry) -> Self {
+        self.systems.push(entry);
+        self
+    }
+
+    /// Adds an external system as the ensemble of a target.
+    #[must_use]
+    pub fn mixed(mut self, entry: MixedEntry) -> Self {
+        self.mixed.push(entry);
+        self
+    }
+
+    /// The external systems.
+    pub fn systems(&self) -> &[SystemEntry] {
+        &self.systems
+    }
+
+    /// The targets that can use an external system as their ensemble.
+    pub fn mixed_entries(&self) -> &[MixedEntry] {
+        &self.mixed
+    }
+
+    /// The target of that name, for real processes.
+    ///
+    /// # Errors
+    /// There is no such target. The message lists all targets.
+    pub fn startable(&self, name: &str) -> Result<Startable, Failure> {
+        if TestPlan::is_file(name) {
+            return (self.files()?.load)(Path::new(name))
+                .map(Startable::System)
+                .map_err(|why| Failure::wrong("target", why));
+        }
+        if name.contains('/') && self.files.is_some() {
+            let why = format!(
+                "expected a name or a .toml file, found {name:?}; `new target` writes a file for a server, and `run --maelstrom` takes a program"
+            );
+            return Err(Failure::wrong("target", why));
+        }
+        self.check_built(name)?;
+        let system = self.systems.iter().find(|system| system.info().name == name);
+        let target = self.targets.iter().find(|target| target.info.name == name);
+        match (system, target) {
+            (Some(system), _) => Ok(Startable::System(*system)),
+            (None, Some(target)) => Ok(Startable::Own(*target)),
+            (None, None) => Err(unknown("target", "target", name, self.infos().map(|info| info.name))),
+        }
+    }
+
+    /// The target of that name, for real processes. If the options select an external system as the ensemble, the
+    /// target uses it.
+    pub fn startable_with(
+        &self,
+        name: &str,
+        options: &BTreeMap<String, String>,
+    ) -> Result<Startable, Failure> {
+        let found = self.startable(name)?;
+        let Startable::Own(entry) = found else { return Ok(found) };
+        let requested = options.get(ENSEMBLE);
+        let is_requested = |mixed: &&MixedEntry| {
+            mixed.target == entry.info.name && requested.is_some_and(|it| it == mixed.system)
+        };
+        Ok(self.mixed.iter().find(is_requested).map_or(found, |mixed| Startable::Mixed(entry, *mixed)))
+    }
+
+    /// The error if an external system cannot be the ensemble.
+    pub(super) fn no_ensemble(&self, target: &str, system: &str) -> Failure {
+        let is_mixed = self.mixed.iter().any(|mixed| mixed.target == target && mixed.system == system);
+        Failure::usage(match is_mixed {
+            true => format!(
+                "--ensemble {system}: {system} is an external system, which only runs as real processes: \
+                 ordalia run {target} --ensemble {system}"
+            ),
+            false => format!(
+                "--ensemble {system}: {target} cannot use {system} as its ensemble; give a number of nodes, such \
+                 as 3, or test {system} itself: ordalia run {system}"
+            ),
+        })
+    }
+}

@@ -1,0 +1,105 @@
+//! Tests as a user of the library writes them. `store.rs` is a link to the node of the example `own-node`.
+
+#![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
+
+mod store;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use ordalia::workloads::register;
+use store::Store;
+
+/// The message with which a test fails.
+fn failure(test: impl FnOnce()) -> String {
+    *catch_unwind(AssertUnwindSafe(test)).unwrap_err().downcast().unwrap()
+}
+
+#[track_caller]
+fn assert_has_report(message: &str) {
+    let page = message.lines().find_map(|line| line.strip_prefix("report "));
+    assert!(page.is_some_and(|page| Path::new(page.trim()).is_file()), "{message}");
+}
+
+#[test]
+fn a_planted_bug_is_described() {
+    let results = tempfile::tempdir().unwrap();
+    let test = ordalia::sim::<Store>().workload(register()).bug("forgets-writes").results(results.path());
+    let message = failure(|| test.time_limit(Duration::from_secs(5)).assert_valid());
+    let seed = message.split(' ').nth(1).unwrap();
+    let repeat = format!("ORDALIA_SEED={seed} cargo test a_planted_bug_is_described");
+    for part in ["is invalid: linearizable: ", "shrunk to 1 node", "\n  at ", "\nfinding ", &repeat] {
+        assert!(message.contains(part), "{part}: {message}");
+    }
+    assert_has_report(&message);
+}
+
+#[test]
+fn the_variable_chooses_the_seed() {
+    let output = |seed| {
+        let mut test = Command::new(std::env::current_exe().unwrap());
+        test.args(["a_planted_bug_is_described", "--exact", "--nocapture"]).env("ORDALIA_SEED", seed);
+        String::from_utf8(test.output().unwrap().stderr).unwrap()
+    };
+    // This seed is not among those of the test.
+    let chosen = output("1000");
+    assert!(chosen.contains("seed 1000 is invalid"), "{chosen}");
+    assert!(output("x").contains("ORDALIA_SEED: expected a seed such as 7, found \"x\""));
+}
+
+#[test]
+fn unknown_does_not_pass() {
+    let results = tempfile::tempdir().unwrap();
+    let test =
+        ordalia::sim::<Store>().workload(register()).faults("none").seeds(0..2).results(results.path());
+    // So short a load proves nothing.
+    let message = failure(|| test.time_limit(Duration::from_millis(1)).assert_valid());
+    assert!(message.starts_with("seed 0 is unknown"), "{message}");
+    assert_has_report(&message);
+}
+
+#[test]
+fn wrong_settings_do_not_pass() {
+    let test = || ordalia::sim::<Store>().workload(register());
+    for (test, expected) in [
+        (test().seeds(3..3), "expected at least one seed"),
+        (test().bug("forgets"), "forgets-writes"),
+        (test().workload_named("echo"), "does not support echo"),
+        (ordalia::sim::<Store>(), "expected a workload"),
+    ] {
+        let message = failure(|| test.assert_valid());
+        assert!(message.contains(expected), "{message}");
+    }
+}
+
+#[test]
+fn a_target_that_was_not_built_names_its_feature() {
+    let catalog = ordalia::Catalog::default().not_built("other", "others");
+    for error in [catalog.find_target("other").unwrap_err(), catalog.startable("other").unwrap_err()] {
+        assert!(
+            matches!(error, ordalia::Failure::Usage(_)) && error.to_string().ends_with("--features others")
+        );
+    }
+}
+
+#[test]
+fn a_node_runs_as_a_real_process() {
+    let test =
+        ordalia::real::<Store>().workload(register()).faults("kill").time_limit(Duration::from_secs(4));
+    let results = tempfile::tempdir().unwrap();
+    let test = test.plan(|plan| plan.fault_interval = Some(Duration::from_secs(1))).results(results.path());
+    test.clone().assert_valid();
+    let message = failure(|| test.bug("forgets-writes").assert_valid());
+    assert!(message.starts_with("seed 0 is invalid"), "{message}");
+    assert_has_report(&message);
+}
+
+#[test]
+#[ignore = "needs python3"]
+fn a_target_file_runs() {
+    let results = tempfile::tempdir().unwrap();
+    let test = ordalia::system("../examples/python-kv/python-kv.toml").option("server", "fixed.py").nodes(2);
+    test.faults("none").time_limit(Duration::from_secs(2)).results(results.path()).assert_valid();
+}

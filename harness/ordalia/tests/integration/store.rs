@@ -1,0 +1,1 @@
+../../../examples/own-node/src/store.rs
