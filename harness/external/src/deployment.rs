@@ -1,6 +1,7 @@
 //! A description in one run: the addresses, placeholders and commands of each node.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::fs::{self, File};
 use std::io::{self, Seek, SeekFrom};
 use std::net::SocketAddr;
@@ -12,6 +13,9 @@ use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, copy_log};
 use ordalia_runner::target::NodePlace;
 
+use crate::access::Access;
+use crate::error::ProtocolError;
+use crate::excerpt;
 use crate::file::{Description, List, Role, Words};
 use crate::template::{Values, render};
 
@@ -54,7 +58,7 @@ pub(crate) struct Deployment {
     pub file: Arc<Description>,
     pub members: BTreeMap<NodeId, Member>,
     /// The first sign that the programs do not fit their description. It ends the run.
-    pub complaint: Arc<OnceLock<String>>,
+    pub protocol_error: Arc<OnceLock<String>>,
 }
 
 /// One node.
@@ -62,6 +66,7 @@ pub(crate) struct Member {
     pub place: NodePlace,
     pub role: Role,
     pub values: Values,
+    pub access: Arc<Access>,
     /// The length of its log before the run. Only a log in a place of its own has one.
     log_start: u64,
 }
@@ -75,11 +80,12 @@ fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
 }
 
 impl Deployment {
-    /// `common` has the options and `{directory}`.
+    /// `common` has the options and `{directory}`. Credentials that cannot be loaded are reported by [`Self::check`].
     pub fn new(file: &Arc<Description>, common: &Values, places: &[NodePlace]) -> Self {
         let cast = file.cast(places.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
             cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
+        let protocol_error = Arc::<OnceLock<String>>::default();
         let member = |place: &NodePlace| {
             let mut member = Member::new(
                 place,
@@ -92,13 +98,33 @@ impl Deployment {
                 .iter()
                 .map(|(name, list)| (name.clone(), member.list(list, &roles, file.has_peer_port())));
             member.values.extend(lists.collect::<Values>());
+            match Access::load(file, &member) {
+                Ok(access) => member.access = Arc::new(access),
+                Err(error) => drop(protocol_error.set(error.to_string())),
+            }
             (place.node, member)
         };
-        Self {
-            file: Arc::clone(file),
-            members: places.iter().map(member).collect(),
-            complaint: Arc::default(),
-        }
+        Self { file: Arc::clone(file), members: places.iter().map(member).collect(), protocol_error }
+    }
+
+    /// Fails if the run cannot go on, because the programs or the credentials do not fit the description.
+    pub fn check(&self) -> Result<(), String> {
+        self.protocol_error.get().cloned().map_or(Ok(()), Err)
+    }
+
+    /// Ends the run if the error of a request or a probe shows that no later one can succeed either.
+    pub fn note(&self, member: &Member, request: &dyn Display, error: &io::Error) {
+        let node = member.place.node;
+        let why = match ProtocolError::within(error) {
+            Some(ProtocolError::Impossible(_)) => {
+                format!("{} to {node}: {error}", excerpt(&request.to_string()))
+            }
+            Some(ProtocolError::Denied(_) | ProtocolError::Tls(_)) if !member.access.is_accepted() => {
+                format!("{node}: {error}")
+            }
+            _ => return,
+        };
+        self.protocol_error.get_or_init(|| why);
     }
 
     /// The node that a name, a number, an address or a URL stands for. The address may be that of a proxy.
@@ -165,7 +191,8 @@ impl Member {
         ]));
         values.extend(named([("nodes", &nodes.join(",")), ("node_count", &nodes.len())]));
         values.extend(named([("data", &place.data.display()), ("log", &place.log.display())]));
-        let mut member = Self { place: place.clone(), role: role.clone(), values, log_start: 0 };
+        let mut member =
+            Self { place: place.clone(), role: role.clone(), values, access: Arc::default(), log_start: 0 };
         for (name, own) in [("data", &role.data), ("log", &role.log)] {
             let own = own.as_ref().map(|own| (name.to_owned(), member.path(own).display().to_string()));
             member.values.extend(own);

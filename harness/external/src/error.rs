@@ -11,9 +11,12 @@ pub(crate) enum ProtocolError {
     /// The description asks for something that can never succeed.
     #[error("{0}")]
     Impossible(String),
-    /// The server demands credentials for all requests.
-    #[error("the server denies access: {0}")]
+    /// The server demands credentials, or refuses those that it was given.
+    #[error("the server denies access: {0}; check the user, password or token in [client]")]
     Denied(String),
+    /// One side refuses the certificate of the other, or the server has no TLS.
+    #[error("[client.tls]: {0}")]
+    Tls(String),
     /// An answer does not fit the protocol or the description. The runner decides which of them is wrong.
     #[error("{0}")]
     Malformed(String),
@@ -26,16 +29,11 @@ impl ProtocolError {
         error.get_ref()?.downcast_ref()
     }
 
-    /// Whether no later request can succeed either.
-    pub fn ends_the_run(&self) -> bool {
-        matches!(self, Self::Impossible(_) | Self::Denied(_))
-    }
-
     /// The kind of error in the history.
     pub fn kind(&self) -> &'static str {
         match self {
             Self::Impossible(_) => "impossible-request",
-            Self::Denied(_) => ACCESS_DENIED,
+            Self::Denied(_) | Self::Tls(_) => ACCESS_DENIED,
             Self::Malformed(_) => MALFORMED_ANSWER,
             Self::ClientEnded => CLIENT_ENDED,
         }

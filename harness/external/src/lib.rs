@@ -6,11 +6,13 @@
 //! | `system.rs` | a file as an entry of the catalog; `samples.rs` has the requests of `target check` |
 //! | `target.rs`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
 //! | `clients/` | one module for each protocol |
+//! | `access/` | users, passwords and TLS, and the login before the load |
 //! | `stdio/` | the network and the services of Maelstrom programs |
 //! | `sink.rs` | Redis behind an HTTP service |
 //!
 //! The reference of the format is `harness/docs/target-file.md`. The files in `systems/` are built in.
 
+mod access;
 mod big_integers;
 mod clients;
 mod deployment;

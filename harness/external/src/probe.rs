@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_runner::placement::{RESTART_MARK, copy_log};
@@ -84,8 +85,12 @@ impl Deployment {
         let answer = timeout(within, self.ask(member, probe, address))
             .await
             .map_err(|_| ProbeError::Timeout(within))?;
+        let answer = answer.inspect_err(|error| self.note(member, &"a probe", error));
         let Answer { text, is_error, .. } = answer.map_err(|error| ProbeError::Io(address, error))?;
-        let part = probe.pointer.as_ref().map(|pointer| pointer.find(&text).map(|value| plain(&value)));
+        let part = probe
+            .pointer
+            .as_ref()
+            .map(|pointer| pointer.find(&text, &member.values).map(|value| plain(&value)));
         let passes = match (&part, probe.contains.as_ref().map(|wanted| member.render(wanted))) {
             (Some(part), wanted) => part.as_deref() == Some(wanted.as_deref().unwrap_or("true")),
             (None, wanted) => wanted.is_none_or(|wanted| contains(&text, &wanted)),
@@ -107,14 +112,18 @@ impl Deployment {
     }
 
     async fn ask(&self, member: &Member, probe: &Probe, address: SocketAddr) -> io::Result<Answer> {
+        // Another address may belong to another program, which must not get the credentials.
+        let access = if probe.tcp.is_none() { Arc::clone(&member.access) } else { Arc::default() };
         if let Some(path) = &probe.http {
             let headers = member.render_all(&self.file.client.headers);
-            let answer =
-                Http::connect(address).await?.send("GET", &member.render(path), &headers, None).await?;
+            let answer = Http::connect(address, &access)
+                .await?
+                .send("GET", &member.render(path), &headers, None)
+                .await?;
             return Ok(if answer.is_error { Answer::error(answer.to_string()) } else { answer });
         }
         if let Some(command) = &probe.redis {
-            return Redis::connect(address).await?.send(&command.render(&member.values)).await;
+            return Redis::connect(address, &access).await?.send(&command.render(&member.values)).await;
         }
         if let Some(command) = &probe.command {
             // The caller has the shorter time limit, so that it can tell a timeout from a failure.

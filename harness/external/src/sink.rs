@@ -1,24 +1,22 @@
 //! Redis as the memory of an HTTP service that records each post once.
 
-use std::io::{self, BufRead, BufReader, Write};
-use std::net::{Ipv4Addr, TcpStream};
 use std::path::Path;
 use std::time::{Duration, Instant};
+use std::{fmt, io};
 
 use ordalia_node::{ExternalService, ServiceReply, Value};
 use ordalia_runner::placement::{LaunchSpec, PortBlock, installed_program};
 use ordalia_runner::target::Async;
 
-use crate::clients::{encode, plain};
+use crate::clients::plain;
 use crate::process::Process;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
-#[derive(Debug)]
 struct Sink {
     front: Box<dyn ExternalService>,
     /// `None` after a failure, because a late answer would be taken for the next one.
-    redis: Option<BufReader<TcpStream>>,
+    redis: Option<redis::Connection>,
     _server: (Process, PortBlock),
 }
 
@@ -26,7 +24,7 @@ struct Sink {
 /// and Redis decides whether it is the `first` with that id.
 ///
 /// # Errors
-/// Redis is not installed, or does not start.
+/// Fails if Redis is not installed, or does not start.
 pub fn behind_redis(
     front: Box<dyn ExternalService>,
     directory: &Path,
@@ -54,9 +52,10 @@ pub fn behind_redis(
             ..LaunchSpec::default()
         })
         .await?;
+        let client = redis::Client::open(("127.0.0.1", ports.first)).map_err(io::Error::other)?;
         let begun = Instant::now();
         let redis = loop {
-            match TcpStream::connect((Ipv4Addr::LOCALHOST, ports.first)) {
+            match client.get_connection_with_timeout(TIMEOUT) {
                 Ok(redis) => break redis,
                 Err(error) if begun.elapsed() > TIMEOUT => {
                     return Err(io::Error::other(format!("Redis: {error}{}", server.last_words())));
@@ -64,23 +63,25 @@ pub fn behind_redis(
                 Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
             }
         };
-        redis.set_read_timeout(Some(TIMEOUT))?;
-        Ok(Box::new(Sink { front, redis: Some(BufReader::new(redis)), _server: (server, ports) })
-            as Box<dyn ExternalService>)
+        redis.set_read_timeout(Some(TIMEOUT)).map_err(io::Error::other)?;
+        Ok(Box::new(Sink { front, redis: Some(redis), _server: (server, ports) }) as Box<dyn ExternalService>)
     })
 }
 
 impl Sink {
     /// Whether the record is new; `None` if Redis has failed.
     fn store(&mut self, record: &Value) -> Option<bool> {
-        let (mut redis, mut answer) = (self.redis.take()?, String::new());
-        redis
-            .get_mut()
-            .write_all(encode(&["HSETNX", "posts", &plain(&record["id"]), &record.to_string()]).as_bytes())
-            .ok()?;
-        redis.read_line(&mut answer).ok()?;
+        let mut redis = self.redis.take()?;
+        let fields = ["posts", &plain(&record["id"]), &record.to_string()];
+        let is_new = redis::cmd("HSETNX").arg(&fields).query(&mut redis).ok()?;
         self.redis = Some(redis);
-        answer.trim().strip_prefix(':').map(|added| added == "1")
+        Some(is_new)
+    }
+}
+
+impl fmt::Debug for Sink {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Sink").field("front", &self.front).finish_non_exhaustive()
     }
 }
 

@@ -149,6 +149,9 @@ impl System for Described {
     }
 
     fn missing(&self) -> Option<String> {
+        if let Some(why) = self.usual.client.missing_feature() {
+            return Some(why);
+        }
         let is_there = |name: &str| {
             if name.contains('/') {
                 self.directory.join(name).exists()

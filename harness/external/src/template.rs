@@ -37,6 +37,13 @@ pub(crate) fn render_path(text: &str, values: &Values) -> String {
     })
 }
 
+/// The text of a JSON pointer with the values of its placeholders. A `/` in a value does not start another step (RFC 6901).
+pub(crate) fn render_pointer(text: &str, values: &Values) -> String {
+    replace(text, |name, encoding| {
+        encode(values.get(name).map_or("", String::as_str), encoding).replace('~', "~0").replace('/', "~1")
+    })
+}
+
 fn encode(value: &str, encoding: Option<&str>) -> String {
     match encoding {
         Some("json") => serde_json::Value::from(value).to_string(),
@@ -91,5 +98,9 @@ mod tests {
             assert_eq!(render(text, &values), expected);
         }
         assert_eq!(render_path("/{key}?{key:url}", &values), "/a%20%7Bkey%7D?a%20%7Bkey%7D");
+        assert_eq!(
+            render_pointer("/data/{key}", &[("key".to_owned(), "a/~".to_owned())].into()),
+            "/data/a~1~0"
+        );
     }
 }

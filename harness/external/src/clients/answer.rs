@@ -13,7 +13,8 @@ use serde_json::json;
 use super::{Outcome, refused};
 use crate::error::malformed;
 use crate::excerpt;
-use crate::file::{Errors, Pattern, RequestSpec};
+use crate::file::{Errors, Pattern, Pointer, RequestSpec};
+use crate::template::Values;
 
 /// An answer as it came.
 #[derive(Debug, Default)]
@@ -65,7 +66,7 @@ impl Answer {
     }
 
     /// What it means for a request of this kind, if one of these errors fits.
-    fn listed(&self, kind: &str, errors: &Errors) -> Option<Outcome> {
+    fn listed(&self, kind: &str, errors: &Errors, values: &Values) -> Option<Outcome> {
         let is = |patterns: &[Pattern]| patterns.iter().any(|pattern| self.is(pattern));
         let code = match kind {
             _ if is(&errors.unknown) => ErrorCode::Crash,
@@ -73,7 +74,7 @@ impl Answer {
                 let named = errors
                     .leader
                     .as_ref()
-                    .and_then(|pointer| pointer.find(&self.text))
+                    .and_then(|pointer| pointer.find(&self.text, values))
                     .map(|leader| plain(&leader));
                 return Some(Outcome::Redirect(
                     named.or(self.location.clone()).unwrap_or_else(|| excerpt(&self.text)),
@@ -87,9 +88,17 @@ impl Answer {
         Some(Outcome::Done(refused(code, self.to_string())))
     }
 
-    /// What it means. The errors of the request come before those of all requests.
-    pub(super) fn outcome(&self, kind: &str, spec: &RequestSpec, errors: &Errors) -> io::Result<Outcome> {
-        if let Some(outcome) = self.listed(kind, &spec.errors).or_else(|| self.listed(kind, errors)) {
+    /// What it means for a request with these placeholders. The errors of the request come before those of all requests.
+    pub(super) fn outcome(
+        &self,
+        kind: &str,
+        spec: &RequestSpec,
+        errors: &Errors,
+        values: &Values,
+    ) -> io::Result<Outcome> {
+        if let Some(outcome) =
+            [&spec.errors, errors].into_iter().find_map(|errors| self.listed(kind, errors, values))
+        {
             return Ok(outcome);
         }
         if matches!(self.number, Some(401 | 403 | 407)) && self.is_error {
@@ -102,21 +111,30 @@ impl Answer {
         let mut answer = json!({"type": format!("{kind}_ok")});
         if let Some(field) = RequestSpec::TYPES.iter().find(|known| known.0 == kind).and_then(|known| known.2)
         {
-            answer[field] = self.value(kind, spec)?;
+            answer[field] = self.value(kind, spec, values)?;
             if kind == "read" && answer[field].is_null() {
                 return Ok(Outcome::Done(refused(ErrorCode::KeyDoesNotExist, self.to_string())));
             }
         }
+        if let Some(pointer) = &spec.version {
+            answer["version"] = self.part(kind, pointer, values)?;
+        }
         Ok(Outcome::Done(Reply::Answer(Body::of(&answer))))
     }
 
-    fn value(&self, kind: &str, spec: &RequestSpec) -> io::Result<Value> {
-        let wrong =
-            |why: String| malformed(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"));
+    fn malformed(&self, kind: &str, why: &str) -> io::Error {
+        malformed(format!("the answer `{self}` does not fit [requests.{kind}]: {why}"))
+    }
+
+    fn part(&self, kind: &str, pointer: &Pointer, values: &Values) -> io::Result<Value> {
+        let absent = || self.malformed(kind, &format!("it has nothing at {:?}", pointer.render(values)));
+        pointer.find(&self.text, values).ok_or_else(absent)
+    }
+
+    fn value(&self, kind: &str, spec: &RequestSpec, values: &Values) -> io::Result<Value> {
+        let wrong = |why: String| self.malformed(kind, &why);
         let mut value = match &spec.value {
-            Some(pointer) => {
-                pointer.find(&self.text).ok_or_else(|| wrong(format!("it has nothing at {:?}", pointer.0)))?
-            }
+            Some(pointer) => self.part(kind, pointer, values)?,
             None => self.text.trim().into(),
         };
         if spec.base64 && !value.is_null() {
@@ -146,8 +164,9 @@ mod tests {
         let errors = "absent = [404]\nmismatch = ['\"ok\":false']\ndefinite = [503]\nunknown = ['timed out']\nredirect = [421]\nleader = '/leader'";
         let answer =
             Answer { number: Some(status), is_error: status != 200, ..Answer::text(text.to_owned()) };
-        match answer.outcome(kind, &toml::from_str("value = '/v'").unwrap(), &toml::from_str(errors).unwrap())
-        {
+        let values = Values::from([("key".to_owned(), "v".to_owned())]);
+        let spec = toml::from_str("value = '/{key}'").unwrap();
+        match answer.outcome(kind, &spec, &toml::from_str(errors).unwrap(), &values) {
             Ok(Outcome::Done(Reply::Answer(body))) => body.to_string(),
             Ok(Outcome::Done(Reply::Lost(error))) => error.kind,
             Ok(Outcome::Done(reply)) => reply.refusal().unwrap().name().to_owned(),

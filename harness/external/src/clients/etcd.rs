@@ -1,7 +1,7 @@
 //! The JSON gateway of etcd 3: each register is a key, with its value as JSON.
 
 use std::io;
-use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
@@ -12,22 +12,60 @@ use serde_json::json;
 use tokio::time::timeout;
 
 use super::{Call, Connection, Http, Outcome, Served};
-use crate::error::{impossible, malformed};
+use crate::access::Access;
+use crate::deployment::Member;
+use crate::error::{denied, impossible, malformed};
+use crate::lock;
 
-pub(super) struct Etcd(pub Http);
+/// The messages for missing or wrong credentials. Their gRPC codes are those of other errors too.
+const DENIED: [&str; 4] =
+    ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
+
+pub(super) struct Etcd {
+    http: Http,
+    access: Arc<Access>,
+    /// Whether the server has refused the token of this connection. It forgets all tokens when it restarts.
+    is_expired: bool,
+}
 
 /// The status of a server that knows a leader.
-pub(crate) async fn status(address: SocketAddr, within: Duration) -> Result<Status, String> {
-    let status = timeout(within, async { Etcd(Http::connect(address).await?).status().await }).await;
+pub(crate) async fn status(member: &Member, within: Duration) -> Result<Status, String> {
+    let status = timeout(within, async { Etcd::connect(member).await?.status().await }).await;
     status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
 }
 
 impl Etcd {
+    /// Connects, and logs in unless a token of this server is known.
+    pub async fn connect(member: &Member) -> io::Result<Self> {
+        let access = &member.access;
+        let http = Http::connect(member.place.listen, access).await?;
+        let mut own = Self { http, access: Arc::clone(access), is_expired: false };
+        own.http.authorization = lock(&access.etcd_token).clone();
+        if access.user.is_some() && own.http.authorization.is_none() {
+            let credentials = json!({"name": access.user, "password": access.password});
+            let (status, answer) = own.post("/v3/auth/authenticate", &credentials).await?;
+            let token =
+                answer["token"].as_str().ok_or_else(|| io::Error::other(refusal(status, &answer).text))?;
+            own.http.authorization = Some(token.to_owned());
+            *lock(&access.etcd_token) = Some(token.to_owned());
+        }
+        Ok(own)
+    }
+
     async fn post(&mut self, path: &str, body: &Value) -> io::Result<(i64, Value)> {
-        let answer = self.0.send("POST", path, &[].into(), Some(body.to_string())).await?;
+        let answer = self.http.send("POST", path, &[].into(), Some(body.to_string())).await?;
         // Errors from before the gateway are plain text.
-        let json =
+        let json: Value =
             serde_json::from_str(&answer.text).unwrap_or_else(|_| json!({"error": answer.text.trim()}));
+        if let Some(text) =
+            json["error"].as_str().filter(|text| DENIED.iter().any(|part| text.contains(part)))
+        {
+            return Err(denied(text));
+        }
+        if answer.number == Some(401) {
+            self.is_expired = true;
+            lock(&self.access.etcd_token).take_if(|token| self.http.authorization.as_ref() == Some(token));
+        }
         Ok((answer.number.unwrap_or_default(), json))
     }
 
@@ -56,7 +94,7 @@ impl Etcd {
 
 impl Connection for Etcd {
     fn is_open(&mut self) -> Async<'_, bool> {
-        self.0.is_open()
+        Box::pin(async { !self.is_expired && self.http.is_open().await })
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {

@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::Request;
@@ -12,8 +13,9 @@ use hyper_util::rt::TokioIo;
 use ordalia_runner::target::Async;
 use tokio::task::JoinSet;
 
-use super::{Answer, Call, Connection, Outcome, connect};
-use crate::error::{impossible, malformed};
+use super::{Answer, Call, Connection, Outcome};
+use crate::access::Access;
+use crate::error::{denied, impossible, malformed};
 use crate::lines::LONGEST;
 use crate::template::{Values, render, render_path};
 
@@ -21,19 +23,32 @@ use crate::template::{Values, render, render_path};
 pub(crate) struct Http {
     sender: SendRequest<Full<Bytes>>,
     host: String,
+    access: Arc<Access>,
+    /// The value of the header `Authorization`.
+    pub authorization: Option<String>,
     _task: JoinSet<()>,
 }
 
 impl Http {
-    pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        let stream = TokioIo::new(connect(address).await?.into_inner());
+    pub async fn connect(address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
+        let stream = TokioIo::new(access.open(address).await?);
         // Small servers often look for `Content-Length` in this spelling only.
         let (sender, connection) =
             Builder::new().title_case_headers(true).handshake(stream).await.map_err(io::Error::other)?;
         let mut task = JoinSet::new();
         // If the connection fails, the current request returns the error.
         task.spawn(async move { drop(connection.await) });
-        Ok(Self { sender, host: address.to_string(), _task: task })
+        let host = access
+            .tls
+            .as_ref()
+            .map_or(address.to_string(), |tls| format!("{}:{}", tls.server_name.to_str(), address.port()));
+        Ok(Self {
+            sender,
+            host,
+            access: Arc::clone(access),
+            authorization: access.authorization.clone(),
+            _task: task,
+        })
     }
 
     pub async fn send(
@@ -44,6 +59,7 @@ impl Http {
         body: Option<String>,
     ) -> io::Result<Answer> {
         let mut all = Values::from([("host".to_owned(), self.host.clone())]);
+        all.extend(self.authorization.clone().map(|value| ("authorization".to_owned(), value)));
         if let Some(body) = &body {
             let is_json = serde_json::from_str::<serde::de::IgnoredAny>(body).is_ok();
             all.insert(
@@ -69,17 +85,23 @@ impl Http {
         self.sender.ready().await.map_err(failed)?;
         let (head, body) = self.sender.send_request(request).await.map_err(failed)?.into_parts();
         let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
-        Ok(Answer {
+        let (text, is_error) = (String::from_utf8_lossy(&body).into_owned(), !head.status.is_success());
+        let answer = Answer {
             number: Some(head.status.as_u16().into()),
-            text: String::from_utf8_lossy(&body).into_owned(),
-            is_error: !head.status.is_success(),
+            text: if is_error { self.access.hide(text) } else { text },
+            is_error,
             location: head.headers.get(LOCATION).and_then(|value| value.to_str().ok()).map(str::to_owned),
             may_be_cut: serde_json::from_slice::<serde::de::IgnoredAny>(&body)
                 .is_err_and(|error| error.is_eof())
                 && !["content-length", "transfer-encoding"]
                     .iter()
                     .any(|name| head.headers.contains_key(*name)),
-        })
+        };
+        if self.access.is_refused_by(head.status.as_u16()) {
+            Err(denied(answer.to_string()))
+        } else {
+            Ok(answer)
+        }
     }
 }
 
@@ -104,7 +126,7 @@ impl Connection for Http {
                     error
                 }
             };
-            answer.outcome(call.request.kind(), spec, &call.file.errors).map_err(cut)
+            answer.outcome(call.request.kind(), spec, &call.file.errors, &values).map_err(cut)
         })
     }
 }

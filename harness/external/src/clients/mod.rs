@@ -2,7 +2,8 @@
 //!
 //! A request *certainly* had no effect only if no connection was opened, or if the answer says so. From the first byte on,
 //! every other failure leaves its outcome unknown. So nothing is ever sent twice, except after a redirect, and a connection
-//! that has failed is not used again. That is also why no client library is used: they retry.
+//! that has failed is not used again. So a client library is used only as a single connection, without its pool. The clients
+//! of NATS and ZooKeeper are our own, because those libraries reconnect by themselves.
 
 mod answer;
 mod equal_values;
@@ -11,7 +12,9 @@ mod http;
 mod json_lines;
 pub(crate) mod nats;
 mod redis;
+#[cfg(any(feature = "postgres", feature = "mysql"))]
 mod sql;
+mod versioned;
 pub mod zookeeper;
 
 use std::collections::BTreeMap;
@@ -29,14 +32,11 @@ use ordalia_history::OpError;
 use ordalia_node::{Body, ErrorCode, NodeId, Refusal, Value};
 use ordalia_runner::target::{Async, Client};
 use ordalia_vocabulary::kv::KvAnswer;
-pub(crate) use redis::{Redis, encode};
-use sql::Sql;
-use sql::mysql::Mysql;
-use sql::postgres::Postgres;
 use tokio::io::BufReader;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
+pub(crate) use self::redis::Redis;
 use crate::deployment::{Deployment, Member};
 use crate::error::{ProtocolError, impossible};
 use crate::file::{Description, Protocol, RequestSpec};
@@ -90,22 +90,10 @@ impl Client for Caller {
 
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
-            let (mut node, mut hops) = (self.node, 1);
-            loop {
-                self.last = node;
-                let leader = match self.ask(node, request, within).await {
-                    Outcome::Done(reply) => return reply,
-                    Outcome::Redirect(leader) => leader,
-                };
-                match self.deployment.find(&leader).filter(|next| *next != node && hops < HOPS) {
-                    Some(next) => (node, hops) = (next, hops + 1),
-                    None => {
-                        return refused(
-                            ErrorCode::TemporarilyUnavailable,
-                            format!("{node} redirects to {leader:?}"),
-                        );
-                    }
-                }
+            if self.needs_version(request) {
+                self.cas_by_version(request, within).await
+            } else {
+                self.send(request, within).await
             }
         })
     }
@@ -122,17 +110,36 @@ impl Caller {
         }
     }
 
+    /// Sends a request, and follows redirects.
+    async fn send(&mut self, request: &Body, within: Duration) -> Reply {
+        let (mut node, mut hops) = (self.node, 1);
+        loop {
+            self.last = node;
+            let leader = match self.ask(node, request, within).await {
+                Outcome::Done(reply) => return reply,
+                Outcome::Redirect(leader) => leader,
+            };
+            match self.deployment.find(&leader).filter(|next| *next != node && hops < HOPS) {
+                Some(next) => (node, hops) = (next, hops + 1),
+                None => {
+                    return refused(
+                        ErrorCode::TemporarilyUnavailable,
+                        format!("{node} redirects to {leader:?}"),
+                    );
+                }
+            }
+        }
+    }
+
     async fn ask(&mut self, node: NodeId, request: &Body, within: Duration) -> Outcome {
         let deployment = Arc::clone(&self.deployment);
         let call = Call { request, file: &deployment.file, member: &deployment.members[&node] };
-        let failed = |kind: &str, error: io::Error| {
-            let known = ProtocolError::within(&error);
-            if known.is_some_and(ProtocolError::ends_the_run) {
-                deployment
-                    .complaint
-                    .get_or_init(|| format!("{} to {node}: {error}", crate::excerpt(&request.to_string())));
-            }
-            OpError::with_text(known.map_or(kind, |known| known.kind()), error.to_string())
+        let failed = |kind: &'static str, error: io::Error| {
+            deployment.note(call.member, request, &error);
+            OpError::with_text(
+                ProtocolError::within(&error).map_or(kind, ProtocolError::kind),
+                error.to_string(),
+            )
         };
         let mut connection = match self.connection(call.member, within).await {
             Ok(connection) => connection,
@@ -161,21 +168,26 @@ impl Caller {
         }
         let connected = async {
             Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
-                Protocol::Redis => Box::new(Redis::connect(address).await?),
+                Protocol::Redis => Box::new(Redis::connect(address, &member.access).await?),
                 Protocol::Maelstrom => Box::new(json_lines::Wire::new(connect(address).await?, name)),
-                Protocol::Etcd => Box::new(etcd::Etcd(Http::connect(address).await?)),
+                Protocol::Etcd => Box::new(etcd::Etcd::connect(member).await?),
                 Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
-                Protocol::Postgres => Box::new(Sql(Postgres::log_in(connect(address).await?).await?)),
-                Protocol::Mysql => Box::new(Sql(Mysql::log_in(connect(address).await?).await?)),
-                _ => Box::new(Http::connect(address).await?),
+                #[cfg(feature = "postgres")]
+                Protocol::Postgres => {
+                    Box::new(sql::Sql(sql::postgres::Postgres::connect(client, member).await?))
+                }
+                #[cfg(feature = "mysql")]
+                Protocol::Mysql => Box::new(sql::Sql(sql::mysql::Mysql::connect(client, member).await?)),
+                Protocol::Http => Box::new(Http::connect(address, &member.access).await?),
+                other => return Err(impossible(format!("there is no client for {other:?}"))),
             })
         };
-        timeout(within, connected).await?
+        timeout(within, Box::pin(connected)).await?
     }
 }
 
 impl<'a> Call<'a> {
-    /// The description of the request, and the values of its placeholders: the key as text, and other fields as JSON.
+    /// The description of the request, and the values of its placeholders: the key and the version as text, and other fields as JSON.
     fn described(&self) -> io::Result<(&'a RequestSpec, Values)> {
         let spec = self
             .file
@@ -189,7 +201,7 @@ impl<'a> Call<'a> {
             ));
         }
         let text = |(name, value): (&String, &Value)| {
-            (name.clone(), if name == "key" { plain(value) } else { value.to_string() })
+            (name.clone(), if name == "key" || name == "version" { plain(value) } else { value.to_string() })
         };
         Ok((spec, self.member.values.clone().into_iter().chain(fields.iter().map(text)).collect()))
     }
@@ -205,7 +217,7 @@ fn refused(code: ErrorCode, text: String) -> Reply {
     Reply::Refused(Refusal::new(code, text))
 }
 
-async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
+pub(crate) async fn connect(address: SocketAddr) -> io::Result<BufReader<TcpStream>> {
     let stream = TcpStream::connect(address).await?;
     stream.set_nodelay(true)?;
     Ok(BufReader::new(stream))

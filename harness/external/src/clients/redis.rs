@@ -1,76 +1,103 @@
-//! The protocol of Redis, RESP2.
+//! Redis, with the commands of the target file.
 
 use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use ordalia_node::{ErrorCode, Value};
 use ordalia_runner::target::Async;
-use tokio::io::{AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
+use redis::aio::MultiplexedConnection;
+use redis::{AsyncConnectionConfig, Cmd, ErrorKind, RedisConnectionInfo, RedisError};
+use tokio::task::JoinSet;
 
-use super::{Answer, Call, Connection, Outcome, connect, is_quiet, plain, refused};
+use super::{Answer, Call, Connection, Outcome, plain, refused};
+use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
-use crate::lines::{block, line};
 
 /// The errors with which Redis refuses a command before it runs.
 const DEFINITE: [&str; 8] =
     ["READONLY", "LOADING", "MASTERDOWN", "CLUSTERDOWN", "TRYAGAIN", "NOREPLICAS", "ASK", "BUSY"];
 /// The errors for a command that can never succeed.
 const WRONG: [&str; 4] = ["ERR unknown command", "ERR wrong number", "ERR syntax", "ERR Error compiling"];
-/// The deepest nesting of arrays.
-const DEPTH: usize = 8;
+/// The errors for missing or wrong credentials. The last three are for a password that the server does not expect or know.
+const DENIED: [&str; 7] =
+    ["NOAUTH", "NOPERM", "WRONGPASS", "DENIED", "ERR AUTH", "ERR Client sent AUTH", "ERR invalid password"];
 
-pub(crate) struct Redis(BufReader<TcpStream>);
-
-/// A command as it is sent.
-pub(crate) fn encode(words: &[impl AsRef<str>]) -> String {
-    let blocks: String =
-        words.iter().map(AsRef::as_ref).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
-    format!("*{}\r\n{blocks}", words.len())
+/// A connection. Dropping it closes it.
+pub(crate) struct Redis {
+    connection: MultiplexedConnection,
+    access: Arc<Access>,
+    /// It ends when the connection does.
+    task: JoinSet<()>,
 }
 
 impl Redis {
-    pub async fn connect(address: SocketAddr) -> io::Result<Self> {
-        connect(address).await.map(Self)
+    pub async fn connect(address: SocketAddr, access: &Arc<Access>) -> io::Result<Self> {
+        // The library sends nothing by itself, and leaves time limits to the caller.
+        let info = RedisConnectionInfo::default().set_skip_set_lib_name();
+        let config = AsyncConnectionConfig::new().set_response_timeout(None);
+        let stream = access.open(address).await?;
+        let (connection, driver) =
+            MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(failed)?;
+        let mut own = Self { connection, access: Arc::clone(access), task: JoinSet::new() };
+        own.task.spawn(driver);
+        if let Some(password) = &access.password {
+            let words = ["AUTH"].into_iter().chain(access.user.as_deref()).chain([password.as_str()]);
+            let answer = own.send(&words.map(str::to_owned).collect::<Vec<_>>()).await?;
+            if answer.is_error {
+                return Err(io::Error::other(answer.to_string()));
+            }
+        }
+        Ok(own)
     }
 
-    /// In the text of the answer, arrays and nil are JSON.
+    /// Sends a command. In the text of the answer, arrays and nil are JSON.
     pub async fn send(&mut self, words: &[String]) -> io::Result<Answer> {
-        self.0.write_all(encode(words).as_bytes()).await?;
-        let reply = self.read(DEPTH).await?;
-        Ok(reply.map_or_else(Answer::error, |value| Answer {
-            number: value.as_i64(),
-            ..Answer::text(plain(&value))
-        }))
+        let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await.map_err(failed)?;
+        let (is_error, value) = (matches!(reply, redis::Value::ServerError(_)), to_json(reply)?);
+        if !is_error {
+            return Ok(Answer { number: value.as_i64(), ..Answer::text(plain(&value)) });
+        }
+        let text = plain(&value);
+        let is_denied = DENIED.iter().any(|start| text.starts_with(start));
+        let answer = Answer::error(self.access.hide(text));
+        if is_denied { Err(denied(answer.to_string())) } else { Ok(answer) }
     }
+}
 
-    fn read(&mut self, depth: usize) -> Async<'_, io::Result<Result<Value, String>>> {
-        Box::pin(async move {
-            let head = line(&mut self.0).await?;
-            let (mark, rest) = head.split_at_checked(1).unwrap_or_default();
-            Ok(Ok(match (mark, rest.parse::<i64>()) {
-                ("-", _) => return Ok(Err(rest.to_owned())),
-                ("+", _) => rest.into(),
-                (":", Ok(number)) => number.into(),
-                ("$" | "*", Ok(-1)) => Value::Null,
-                ("$", _) => block(&mut self.0, rest).await?.into(),
-                ("*", Ok(length)) if depth > 0 => {
-                    let mut elements = Vec::new();
-                    for _ in 0..length {
-                        elements.push(self.read(depth - 1).await?.unwrap_or_else(Value::String));
-                    }
-                    elements.into()
-                }
-                _ => return Err(malformed(format!("the answer is not RESP: {}", excerpt(&head)))),
-            }))
-        })
+fn failed(error: RedisError) -> io::Error {
+    match error.kind() {
+        // A node that is killed may have sent only a part of its reply.
+        ErrorKind::Parse if error.to_string().to_lowercase().contains("end of input") => {
+            io::Error::other("the connection ended in the middle of an answer")
+        }
+        ErrorKind::Parse => malformed(format!("the answer is not RESP: {}", excerpt(&error.to_string()))),
+        _ => io::Error::other(error),
     }
+}
+
+/// Converts a reply of RESP2. An error becomes its text.
+fn to_json(reply: redis::Value) -> io::Result<Value> {
+    Ok(match reply {
+        redis::Value::Nil => Value::Null,
+        redis::Value::Okay => "OK".into(),
+        redis::Value::Int(number) => number.into(),
+        redis::Value::SimpleString(text) => text.into(),
+        redis::Value::BulkString(bytes) => String::from_utf8_lossy(&bytes).into(),
+        redis::Value::Array(elements) => elements.into_iter().map(to_json).collect::<io::Result<_>>()?,
+        redis::Value::ServerError(error) => {
+            format!("{} {}", error.code(), error.details().unwrap_or_default()).trim_end().into()
+        }
+        other => {
+            return Err(malformed(format!("the answer is not RESP2: {}", excerpt(&format!("{other:?}")))));
+        }
+    })
 }
 
 impl Connection for Redis {
     fn is_open(&mut self) -> Async<'_, bool> {
-        Box::pin(async { is_quiet(&self.0) })
+        Box::pin(async { self.task.try_join_next().is_none() && !self.task.is_empty() })
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
@@ -82,9 +109,6 @@ impl Connection for Redis {
             if answer.is_error {
                 match answer.text.split(' ').collect::<Vec<_>>()[..] {
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
-                    ["NOAUTH" | "NOPERM" | "WRONGPASS" | "DENIED", ..] => {
-                        return Err(denied(answer.to_string()));
-                    }
                     [code, ..] if DEFINITE.contains(&code) => {
                         return Ok(Outcome::Done(refused(
                             ErrorCode::TemporarilyUnavailable,
@@ -105,7 +129,47 @@ impl Connection for Redis {
                     )));
                 }
             }
-            answer.outcome(call.request.kind(), spec, &call.file.errors)
+            answer.outcome(call.request.kind(), spec, &call.file.errors, &values)
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    use super::*;
+    use crate::error::ProtocolError;
+
+    /// Sends a command to a server that replies with these bytes, and closes the connection.
+    async fn meaning(reply: &str) -> String {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
+        let (command, expected) = (["PING".to_owned()], b"*1\r\n$4\r\nPING\r\n");
+        let serve = async {
+            let (mut stream, mut found) = (listener.accept().await.unwrap().0, [0; 14]);
+            stream.read_exact(&mut found).await.unwrap();
+            assert_eq!(&found, expected, "the library has sent something by itself");
+            stream.write_all(reply.as_bytes()).await.unwrap();
+        };
+        match tokio::join!(redis.send(&command), serve).0 {
+            Ok(answer) => answer.text,
+            Err(error) => ProtocolError::within(&error).map_or("lost", ProtocolError::kind).to_owned(),
+        }
+    }
+
+    #[tokio::test]
+    async fn a_broken_connection_is_told_from_a_wrong_answer() {
+        for (reply, expected) in [
+            ("*3\r\n+OK\r\n:7\r\n$-1\r\n", r#"["OK",7,null]"#),
+            ("-MOVED 7 127.0.0.1:1\r\n", "MOVED 7 127.0.0.1:1"),
+            ("-NOAUTH Authentication required.\r\n", "access-denied"),
+            ("HTTP/1.1 400 Bad Request\r\n", "malformed-answer"),
+            ("$5\r\nab", "lost"),
+            ("", "lost"),
+        ] {
+            assert_eq!(meaning(reply).await, expected, "{reply:?}");
+        }
     }
 }

@@ -3,7 +3,7 @@
 use ordalia_store::plan::unknown;
 use toml::de::{DeTable, DeValue};
 
-use super::{Description, Probe, Protocol, RequestSpec};
+use super::{ClientSpec, Description, Probe, Protocol, RequestSpec};
 use crate::deployment::{OF_NODE, OF_PEER};
 use crate::template::{ENCODINGS, placeholders};
 
@@ -34,7 +34,9 @@ pub(super) fn all(file: &mut Description, root: &DeTable<'_>) -> Result<(), Mist
     let check = Check { file, entries };
     check.names()?;
     check.client()?;
+    check.credentials()?;
     check.requests()?;
+    check.versions()?;
     check.entries.iter().try_for_each(|entry| check.placeholders(entry))?;
     check.roles()
 }
@@ -78,7 +80,8 @@ impl Check<'_> {
             let is_taken = is_field
                 || OF_NODE.contains(&name.as_str())
                 || self.file.lists.contains_key(name)
-                || name == "network";
+                || name == "network"
+                || name == "version" && self.file.reads_versions();
             self.demand(is_name(name), &["options", name], NAME)?;
             self.demand(
                 !is_taken,
@@ -105,7 +108,8 @@ impl Check<'_> {
     fn placeholders(&self, entry: &Entry<'_>) -> Result<(), Mistake> {
         let of_node = || OF_NODE.iter().copied().chain(self.file.lists.keys().map(String::as_str));
         let mut known: Vec<&str> = match entry.keys[..] {
-            ["about" | "install" | "options" | "errors", ..] | ["requests", _, "errors", ..] => return Ok(()),
+            ["about" | "install" | "options", ..] => return Ok(()),
+            ["errors", key] | ["requests", _, "errors", key] if key != "leader" => return Ok(()),
             ["build"] => vec!["directory"],
             ["lists", ..] => [OF_PEER, OF_NODE].concat(),
             ["requests", kind, ..] => RequestSpec::TYPES
@@ -117,9 +121,16 @@ impl Check<'_> {
                 .collect(),
             _ => of_node().collect(),
         };
+        if entry.keys.starts_with(&["requests", "cas"]) && self.file.reads_versions() {
+            known.push("version");
+        }
         known.extend(self.file.options.keys().map(String::as_str));
         for (name, encoding) in placeholders(entry.text) {
             let why = match encoding {
+                _ if name == "version" && !known.contains(&name) => {
+                    "{version} needs `version` in [requests.read], and has a value only in [requests.cas]"
+                        .to_owned()
+                }
                 _ if !known.contains(&name) => unknown("placeholder", name, known),
                 Some(encoding) if !ENCODINGS.contains(&encoding) => unknown("encoding", encoding, ENCODINGS),
                 _ => continue,
@@ -203,7 +214,12 @@ impl Check<'_> {
                 ["client", "local_reads"] => {
                     matches!(protocol, Protocol::Etcd | Protocol::Zookeeper | Protocol::Nats)
                 }
-                ["client", "headers"] | ["requests", _, "method" | "path" | "body"] => {
+                ["client", "user" | "password" | "tls"] => matches!(
+                    protocol,
+                    Protocol::Http | Protocol::Redis | Protocol::Etcd | Protocol::Postgres | Protocol::Mysql
+                ),
+                ["client", "database"] => matches!(protocol, Protocol::Postgres | Protocol::Mysql),
+                ["client", "headers" | "token"] | ["requests", _, "method" | "path" | "body"] => {
                     protocol == Protocol::Http
                 }
                 ["requests", _, "command" | "confirm"] => protocol == Protocol::Redis,
@@ -217,6 +233,54 @@ impl Check<'_> {
             )?;
         }
         Ok(())
+    }
+
+    fn credentials(&self) -> Result<(), Mistake> {
+        let ClientSpec { protocol, user, password, token, tls, headers, .. } = &self.file.client;
+        let (has_user, has_password) = (user.is_some(), password.is_some());
+        self.demand(
+            token.is_none() || !has_password,
+            &["client", "token"],
+            "expected a token or a password, not both",
+        )?;
+        self.demand(
+            !has_user || has_password || matches!(protocol, Protocol::Postgres | Protocol::Mysql),
+            &["client", "user"],
+            "expected the password of this user",
+        )?;
+        self.demand(
+            !has_password || has_user || !matches!(protocol, Protocol::Http | Protocol::Etcd),
+            &["client", "password"],
+            "expected the user of this password",
+        )?;
+        self.demand(
+            !has_password && token.is_none()
+                || !headers.keys().any(|name| name.eq_ignore_ascii_case("authorization")),
+            &["client", "headers"],
+            "the header Authorization would replace the password or the token",
+        )?;
+        self.demand(
+            tls.as_ref().is_none_or(|tls| tls.certificate.is_some() == tls.key.is_some()),
+            &["client", "tls"],
+            "expected both a certificate and a key, or neither",
+        )
+    }
+
+    fn versions(&self) -> Result<(), Mistake> {
+        for (kind, request) in &self.file.requests {
+            self.demand(
+                kind == "read" || request.version.is_none(),
+                &["requests", kind, "version"],
+                "only a read returns a version",
+            )?;
+        }
+        let of_cas = self.entries.iter().filter(|entry| entry.keys.starts_with(&["requests", "cas"]));
+        let is_sent = of_cas.flat_map(|entry| placeholders(entry.text)).any(|(name, _)| name == "version");
+        self.demand(
+            is_sent || !self.file.reads_versions(),
+            &["requests", "read", "version"],
+            "expected {version} in [requests.cas]",
+        )
     }
 
     fn requests(&self) -> Result<(), Mistake> {

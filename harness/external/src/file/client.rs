@@ -20,6 +20,35 @@ pub(crate) struct ClientSpec {
     pub local_reads: bool,
     /// Whether a node may refuse requests that another one serves. By default it may if the file has `[leader]`.
     pub followers_refuse: Option<bool>,
+    pub user: Option<String>,
+    pub password: Option<Secret>,
+    /// The bearer token of HTTP.
+    pub token: Option<Secret>,
+    #[cfg_attr(not(any(feature = "postgres", feature = "mysql")), expect(dead_code))]
+    pub database: Option<String>,
+    pub tls: Option<TlsSpec>,
+}
+
+/// Where a password or a token comes from. It cannot be written in the target file, which runs store and show.
+#[derive(Debug, Deserialize)]
+#[serde(
+    untagged,
+    deny_unknown_fields,
+    expecting = r#"expected { env = "NAME" } or { file = "PATH" }; the secret itself must not be in this file"#
+)]
+pub(crate) enum Secret {
+    Env { env: String },
+    File { file: String },
+}
+
+/// The table `[client.tls]`. The files are in PEM format.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct TlsSpec {
+    pub ca: String,
+    pub certificate: Option<String>,
+    pub key: Option<String>,
+    pub server_name: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
@@ -65,6 +94,8 @@ pub(crate) struct RequestSpec {
     pub command: Option<Words>,
     pub confirm: Option<Confirm>,
     pub value: Option<Pointer>,
+    /// Where the answer of a read has the version of the key, which a cas sends as `{version}`.
+    pub version: Option<Pointer>,
     pub base64: bool,
     pub errors: Errors,
 }
@@ -75,6 +106,25 @@ pub(crate) struct RequestSpec {
 pub(crate) struct Confirm {
     pub command: Words,
     pub at_least: i64,
+}
+
+impl ClientSpec {
+    /// Whether the file gives a user, a password, a token or TLS.
+    pub fn has_credentials(&self) -> bool {
+        self.user.is_some() || self.password.is_some() || self.token.is_some() || self.tls.is_some()
+    }
+
+    /// Says which cargo feature the protocol needs, if this program was built without it.
+    pub fn missing_feature(&self) -> Option<String> {
+        let feature = match self.protocol {
+            Protocol::Postgres if cfg!(not(feature = "postgres")) => "postgres",
+            Protocol::Mysql if cfg!(not(feature = "mysql")) => "mysql",
+            _ => return None,
+        };
+        Some(format!(
+            "this program was built without the client for {feature}; build it with: cargo build --release --features {feature}"
+        ))
+    }
 }
 
 impl RequestSpec {

@@ -7,10 +7,12 @@ mod values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroU16;
+use std::time::Duration;
 
-pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec};
+pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
 use ordalia_nemesis::FaultKind;
 use ordalia_node::NodeId;
+use ordalia_runner::target::Timing;
 use serde::Deserialize;
 pub(crate) use source::Source;
 pub(crate) use values::{Pointer, Span, Words};
@@ -197,6 +199,16 @@ impl Description {
         let used = self.lists.iter().filter(|(name, _)| self.given_to_nodes.contains(*name));
         used.flat_map(|(_, list)| crate::template::placeholders(&list.each))
             .any(|(name, _)| names.contains(&name))
+    }
+
+    /// How long a node may take until it is ready.
+    pub fn start_limit(&self) -> Duration {
+        self.start_timeout.map_or(Timing::default().start, |span| span.0)
+    }
+
+    /// Whether a read returns the version of its key, which a cas compares.
+    pub fn reads_versions(&self) -> bool {
+        self.requests.get("read").is_some_and(|read| read.version.is_some())
     }
 
     /// The types of request that the nodes understand.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
-use crate::template::{Values, render};
+use crate::template::{Values, render, render_pointer};
 
 /// A command. It is split before its placeholders are replaced, so a path with spaces stays one word.
 #[derive(Clone, Debug, Deserialize)]
@@ -52,10 +52,10 @@ impl TryFrom<String> for Span {
     }
 }
 
-/// A JSON pointer (RFC 6901).
+/// A JSON pointer (RFC 6901), which may have placeholders.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(try_from = "String")]
-pub(crate) struct Pointer(pub String);
+pub(crate) struct Pointer(String);
 
 impl TryFrom<String> for Pointer {
     type Error = String;
@@ -72,11 +72,15 @@ impl TryFrom<String> for Pointer {
 }
 
 impl Pointer {
+    pub fn render(&self, values: &Values) -> String {
+        render_pointer(&self.0, values)
+    }
+
     /// What it points to in a text; `None` if that is not there, or if the text is not JSON.
-    pub fn find(&self, text: &str) -> Option<serde_json::Value> {
+    pub fn find(&self, text: &str, values: &Values) -> Option<serde_json::Value> {
         serde_json::from_str::<serde_json::Value>(text)
             .ok()?
-            .pointer_mut(&self.0)
+            .pointer_mut(&self.render(values))
             .map(serde_json::Value::take)
     }
 }

@@ -46,14 +46,14 @@ pub(crate) struct Hub {
     settings: Settings,
     switch: Mutex<Switch>,
     links: BTreeMap<(NodeId, NodeId), Queue>,
-    complaint: Arc<OnceLock<String>>,
+    protocol_error: Arc<OnceLock<String>>,
 }
 
 impl Hub {
     pub fn start(
         settings: Settings,
         places: &[NodePlace],
-        complaint: Arc<OnceLock<String>>,
+        protocol_error: Arc<OnceLock<String>>,
     ) -> io::Result<Arc<Self>> {
         let first = places.first().ok_or(ErrorKind::InvalidInput)?;
         let links = places.iter().flat_map(|place| {
@@ -63,7 +63,7 @@ impl Hub {
             settings,
             switch: Mutex::new(Switch::new(first, settings)?),
             links: links.collect(),
-            complaint,
+            protocol_error,
         });
         for place in places {
             let listener = std::net::TcpListener::bind(place.listen)?;
@@ -118,7 +118,8 @@ impl Hub {
                 Err(_) => break,
             };
             if let Err(why) = handled {
-                self.complaint.get_or_init(|| format!("{node}, line {number} of its standard output: {why}"));
+                self.protocol_error
+                    .get_or_init(|| format!("{node}, line {number} of its standard output: {why}"));
                 // Its pipes stay open until the run ends. Otherwise it would die, and that would hide the cause.
                 return std::future::pending().await;
             }

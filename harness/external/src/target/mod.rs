@@ -59,6 +59,7 @@ impl Drop for Keeper {
 impl External {
     pub fn new(system: &Described, given: &Values) -> Result<Self, String> {
         let file = system.source.read(given)?;
+        file.client.missing_feature().map_or(Ok(()), Err)?;
         let mut common = Values::from([("directory".to_owned(), system.directory.display().to_string())]);
         for (name, option) in &file.options {
             let value = given
@@ -109,7 +110,7 @@ impl External {
         }
         match self.hub.get() {
             _ if self.file.client.protocol == Protocol::Etcd => {
-                return etcd::status(place.listen, within).await;
+                return etcd::status(member, within).await;
             }
             Some(hub) => hub.is_ready(place.node)?,
             None => self.deployment().demand(member, ("ready", &Probe::default()), within).await?,
@@ -184,7 +185,7 @@ impl Target for External {
     fn timing(&self) -> Timing {
         let usual = Timing::default();
         Timing {
-            start: self.file.start_timeout.map_or(usual.start, |span| span.0),
+            start: self.file.start_limit(),
             settle: self.file.settle.map_or(usual.settle, |span| span.0),
         }
     }
@@ -213,13 +214,14 @@ impl Target for External {
             .map_err(|_| io::Error::other("this target has run already"))?;
         let hub = self
             .stdio
-            .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.complaint)))
+            .map(|settings| Hub::start(settings, places, Arc::clone(&deployment.protocol_error)))
             .transpose()?;
         Ok(Some(Box::new(Keeper(deployment, hub.map(|hub| Arc::clone(self.hub.get_or_init(|| hub)))))))
     }
 
     fn reset(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async move {
+            self.deployment().check()?;
             for (node, member) in &self.deployment().members {
                 let Some(command) = &member.role.reset else { continue };
                 run(self.deployment().launch(member, command), COMMAND_LIMIT)
@@ -267,7 +269,7 @@ impl Target for External {
             if self.file.client.protocol == Protocol::Nats {
                 nats::create_bucket(first.place.listen, first.place.nodes.len(), self.timing().start).await?;
             }
-            Ok(())
+            self.deployment().log_in().await
         })
     }
 
@@ -320,7 +322,7 @@ impl Target for External {
         let deployment = self.deployment.get()?;
         let flooding = deployment.members.iter().find(|(_, member)| member.log_space() > LONGEST_LOG);
         deployment
-            .complaint
+            .protocol_error
             .get()
             .cloned()
             .or(flooding.map(|(node, _)| format!("{node} floods its log, which has more than 1 GB")))

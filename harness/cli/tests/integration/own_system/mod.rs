@@ -2,11 +2,13 @@
 
 mod bad_input;
 mod blame;
+mod credentials;
 mod examples;
 mod gossip_glomers;
 mod impostors;
 mod maelstrom;
 mod systems;
+mod versions;
 
 use crate::support;
 

@@ -1,9 +1,10 @@
 //! Transactions on one table of an SQL database: `kv (k, v)`, both texts. A list is its elements, each after a comma.
 //!
-//! The servers are started for the test, without passwords or TLS, and get only plain queries. That takes a page for each
-//! protocol, which is why the large client libraries are not used.
+//! Each database is a feature of this crate.
 
+#[cfg(feature = "mysql")]
 pub(super) mod mysql;
+#[cfg(feature = "postgres")]
 pub(super) mod postgres;
 
 use std::io;

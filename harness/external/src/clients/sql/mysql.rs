@@ -1,88 +1,80 @@
-//! The text protocol 4.1 of MySQL and MariaDB, as the user `root` in the database `ordalia`.
+//! MySQL and MariaDB, with the text protocol. By default the user is `root`, and the database is `ordalia`.
 
 use std::io;
 
+use mysql_async::prelude::Queryable;
+use mysql_async::{ClientIdentity, Conn, DriverError, Error, IoError, OptsBuilder, Row, SslOpts, Value};
 use ordalia_runner::target::Async;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
 
 use super::{Database, Queried, SqlError};
-use crate::clients::is_quiet;
-use crate::error::denied;
+use crate::access::explain;
+use crate::deployment::Member;
+use crate::error::{ProtocolError, denied};
+use crate::file::{ClientSpec, TlsSpec};
 
-/// Long passwords, a database, protocol 4.1, transactions, and a password with a length.
-const CAPABILITIES: u32 = 0x1 | 0x8 | 0x200 | 0x2000 | 0x8000;
-const UTF8: u8 = 45;
-/// The first bytes of packets.
-const QUERY: u8 = 0x03;
-const OK: u8 = 0x00;
-const END: u8 = 0xfe;
-const ERROR: u8 = 0xff;
 /// "Record has changed since last read", which has no SQLSTATE of its own.
-const CHANGED: [u8; 2] = 1020_u16.to_le_bytes();
+const CHANGED: u16 = 1020;
+/// The errors that refuse a login: no right to the database, a wrong password, no such database, a host that is not allowed,
+/// a missing password, and a connection without TLS.
+const DENIED: [u16; 6] = [1044, 1045, 1049, 1130, 1698, 3159];
 
-pub(in crate::clients) struct Mysql(BufReader<TcpStream>);
-
-fn text(bytes: &[u8]) -> String {
-    String::from_utf8_lossy(bytes).into_owned()
-}
+pub(in crate::clients) struct Mysql(Conn);
 
 impl Mysql {
-    pub async fn log_in(stream: BufReader<TcpStream>) -> io::Result<Self> {
-        let mut own = Self(stream);
-        own.packet().await?;
-        own.send(
-            1,
-            &[&CAPABILITIES.to_le_bytes()[..], &[0, 0, 0, 1, UTF8], &[0; 23], b"root\0\0ordalia\0"].concat(),
-        )
-        .await?;
-        match &own.packet().await?[..] {
-            [OK, ..] => Ok(own),
-            // The class 28 of SQLSTATE is an invalid authorization.
-            [ERROR, _, _, b'#', b'2', b'8', _, _, _, message @ ..] => Err(denied(text(message))),
-            [ERROR, _, _, message @ ..] => Err(io::Error::other(text(message))),
-            _ => Err(denied("it asks for a password; expected none for root")),
-        }
+    pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
+        let (access, address) = (&member.access, member.place.listen);
+        let options = OptsBuilder::default()
+            .ip_or_hostname(address.ip().to_string())
+            .tcp_port(address.port())
+            // A Unix socket would go around the faults of the network.
+            .prefer_socket(false)
+            .user(Some(access.user.as_deref().unwrap_or("root")))
+            .pass(access.password.as_deref())
+            .db_name(Some(member.render(spec.database.as_deref().unwrap_or("ordalia"))))
+            .ssl_opts(spec.tls.as_ref().map(|tls| tls_options(tls, member)));
+        Conn::new(options).await.map(Self).map_err(|error| match error {
+            Error::Server(error) if DENIED.contains(&error.code) => denied(error.message),
+            Error::Driver(DriverError::NoClientSslFlagFromServer) => {
+                ProtocolError::Tls("the server has no TLS".to_owned()).into()
+            }
+            Error::Io(IoError::Io(error)) => explain(error),
+            other => io::Error::other(other),
+        })
     }
+}
 
-    async fn send(&mut self, number: u8, body: &[u8]) -> io::Result<()> {
-        self.0.write_all(&[&body.len().to_le_bytes()[..3], &[number], body].concat()).await
-    }
-
-    async fn packet(&mut self) -> io::Result<Vec<u8>> {
-        let mut body = vec![0; self.0.read_u32_le().await? as usize & 0xff_ffff];
-        self.0.read_exact(&mut body).await.map(|_| body)
-    }
+/// The library cannot be given a stream, so it gets the files.
+fn tls_options(spec: &TlsSpec, member: &Member) -> SslOpts {
+    let identity = spec.certificate.as_ref().zip(spec.key.as_ref()).map(|(certificate, key)| {
+        ClientIdentity::new(member.path(certificate).into(), member.path(key).into())
+    });
+    SslOpts::default()
+        .with_disable_built_in_roots(true)
+        .with_root_certs(vec![member.path(&spec.ca).into()])
+        .with_client_identity(identity)
+        .with_danger_tls_hostname_override(spec.server_name.as_ref().map(|name| member.render(name)))
 }
 
 impl Database for Mysql {
     const UPSERT: &str = "ON DUPLICATE KEY UPDATE";
 
+    /// The library notices a closed connection only when it uses it. So the first request after a kill has an unknown outcome.
     fn is_open(&self) -> bool {
-        is_quiet(&self.0)
+        !self.0.is_disconnected()
     }
 
     fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
         Box::pin(async move {
-            self.send(0, &[&[QUERY], statement.as_bytes()].concat()).await?;
-            // A result is its columns, an end, its rows, and an end.
-            let (mut is_in_rows, mut value) = (false, None);
-            loop {
-                match (&self.packet().await?[..], is_in_rows) {
-                    ([ERROR, low, high, _, rest @ ..], _) => {
-                        let (state, message) = rest.split_at_checked(5).unwrap_or_default();
-                        return Ok(Err(SqlError(
-                            text(if [*low, *high] == CHANGED { b"40001" } else { state }),
-                            text(message),
-                        )));
-                    }
-                    ([OK, ..], false) | ([END, ..], true) => return Ok(Ok(value)),
-                    ([END, ..], false) => is_in_rows = true,
-                    ([0xfd, _, _, _, row @ ..] | [0xfc, _, _, row @ ..] | [_, row @ ..], true) => {
-                        value = Some(text(row))
-                    }
-                    _ => {}
+            match self.0.query_first::<Row, _>(statement).await {
+                Ok(row) => Ok(Ok(row.map(|row| match row.as_ref(0) {
+                    Some(Value::Bytes(bytes)) => String::from_utf8_lossy(bytes).into_owned(),
+                    _ => String::new(),
+                }))),
+                Err(Error::Server(error)) => {
+                    let state = if error.code == CHANGED { "40001".to_owned() } else { error.state };
+                    Ok(Err(SqlError(state, error.message)))
                 }
+                Err(error) => Err(io::Error::other(error)),
             }
         })
     }

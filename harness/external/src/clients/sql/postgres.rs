@@ -1,54 +1,85 @@
-//! The simple queries of PostgreSQL's protocol 3.0, as the user `postgres`.
+//! PostgreSQL, with simple queries. By default the user and the database are `postgres`.
 
+use std::error::Error as _;
 use std::io;
+use std::net::SocketAddr;
 
 use ordalia_runner::target::Async;
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::net::TcpStream;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::task::JoinSet;
+use tokio_postgres::config::SslMode;
+use tokio_postgres::error::{Severity, SqlState};
+use tokio_postgres::{Client, Config, Error, NoTls, SimpleQueryMessage};
 
 use super::{Database, Queried, SqlError};
-use crate::clients::is_quiet;
-use crate::error::{denied, malformed};
-use crate::lines::LONGEST;
+use crate::access::{Access, Stream};
+use crate::clients::connect;
+use crate::deployment::Member;
+use crate::error::{ProtocolError, denied};
+use crate::file::ClientSpec;
 
-pub(in crate::clients) struct Postgres(BufReader<TcpStream>);
+/// The message `SSLRequest`: its length, and the code 80877103.
+const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f];
+
+/// A connection. Dropping it closes it.
+pub(in crate::clients) struct Postgres {
+    client: Client,
+    _task: JoinSet<()>,
+}
 
 impl Postgres {
-    pub async fn log_in(stream: BufReader<TcpStream>) -> io::Result<Self> {
-        let mut own = Self(stream);
-        own.exchange(b"", b"\0\x03\0\0user\0postgres\0").await?.map_err(|error| io::Error::other(error.1))?;
-        Ok(own)
-    }
-
-    /// Sends a message, and reads until the server is ready for the next.
-    async fn exchange(&mut self, kind: &[u8], body: &[u8]) -> Queried {
-        self.0.write_all(&[kind, &(body.len() as u32 + 5).to_be_bytes(), body, b"\0"].concat()).await?;
-        let mut result = Ok(None);
-        loop {
-            let (kind, length) = (self.0.read_u8().await?, self.0.read_u32().await? as usize);
-            let mut body = vec![
-                0;
-                length
-                    .checked_sub(4)
-                    .filter(|length| *length <= LONGEST)
-                    .ok_or_else(|| malformed("the answer is not PostgreSQL's"))?
-            ];
-            self.0.read_exact(&mut body).await?;
-            let text = |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
-            let field =
-                |mark| text(body.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(&[mark])));
-            match kind {
-                b'R' if body != [0; 4] => {
-                    return Err(denied("it asks for a password; expected the method trust"));
-                }
-                // The number of columns, and the length of the only one.
-                b'D' => result = Ok(Some(text(body.get(6..)))),
-                b'E' if field(b'V') == "FATAL" => return Err(io::Error::other(field(b'M'))),
-                b'E' => result = Err(SqlError(field(b'C'), field(b'M'))),
-                b'Z' => return Ok(result),
-                _ => {}
-            }
+    pub async fn connect(spec: &ClientSpec, member: &Member) -> io::Result<Self> {
+        let (access, mut config) = (&member.access, Config::new());
+        config.user(access.user.as_deref().unwrap_or("postgres"));
+        config.dbname(member.render(spec.database.as_deref().unwrap_or("postgres")));
+        if let Some(password) = &access.password {
+            config.password(password);
         }
+        // The stream has TLS already, so that all protocols verify certificates and name their errors alike.
+        config.ssl_mode(SslMode::Disable);
+        let stream = open(member.place.listen, access).await?;
+        let (client, connection) =
+            config.connect_raw(stream, NoTls).await.map_err(|error| not_logged_in(&error))?;
+        let mut task = JoinSet::new();
+        // If the connection fails, the current query returns an error.
+        task.spawn(async move { drop(connection.await) });
+        Ok(Self { client, _task: task })
+    }
+}
+
+async fn open(address: SocketAddr, access: &Access) -> io::Result<Box<dyn Stream>> {
+    let mut stream = connect(address).await?.into_inner();
+    if access.tls.is_some() {
+        stream.write_all(&SSL_REQUEST).await?;
+        match stream.read_u8().await? {
+            b'S' => {}
+            b'N' => return Err(ProtocolError::Tls("the server has no TLS".to_owned()).into()),
+            _ => return Err(io::Error::other("the server refuses the connection")),
+        }
+    }
+    access.secure(stream).await
+}
+
+/// The message of the server, or else the cause of the error.
+fn describe(error: &Error) -> String {
+    match (error.as_db_error(), error.source()) {
+        (Some(error), _) => error.message().to_owned(),
+        (None, Some(cause)) => format!("{error}: {cause}"),
+        (None, None) => error.to_string(),
+    }
+}
+
+fn not_logged_in(error: &Error) -> io::Error {
+    let text = describe(error);
+    // The class 28 of SQLSTATE is an invalid authorization.
+    let is_denied = |state: &SqlState| {
+        state.code().starts_with("28")
+            || [SqlState::INVALID_CATALOG_NAME, SqlState::INSUFFICIENT_PRIVILEGE].contains(state)
+    };
+    match error.code() {
+        Some(state) if is_denied(state) => denied(text),
+        None if text.ends_with("password missing") => denied("it asks for a password"),
+        _ => io::Error::other(text),
     }
 }
 
@@ -56,10 +87,25 @@ impl Database for Postgres {
     const UPSERT: &str = "ON CONFLICT (k) DO UPDATE SET";
 
     fn is_open(&self) -> bool {
-        is_quiet(&self.0)
+        !self.client.is_closed()
     }
 
     fn query<'a>(&'a mut self, statement: &'a str) -> Async<'a, Queried> {
-        Box::pin(self.exchange(b"Q", statement.as_bytes()))
+        Box::pin(async move {
+            let error = match self.client.simple_query(statement).await {
+                Ok(messages) => return Ok(Ok(messages.iter().find_map(first_value))),
+                Err(error) => error,
+            };
+            // After any other severity the server closes the connection, perhaps in the middle of a commit.
+            match error.as_db_error().filter(|error| error.parsed_severity() == Some(Severity::Error)) {
+                Some(error) => Ok(Err(SqlError(error.code().code().to_owned(), error.message().to_owned()))),
+                None => Err(io::Error::other(describe(&error))),
+            }
+        })
     }
+}
+
+fn first_value(message: &SimpleQueryMessage) -> Option<String> {
+    let SimpleQueryMessage::Row(row) = message else { return None };
+    Some(row.try_get(0).ok().flatten().unwrap_or_default().to_owned())
 }

@@ -1,0 +1,70 @@
+//! Tries the credentials before the load, so that a wrong password or certificate is not taken for a failing system.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::{Duration, Instant};
+
+use ordalia_generator::Reply;
+use ordalia_node::Body;
+use ordalia_runner::target::Client;
+use ordalia_store::record::MALFORMED_ANSWER;
+use serde_json::json;
+use tokio::time::sleep;
+
+use crate::clients::Caller;
+use crate::deployment::Deployment;
+
+const TIMEOUT: Duration = Duration::from_secs(3);
+const INTERVAL: Duration = Duration::from_millis(100);
+/// The requests that change nothing that a workload could see.
+const HARMLESS: [&str; 3] = ["read", "echo", "generate"];
+
+impl Deployment {
+    /// Sends a harmless request to each node that takes clients, if the file has credentials or TLS.
+    ///
+    /// Fails if a node refuses them, or if no node replies within `start_timeout`.
+    pub async fn log_in(self: &Arc<Self>) -> Result<(), String> {
+        let operations = self.file.operations();
+        let kind = HARMLESS.into_iter().find(|kind| operations.iter().any(|known| known == kind));
+        let Some(kind) = kind.filter(|_| self.file.client.has_credentials()) else { return Ok(()) };
+        let (request, begun) =
+            (Body::of(&json!({"type": kind, "key": "k0", "echo": "hello"})), Instant::now());
+        loop {
+            let replies = self.ask_all(&request).await?;
+            if replies.iter().any(is_past_the_login) {
+                break;
+            }
+            if begun.elapsed() > self.file.start_limit() {
+                match replies.iter().map(failure).collect::<Option<Vec<_>>>() {
+                    Some(failures) => return Err(format!("clients cannot log in: {}", failures.join("; "))),
+                    // The node talks to the client. What its errors mean is for the test to find out.
+                    None => break,
+                }
+            }
+            sleep(INTERVAL).await;
+        }
+        self.members.values().for_each(|member| member.access.is_accepted.store(true, Ordering::Relaxed));
+        Ok(())
+    }
+
+    async fn ask_all(self: &Arc<Self>, request: &Body) -> Result<Vec<Reply>, String> {
+        let mut replies = Vec::new();
+        for (node, _) in self.members.iter().filter(|(_, member)| member.role.takes_clients()) {
+            replies.push(Caller::new(self, *node, "login").call(request, TIMEOUT).await);
+            self.check()?;
+        }
+        Ok(replies)
+    }
+}
+
+fn is_past_the_login(reply: &Reply) -> bool {
+    reply.is_answered() || matches!(reply, Reply::Lost(error) if error.kind == MALFORMED_ANSWER)
+}
+
+/// Why a request has no reply; `None` if it has one.
+fn failure(reply: &Reply) -> Option<&str> {
+    match reply {
+        Reply::NotSent(error) | Reply::Lost(error) => Some(error.text.as_ref().unwrap_or(&error.kind)),
+        Reply::Answer(_) | Reply::Refused(_) => None,
+    }
+}

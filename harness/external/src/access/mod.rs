@@ -1,0 +1,171 @@
+//! What clients need to get into a node: a user, a password or a token, and TLS.
+//!
+//! Secrets are read when a run starts, and stay in memory. They are no placeholders, so no command or file of a run can
+//! contain them, and the types that hold them do not implement `Debug`.
+
+mod login;
+mod tls;
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant};
+use std::{env, fs, io};
+
+use base64::prelude::{BASE64_STANDARD, Engine};
+use thiserror::Error;
+pub(crate) use tls::Tls;
+#[cfg(feature = "mysql")]
+pub(crate) use tls::explain;
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::TcpStream;
+
+use crate::clients::connect;
+use crate::deployment::Member;
+use crate::file::{Description, Protocol, Secret};
+
+/// A connection, with or without TLS.
+pub(crate) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+
+/// The credentials for one node. The default has none, and no TLS.
+#[derive(Default)]
+pub(crate) struct Access {
+    pub user: Option<String>,
+    pub password: Option<String>,
+    /// The value of the header `Authorization`, if the protocol is `http`.
+    pub authorization: Option<String>,
+    pub tls: Option<Tls>,
+    /// The token that this etcd server gave out last. Each new one costs the server a proposal and a round of bcrypt.
+    pub etcd_token: Mutex<Option<String>>,
+    is_accepted: AtomicBool,
+    /// When the node first answered HTTP 403, and how long it may do so before the credentials count as wrong.
+    first_forbidden: OnceLock<Instant>,
+    patience: Duration,
+}
+
+/// Why the credentials in `[client]` cannot be loaded. No variant contains a secret.
+#[derive(Debug, Error)]
+pub(crate) enum AccessError {
+    #[error("client.{key}: the environment variable {name} is not set, or is empty")]
+    Variable { key: &'static str, name: String },
+    #[error("client.{key}: cannot read {}: {source}", path.display())]
+    Unreadable { key: &'static str, path: PathBuf, source: io::Error },
+    #[error("client.{key}: expected {expected} in {}", path.display())]
+    Content { key: &'static str, path: PathBuf, expected: &'static str },
+    #[error("client.tls.server_name: expected a host name or an IP address, found {0:?}")]
+    ServerName(String),
+    #[error("client.tls: the certificate and the key cannot be used: {0}")]
+    Identity(#[from] tokio_rustls::rustls::Error),
+}
+
+impl Access {
+    /// Reads the secrets and certificates that the file names, with the placeholders of this node.
+    pub fn load(file: &Description, member: &Member) -> Result<Self, AccessError> {
+        let client = &file.client;
+        let read = |key, secret: &Option<Secret>| {
+            secret.as_ref().map(|secret| read_secret(key, secret, member)).transpose()
+        };
+        let user = client.user.as_ref().map(|user| member.render(user));
+        let password = read("password", &client.password)?;
+        let basic = user.as_ref().zip(password.as_ref()).filter(|_| client.protocol == Protocol::Http).map(
+            |(user, password)| format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))),
+        );
+        Ok(Self {
+            authorization: read("token", &client.token)?.map(|token| format!("Bearer {token}")).or(basic),
+            tls: client.tls.as_ref().map(|tls| Tls::load(tls, member)).transpose()?,
+            user,
+            password,
+            patience: file.start_limit() / 2,
+            ..Self::default()
+        })
+    }
+
+    /// Whether the login before the load has succeeded. After that, a refusal is no mistake of the target file.
+    pub fn is_accepted(&self) -> bool {
+        self.is_accepted.load(Ordering::Relaxed)
+    }
+
+    /// Whether an HTTP status shows that the credentials are wrong. Some systems answer 403 until they have elected a
+    /// leader, so that status counts only if it persists.
+    pub fn is_refused_by(&self, status: u16) -> bool {
+        let is_on_trial = (self.authorization.is_some() || self.tls.is_some()) && !self.is_accepted();
+        is_on_trial
+            && (status == 401
+                || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
+    }
+
+    /// Removes the secrets from an error message. Some servers quote the request that they refuse.
+    pub fn hide(&self, text: String) -> String {
+        let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
+        header
+            .into_iter()
+            .chain(self.password.as_deref())
+            .fold(text, |text, secret| text.replace(secret, "***"))
+    }
+
+    /// Opens a connection, with TLS if the file asks for it.
+    pub async fn open(&self, address: SocketAddr) -> io::Result<Box<dyn Stream>> {
+        self.secure(connect(address).await?.into_inner()).await
+    }
+
+    /// Starts TLS on a connection, if the file asks for it.
+    pub async fn secure(&self, stream: TcpStream) -> io::Result<Box<dyn Stream>> {
+        match &self.tls {
+            Some(tls) => tls.start(stream, !self.is_accepted()).await,
+            None => Ok(Box::new(stream)),
+        }
+    }
+}
+
+fn read_secret(key: &'static str, secret: &Secret, member: &Member) -> Result<String, AccessError> {
+    match secret {
+        Secret::Env { env } => {
+            let name = member.render(env);
+            env::var(&name).ok().filter(|text| !text.is_empty()).ok_or(AccessError::Variable { key, name })
+        }
+        Secret::File { file } => read_file(key, member.path(file), "one line of text", |bytes| {
+            let line = std::str::from_utf8(bytes).ok()?.trim_end_matches(['\r', '\n']);
+            (line.lines().count() == 1).then(|| line.to_owned())
+        }),
+    }
+}
+
+/// Reads and parses the file that a key of `[client]` names. The error never quotes the file.
+fn read_file<T>(
+    key: &'static str,
+    path: PathBuf,
+    expected: &'static str,
+    parse: impl FnOnce(&[u8]) -> Option<T>,
+) -> Result<T, AccessError> {
+    match fs::read(&path) {
+        Ok(bytes) => parse(&bytes).ok_or(AccessError::Content { key, path, expected }),
+        Err(source) => Err(AccessError::Unreadable { key, path, source }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn with_token(patience: Duration) -> Access {
+        Access { authorization: Some("Bearer s3cret".to_owned()), patience, ..Access::default() }
+    }
+
+    #[test]
+    fn a_status_blames_the_credentials_only_before_they_were_accepted() {
+        let access = with_token(Duration::from_secs(3600));
+        assert_eq!([401, 403, 500].map(|status| access.is_refused_by(status)), [true, false, false]);
+        access.is_accepted.store(true, Ordering::Relaxed);
+        assert!(!access.is_refused_by(401));
+        assert!(!Access::default().is_refused_by(401));
+    }
+
+    #[test]
+    fn secrets_are_removed_from_messages() {
+        let access = Access { password: Some("hunter2".to_owned()), ..with_token(Duration::ZERO) };
+        assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
+    }
+}

@@ -1,0 +1,42 @@
+//! A cas for stores that compare the version of a key, and not its value.
+
+use std::time::Duration;
+
+use ordalia_generator::Reply;
+use ordalia_node::{Body, ErrorCode};
+use ordalia_runner::target::canonical;
+use serde_json::json;
+
+use super::{Caller, refused};
+
+impl Caller {
+    /// Whether this request is a cas that needs the version from a read. A cas that creates its key cannot be described.
+    pub(super) fn needs_version(&self, request: &Body) -> bool {
+        request.kind() == "cas"
+            && self.deployment.file.reads_versions()
+            && request.get("create_if_not_exists").is_none()
+    }
+
+    /// Reads the key and compares its value. If that is the expected one, sends the cas with the version that was read.
+    pub(super) async fn cas_by_version(&mut self, request: &Body, within: Duration) -> Reply {
+        let field = |body: &Body, name| body.get(name).cloned().unwrap_or_default();
+        let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
+        let found = match self.send(&Body::of(&json!({"type": "read", "key": key})), within).await {
+            Reply::Answer(found) => found,
+            other => return other,
+        };
+        let (value, version) = (field(&found, "value"), field(&found, "version"));
+        if value != canonical(from.clone()) {
+            return refused(ErrorCode::PreconditionFailed, format!("expected {from}, found {value}"));
+        }
+        let cas = Body::of(&json!({"type": "cas", "key": key, "from": from, "to": to, "version": version}));
+        match self.send(&cas, within).await {
+            // Another client may have written the same value again. A failed precondition would claim that the value differs.
+            reply if reply.refusal() == Some(ErrorCode::PreconditionFailed) => refused(
+                ErrorCode::TxnConflict,
+                format!("the key was changed after its version {version} was read"),
+            ),
+            reply => reply,
+        }
+    }
+}
