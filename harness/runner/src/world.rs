@@ -153,12 +153,12 @@ impl<'t> World<'t> {
 
     /// Fails if the target or its clients have a protocol error.
     pub(crate) fn check_target(&self) -> Result<(), RunError> {
-        let error = self.target.complaint().or_else(|| self.client_error.get().cloned());
+        let error = self.target.protocol_error().or_else(|| self.client_error.get().cloned());
         error.map_or(Ok(()), |why| Err(RunError::Target(why)))
     }
 
-    /// Waits for a protocol error.
-    pub(crate) async fn complaint(&self) -> Result<(), RunError> {
+    /// Waits until the target or its clients have a protocol error, and returns it.
+    pub(crate) async fn protocol_error(&self) -> Result<(), RunError> {
         loop {
             self.check_target()?;
             sleep(POLL_INTERVAL * 5).await;

@@ -318,7 +318,7 @@ impl Target for External {
         }
     }
 
-    fn complaint(&self) -> Option<String> {
+    fn protocol_error(&self) -> Option<String> {
         let deployment = self.deployment.get()?;
         let flooding = deployment.members.iter().find(|(_, member)| member.log_space() > LONGEST_LOG);
         deployment

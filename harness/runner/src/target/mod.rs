@@ -208,7 +208,7 @@ pub trait Target: Send + Sync {
     }
 
     /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
-    fn complaint(&self) -> Option<String> {
+    fn protocol_error(&self) -> Option<String> {
         None
     }
 

@@ -180,7 +180,7 @@ impl Test<'_> {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             error = watching => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
-            outcome = world.complaint() => outcome,
+            outcome = world.protocol_error() => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),
         }
     }

@@ -124,7 +124,7 @@ impl Check<'_> {
         }
         self.print_notes(samples);
         self.target
-            .complaint()
+            .protocol_error()
             .filter(|_| self.problems.is_empty())
             .map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
     }
@@ -155,7 +155,7 @@ impl Check<'_> {
                 _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
                 problem => problem,
             };
-            if let Some(why) = self.target.complaint().filter(|_| problem != Problem::Denied) {
+            if let Some(why) = self.target.protocol_error().filter(|_| problem != Problem::Denied) {
                 return Err(RunError::Target(why));
             }
             self.report(&what, &problem.advice(sample, &self.target.client_kind(node)), problem.verdict());
@@ -229,7 +229,7 @@ impl Check<'_> {
     async fn serving(&self, request: Option<&Body>) -> Option<(NodeId, Box<dyn Client>)> {
         let begun = Instant::now();
         while let Some(request) =
-            request.filter(|_| begun.elapsed() < PATIENCE && self.target.complaint().is_none())
+            request.filter(|_| begun.elapsed() < PATIENCE && self.target.protocol_error().is_none())
         {
             let (mut clients, leader) = (self.live.clients(), self.live.leader().await);
             clients.sort_by_key(|(node, _)| Some(*node) != leader);
