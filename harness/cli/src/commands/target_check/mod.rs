@@ -293,7 +293,14 @@ impl Check<'_> {
         const REMEDY: &str =
             "the request may still take effect, so the client must say that its outcome is unknown";
         let what = format!("{case} → {}", describe(reply));
-        if is_definite_failure(reply) { self.report(&what, REMEDY, None) } else { line("ok", what) }
+        match reply {
+            // A stopped node cannot complete a TLS handshake, so a client that needs a new connection sends nothing.
+            Reply::NotSent(_) => {
+                line("note", format!("{what}; no connection could be opened, so this case was not tried"))
+            }
+            _ if is_definite_failure(reply) => self.report(&what, REMEDY, None),
+            _ => line("ok", what),
+        }
     }
 
     fn report_no_effect(&mut self, node: NodeId, state: &str, reply: &Reply) {
