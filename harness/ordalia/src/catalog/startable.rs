@@ -108,10 +108,11 @@ impl Startable {
                 "--executable: {} is not part of this program",
                 entry.info().name
             ))),
-            Startable::System(entry) => match entry.missing() {
-                Some(why) => Err(not_installed(why)),
-                None => entry.target(&plan.options).map_err(|why| Failure::wrong("options", why)),
-            },
+            Startable::System(entry) => {
+                // Wrong usage comes first: installing the system would not help a program that lacks its client.
+                let target = entry.target(&plan.options).map_err(|why| Failure::wrong("options", why))?;
+                entry.missing().map_or(Ok(target), |why| Err(not_installed(why)))
+            }
         }
     }
 }
