@@ -127,6 +127,15 @@ impl Deployment {
         self.protocol_error.get_or_init(|| why);
     }
 
+    /// Removes the data of the nodes from the directory of the run, if the clients have a secret. A server may have stored it
+    /// in plain text, as etcd 3.4 does in its write-ahead log.
+    pub fn remove_data_with_secrets(&self) {
+        if self.file.client.password.is_some() || self.file.client.token.is_some() {
+            // A node that never started has no data.
+            self.members.values().for_each(|member| drop(fs::remove_dir_all(&member.place.data)));
+        }
+    }
+
     /// The node that a name, a number, an address or a URL stands for. The address may be that of a proxy.
     pub fn find(&self, text: &str) -> Option<NodeId> {
         let text = text

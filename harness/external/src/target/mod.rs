@@ -52,6 +52,7 @@ impl Drop for Keeper {
     fn drop(&mut self) {
         // A node that never started has no log.
         self.0.members.values().for_each(|member| drop(member.keep_log()));
+        self.0.remove_data_with_secrets();
         self.1.iter().for_each(|hub| hub.close());
     }
 }
