@@ -10,7 +10,7 @@
 //! | `world` | the processes, ports and links of one test |
 //! | `load`, `clients` | the clients, which run the operations of a workload |
 //! | `recorder`, `journal` | the history, and the log of the faults |
-//! | `nemesis/` | executes the fault schedule and collects evidence |
+//! | `faults/` | executes the fault schedule and collects evidence |
 //! | `interactive/` | faults and operations that a person asks for |
 //! | `monitor` | polls the status of the nodes |
 //! | `external/` | the external service that nodes call over HTTP |
@@ -27,6 +27,7 @@ mod disks;
 pub mod doctor;
 mod error;
 mod external;
+mod faults;
 mod heal;
 mod interactive;
 mod journal;
@@ -34,7 +35,6 @@ mod live;
 mod load;
 mod logs;
 mod monitor;
-mod nemesis;
 pub mod network;
 mod node_state;
 mod observer;

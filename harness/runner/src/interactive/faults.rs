@@ -3,7 +3,7 @@
 use ordalia_nemesis::{Fault, FaultKind, Injection, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
 
-use crate::nemesis::Nemesis;
+use crate::faults::Nemesis;
 
 pub(crate) struct Faults<'a> {
     pub nemesis: &'a Nemesis<'a>,

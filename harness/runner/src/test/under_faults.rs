@@ -13,11 +13,11 @@ use tokio::time::interval;
 
 use super::{Test, recording};
 use crate::counts::Counts;
+use crate::faults::{Agenda, Nemesis};
 use crate::interactive::{Calls, Faults};
 use crate::journal::Journal;
 use crate::load::Load;
 use crate::monitor::SharedView;
-use crate::nemesis::{Agenda, Nemesis};
 use crate::world::World;
 use crate::{NodeState, Progress, Recorder, RunError};
 
