@@ -231,7 +231,7 @@ impl Fault {
 
     /// Validates the fault without its time.
     fn check(&self, id: u64) -> Result<(), ValidationError> {
-        self.family().check().map_err(|why| ValidationError::Settings { id, why })?;
+        self.definition().check().map_err(|why| ValidationError::Settings { id, why })?;
         match self.targets() {
             Some(Targets::Nodes(nodes)) => return check_list(id, nodes, "node"),
             // The role is resolved when the fault begins.

@@ -8,45 +8,45 @@ impl Fault {
     /// The operation to inject, in a cluster of these nodes with these roles. `None` if no node is known to have the
     /// role of the fault. Then call it again when the roles are known.
     pub fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection> {
-        self.family().resolve(roles, nodes)
+        self.definition().resolve(roles, nodes)
     }
 
     /// The effect in a few words: `kill n2 n3`, `kill leader (n2)`. If the role is resolved, the label names the
     /// node.
     pub fn label(&self, resolved: Option<&Injection>) -> String {
-        self.family().label(resolved)
+        self.definition().label(resolved)
     }
 
     /// The role that must be resolved before the fault can begin.
     pub fn role(&self) -> Option<Role> {
-        self.family().role()
+        self.definition().role()
     }
 
     /// The targeted nodes. `None` if it affects links.
     pub fn targets(&self) -> Option<&Targets> {
-        self.family().targets()
+        self.definition().targets()
     }
 
     /// One fault with the effects of both. `None` if there is none.
     pub fn joined(&self, other: &Self) -> Option<Self> {
-        self.family().joined(other)
+        self.definition().joined(other)
     }
 
     /// The number of steps in which the injection ends: one, or one for each node. The steps are spread evenly over
     /// the duration. The last is at its end.
     pub fn steps_to_end(&self, injection: &Injection) -> u32 {
-        let nodes = injection.nodes().filter(|_| self.family().ends_in_turn());
+        let nodes = injection.nodes().filter(|_| self.definition().ends_in_turn());
         nodes.map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
     }
 
     /// All named links.
     pub(crate) fn links(&self) -> &[Link] {
-        self.family().links()
+        self.definition().links()
     }
 
     /// Whether its nodes stay down permanently.
     pub(crate) fn is_lasting(&self) -> bool {
-        self.family().is_lasting()
+        self.definition().is_lasting()
     }
 }
 

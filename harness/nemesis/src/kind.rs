@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use ordalia_node::{Assumptions, Hazard};
 
 use crate::FaultKind;
-use crate::family::Trait;
+use crate::definition::Trait;
 
 impl FaultKind {
     /// The name on the command line, in schedules and in histories.

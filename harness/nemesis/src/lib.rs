@@ -6,7 +6,7 @@
 //! ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`] combines the changes
 //! of several faults on one link.
 //!
-//! Each kind of fault has one file in `families/`: its name and variants, its effect, the assumptions that it
+//! Each kind of fault has one file in `kinds/`: its name and variants, its effect, the assumptions that it
 //! violates, and how it is drawn, checked and printed. The [`Scope`] of a target says which kinds it supports.
 //!
 //! This crate does not inject faults. That is the task of the runner and the simulator.
@@ -14,15 +14,15 @@
 mod check;
 mod clause;
 mod cluster_view;
+mod definition;
 mod draw;
-mod families;
-mod family;
 mod fault;
 mod figure_8;
 mod file;
 mod generate;
 mod interactive;
 mod kind;
+mod kinds;
 mod label;
 mod limits;
 mod link_state;
@@ -41,9 +41,9 @@ mod table;
 pub use check::{SizeMismatch, ValidationError};
 pub use clause::Surroundings;
 pub use cluster_view::{ClusterView, Leader, is_new_leader};
-pub use families::*;
 pub use file::ScheduleError;
 pub use generate::{generate, generate_for};
+pub use kinds::*;
 pub use link_state::{LinkState, compose};
 pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
 pub use presets::{Preset, PresetInfo, presets};

@@ -88,7 +88,7 @@ impl TimedFault {
     pub fn simpler(&self) -> Vec<Self> {
         let can_begin = self.trigger.is_some() && self.fault.role() != Some(Role::Trigger);
         let at_once = can_begin.then(|| Self { trigger: None, trigger_delay_ms: 0, ..self.clone() });
-        let faults = self.fault.family().simpler().into_iter();
+        let faults = self.fault.definition().simpler().into_iter();
         at_once.into_iter().chain(faults.map(|fault| Self { fault, ..self.clone() })).collect()
     }
 
@@ -97,7 +97,7 @@ impl TimedFault {
         self.at_ms = scaled(self.at_ms);
         self.for_ms = scaled(self.for_ms).max(1);
         self.trigger_delay_ms = scaled(self.trigger_delay_ms).min(self.for_ms - 1);
-        self.fault.family_mut().scale(scaled);
+        self.fault.definition_mut().scale(scaled);
     }
 
     /// When it is healed, in milliseconds since the start of the load.

@@ -1,6 +1,6 @@
 //! How process faults select their nodes.
 
-use crate::family::Variant;
+use crate::definition::Variant;
 
 /// How a process fault selects its nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 //! Faults are drawn from a shuffled list without replacement. So even a schedule of a dozen faults has the rare
 //! variants. Weights and durations are chosen for the defects that they find. They are listed with each kind.
 
-use crate::family::{Trait, Variant, Weighted};
+use crate::definition::{Trait, Variant, Weighted};
 use crate::rng::Rng;
 use crate::{FaultKind, Profile};
 

@@ -59,7 +59,7 @@ impl Swarm {
         let nodes = *rng.pick(&self.sizes);
         let clients_per_node = rng.between(1, 4) as usize;
         let rate = Rate(Some(rng.between(50, 450) as f64));
-        let families = self.families(&mut rng);
+        let kinds = self.kinds(&mut rng);
         let interval_ms = rng.between(SHORTEST_INTERVAL_MS, 3_000);
         let client_timeout = Duration::from_millis(*rng.pick(&[300, 500, 1_000, 1_000, 2_000, 5_000]));
         let environment = environment(&mut rng);
@@ -81,9 +81,9 @@ impl Swarm {
             let mut scope = self.scope_under(&assumes);
             // A fault names each of its links, and a large cluster has up to a million.
             scope.claimed.retain(|kind| !(is_large && kind.is_of_links()));
-            let families = families.into_iter().filter(|kind| scope.claimed.contains(kind));
+            let kinds = kinds.into_iter().filter(|kind| scope.claimed.contains(kind));
             let presets = presets.into_iter().filter(|preset| scope.claims(*preset)).collect();
-            let swept = Profile { presets, at_triggers, ..Profile::of(families) };
+            let swept = Profile { presets, at_triggers, ..Profile::of(kinds) };
             let interval_ms = plan.fault_interval.map_or(interval_ms, span::in_ms);
             let profile = Profile { interval_ms, ..self.profile.clone().unwrap_or(swept) };
             let (groups, triggers) = ((self.groups)(nodes, &options), triggers.to_vec());
@@ -160,7 +160,7 @@ impl Swarm {
     }
 
     /// Each kind of fault with a probability of 0.4, and at least one.
-    fn families(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
+    fn kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
         let all: Vec<FaultKind> = self.scope.claimed.iter().copied().filter(|kind| kind.is_swept()).collect();
         let mut drawn: BTreeSet<FaultKind> = all.iter().copied().filter(|_| rng.chance(0.4)).collect();
         if drawn.is_empty() && !all.is_empty() {
@@ -215,11 +215,11 @@ mod tests {
         tests.iter().for_each(|test| assert_eq!(test.check(), Ok(())));
         let sizes: BTreeSet<u16> = tests.iter().map(|test| test.nodes).collect();
         assert_eq!(sizes, BTreeSet::from([3, 5, 7]));
-        let families = |test: &SimSettings| -> BTreeSet<FaultKind> {
+        let kinds = |test: &SimSettings| -> BTreeSet<FaultKind> {
             test.schedule.faults.iter().map(|fault| fault.fault.kind()).collect()
         };
-        let families: BTreeSet<_> = tests.iter().map(families).collect();
-        assert!(families.len() > 25, "{families:?}");
+        let kinds: BTreeSet<_> = tests.iter().map(kinds).collect();
+        assert!(kinds.len() > 25, "{kinds:?}");
     }
 
     #[test]

@@ -302,7 +302,7 @@ fn restart_all_kills_all_nodes_and_starts_them_in_order() {
 #[test]
 fn runs_with_every_kind_of_fault_are_deterministic() {
     let quiet = run(Vec::new()).digest;
-    let families = [
+    let kinds = [
         "clock",
         "disk:slow",
         "disk:full",
@@ -315,13 +315,13 @@ fn runs_with_every_kind_of_fault_are_deterministic() {
         "all,triggers",
         "all,bursts",
     ];
-    for family in families {
-        let profile = Profile { interval_ms: 400, ..Profile::parse(family).unwrap() };
+    for kind in kinds {
+        let profile = Profile { interval_ms: 400, ..Profile::parse(kind).unwrap() };
         let schedule = generate_for(7, &toy::subject(), 3_000, &profile);
         let settings = SimSettings { schedule, ..settings(Vec::new()) };
         let (first, second) = (play(&settings), play(&settings));
-        assert_ne!(first.digest, quiet, "{family}");
-        assert!(is_effective(&first), "{family}");
-        assert!(first == second, "{family}: two runs of one seed differ");
+        assert_ne!(first.digest, quiet, "{kind}");
+        assert!(is_effective(&first), "{kind}");
+        assert!(first == second, "{kind}: two runs of one seed differ");
     }
 }

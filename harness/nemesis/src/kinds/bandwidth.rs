@@ -5,7 +5,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::schedule::is_zero;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -26,7 +26,7 @@ pub struct Bandwidth {
 /// An hour.
 const MAX_JAM_MS: u64 = 3_600_000;
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "bandwidth",
     about: "the bandwidth of links between nodes is limited",
     evidence: "messages on a slowed link",
@@ -48,7 +48,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Bandwidth {
+impl Definition for Bandwidth {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         let Self { bytes_per_s, jam_ms, .. } = *self;
         let change = match jam_ms {

@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::{links_label, percent};
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -21,7 +21,7 @@ pub struct Replay {
     pub probability: f64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "replay",
     about: "old messages between nodes are delivered again",
     evidence: "messages that were kept and delivered again",
@@ -32,7 +32,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |_, draw| Replay { links: draw.links(), probability: draw.percent(&[5, 20, 100]) }.into(),
 };
 
-impl Family for Replay {
+impl Definition for Replay {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         Some(Injection::Links { links: self.links.clone(), change: LinkChange::Replay(self.probability) })
     }

@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, swept, weighted};
+use crate::definition::{Definition, KindInfo, Trait, swept, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
@@ -19,7 +19,7 @@ pub struct Pause {
     pub targets: Targets,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "pause",
     about: "processes are stopped with SIGSTOP and continued",
     evidence: "a process in the state \"stopped\"",
@@ -40,7 +40,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |variant, draw| Pause { targets: draw.targets(Selection::named(variant)) }.into(),
 };
 
-impl Family for Pause {
+impl Definition for Pause {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(Injection::Pause)
     }

@@ -6,7 +6,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::family::{Family, FamilyInfo, Trait, Variant, weighted};
+use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
 use crate::selection::Selection;
 use crate::{Injection, Roles, Targets};
@@ -43,7 +43,7 @@ pub enum DiskFault {
     Flip,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "disk",
     about: "disks of nodes are slow, full or damaged (simulator only)",
     evidence: "a slow write, a process that ended on a write, or damaged data",
@@ -87,7 +87,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Disk {
+impl Definition for Disk {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(|nodes| Injection::Disk { nodes, fault: self.fault })
     }

@@ -1,4 +1,4 @@
-//! The kinds of fault. A new kind is one file here, one `mod` line and one line in `families!`.
+//! The kinds of fault. A new kind is one file here, one `mod` line and one line in `kinds!`.
 
 mod bandwidth;
 mod byzantine;
@@ -21,10 +21,10 @@ pub use disk::DiskFault;
 pub use partition::PartitionShape;
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo};
+use crate::definition::{Definition, KindInfo};
 
 /// Defines [`FaultKind`] and [`Fault`] for all kinds, in the order in which they are shown and drawn.
-macro_rules! families {
+macro_rules! kinds {
     ($($module:ident::$name:ident),+ $(,)?) => {
         $(pub use $module::$name;)+
 
@@ -52,7 +52,7 @@ macro_rules! families {
             /// All kinds, in the order in which they are shown.
             pub const ALL: &[FaultKind] = &[$(FaultKind::$name),+];
 
-            pub(crate) fn info(self) -> &'static FamilyInfo {
+            pub(crate) fn info(self) -> &'static KindInfo {
                 match self { $(FaultKind::$name => &$module::INFO,)+ }
             }
         }
@@ -63,18 +63,18 @@ macro_rules! families {
                 match self { $(Fault::$name(_) => FaultKind::$name,)+ }
             }
 
-            pub(crate) fn family(&self) -> &dyn Family {
+            pub(crate) fn definition(&self) -> &dyn Definition {
                 match self { $(Fault::$name(fault) => fault,)+ }
             }
 
-            pub(crate) fn family_mut(&mut self) -> &mut dyn Family {
+            pub(crate) fn definition_mut(&mut self) -> &mut dyn Definition {
                 match self { $(Fault::$name(fault) => fault,)+ }
             }
         }
     };
 }
 
-families! {
+kinds! {
     kill::Kill,
     pause::Pause,
     partition::Partition,

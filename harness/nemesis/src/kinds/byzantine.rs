@@ -7,7 +7,7 @@ use ordalia_node::byzantine::Strategy;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Variant, weighted};
+use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -21,7 +21,7 @@ pub struct Byzantine {
     pub strategy: Strategy,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "byzantine",
     about: "nodes lie to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
     evidence: "a message of a node while it lied",
@@ -53,7 +53,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Byzantine {
+impl Definition for Byzantine {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(|nodes| Injection::Lie { nodes, strategy: self.strategy })
     }

@@ -5,7 +5,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Injection, Roles, Targets};
@@ -18,7 +18,7 @@ pub struct ClientCut {
     pub targets: Targets,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "client-cut",
     about: "clients cannot reach some nodes (real processes only)",
     evidence: "a request or an answer that was dropped",
@@ -35,7 +35,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |variant, draw| ClientCut { targets: draw.targets(Selection::named(variant)) }.into(),
 };
 
-impl Family for ClientCut {
+impl Definition for ClientCut {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(Injection::CutClients)
     }

@@ -4,7 +4,7 @@ use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::family::{Family, FamilyInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -21,7 +21,7 @@ pub struct Delay {
     pub jitter_ms: u64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "delay",
     about: "messages between nodes arrive late",
     evidence: "messages on a slowed link",
@@ -44,7 +44,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Delay {
+impl Definition for Delay {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         let change = LinkChange::Delay { delay_ms: self.delay_ms, jitter_ms: self.jitter_ms };
         Some(Injection::Links { links: self.links.clone(), change })

@@ -3,7 +3,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -17,7 +17,7 @@ pub struct Duplicate {
     pub probability: f64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "duplicate",
     about: "messages between nodes arrive twice",
     evidence: "messages that arrived twice",
@@ -28,7 +28,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |_, draw| Duplicate { links: draw.links(), probability: draw.percent(&[5, 20, 50]) }.into(),
 };
 
-impl Family for Duplicate {
+impl Definition for Duplicate {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         Some(Injection::Links { links: self.links.clone(), change: LinkChange::Duplicate(self.probability) })
     }

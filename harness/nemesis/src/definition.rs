@@ -1,4 +1,4 @@
-//! The description of a kind of fault. Each kind has a file in `families/`.
+//! The description of a kind of fault. Each kind has a file in `kinds/`.
 
 use ordalia_node::{Hazard, NodeId};
 
@@ -6,7 +6,7 @@ use crate::draw::Draw;
 use crate::{Fault, Injection, Link, Role, Roles, Targets};
 
 /// The common properties of all faults of one kind.
-pub(crate) struct FamilyInfo {
+pub(crate) struct KindInfo {
     /// The name on the command line, in schedules and in histories.
     pub name: &'static str,
     /// Its effect, in one line.
@@ -106,7 +106,7 @@ pub(crate) const fn swept(variant: &'static str, weight: usize, least_ms: u64, m
 }
 
 /// The properties of one fault. It affects either nodes or links.
-pub(crate) trait Family {
+pub(crate) trait Definition {
     /// The operation to inject, in a cluster of these nodes. `None` if it names a role that no node is known to have.
     fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection>;
 

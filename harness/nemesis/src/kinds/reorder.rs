@@ -3,7 +3,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -17,7 +17,7 @@ pub struct Reorder {
     pub probability: f64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "reorder",
     about: "messages between nodes overtake each other",
     evidence: "messages that were overtaken",
@@ -28,7 +28,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |_, draw| Reorder { links: draw.links(), probability: draw.percent(&[5, 20, 50]) }.into(),
 };
 
-impl Family for Reorder {
+impl Definition for Reorder {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         Some(Injection::Links { links: self.links.clone(), change: LinkChange::Reorder(self.probability) })
     }

@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::selection::{self, Selection};
 use crate::{Fault, Injection, Roles, Targets};
@@ -19,7 +19,7 @@ pub struct Kill {
     pub targets: Targets,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "kill",
     about: "processes are killed with SIGKILL and restarted with the same data",
     evidence: "the signal that ended a process",
@@ -38,7 +38,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |variant, draw| Kill { targets: draw.targets(Selection::named(variant)) }.into(),
 };
 
-impl Family for Kill {
+impl Definition for Kill {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(Injection::Kill)
     }

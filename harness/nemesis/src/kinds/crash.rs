@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::{Fault, Injection, Roles, Targets};
 
@@ -21,7 +21,7 @@ pub struct Crash {
     pub after: u64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "crash",
     about: "processes are killed between two effects of a step, and restarted (simulator only)",
     evidence: "a process that was killed",
@@ -35,7 +35,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Crash {
+impl Definition for Crash {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(|nodes| Injection::Crash { nodes, after: self.after })
     }

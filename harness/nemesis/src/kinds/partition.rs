@@ -9,7 +9,7 @@ use std::fmt;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
 use crate::label::{center, isolated, sides_label};
 use crate::links::{all_links, both_ways, one_way};
 use crate::parts::union;
@@ -71,7 +71,7 @@ const VARIANTS: &[Variant] = &[
     Variant::new("unanswered", 2, "one-way, from between a message and its answer (simulator only)"),
 ];
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "partition",
     about: "links between nodes are cut, in many shapes",
     evidence: "a link that carried nothing",
@@ -113,7 +113,7 @@ impl Partition {
     }
 }
 
-impl Family for Partition {
+impl Definition for Partition {
     fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection> {
         let links = if self.waits_for_leader() {
             let leader = roles.who(Role::Leader)?;

@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -18,7 +18,7 @@ pub struct RestartAll {
     pub targets: Targets,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "restart-all",
     about: "all nodes are killed together and restarted one after the other, in a random order",
     evidence: "the signals that ended the processes",
@@ -29,7 +29,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |_, draw| RestartAll { targets: Targets::Nodes(draw.rng.shuffled(&draw.nodes)) }.into(),
 };
 
-impl Family for RestartAll {
+impl Definition for RestartAll {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         self.targets.resolve(roles).map(Injection::Kill)
     }

@@ -3,7 +3,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -17,7 +17,7 @@ pub struct Loss {
     pub probability: f64,
 }
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "loss",
     about: "messages between nodes are lost",
     evidence: "messages that were lost",
@@ -28,7 +28,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     draw: |_, draw| Loss { links: draw.links(), probability: draw.percent(&[1, 5, 10, 20, 40]) }.into(),
 };
 
-impl Family for Loss {
+impl Definition for Loss {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         Some(Injection::Links { links: self.links.clone(), change: LinkChange::Loss(self.probability) })
     }

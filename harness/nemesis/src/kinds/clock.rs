@@ -6,7 +6,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, Variant, weighted};
+use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -31,7 +31,7 @@ const MIN_DRIFT_PPM: i64 = -900_000;
 /// Twice the normal rate.
 const MAX_DRIFT_PPM: i64 = 1_000_000;
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "clock",
     about: "clocks of nodes jump ahead and run fast or slow (simulator only)",
     evidence: "a running node whose clock was changed",
@@ -59,7 +59,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Clock {
+impl Definition for Clock {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
         let nodes = self.targets.resolve(roles)?;
         Some(Injection::Clock { nodes, jump_ms: self.jump_ms, drift_ppm: self.drift_ppm })

@@ -7,7 +7,7 @@
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::family::{Family, FamilyInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, Trait, weighted};
 use crate::label::links_label;
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -25,7 +25,7 @@ pub struct Hold {
 /// The most types that a link tells apart.
 const TYPES: u8 = 16;
 
-pub(crate) const INFO: FamilyInfo = FamilyInfo {
+pub(crate) const INFO: KindInfo = KindInfo {
     name: "hold",
     about: "messages of one type between nodes are held, while all others pass",
     evidence: "messages that were held",
@@ -39,7 +39,7 @@ pub(crate) const INFO: FamilyInfo = FamilyInfo {
     },
 };
 
-impl Family for Hold {
+impl Definition for Hold {
     fn resolve(&self, _: &Roles, _: &[NodeId]) -> Option<Injection> {
         Some(Injection::Links { links: self.links.clone(), change: LinkChange::Hold(self.nth_type) })
     }
