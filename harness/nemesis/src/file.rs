@@ -204,7 +204,7 @@ mod tests {
                 "flipped on up to 2 of 3 nodes, which then stay down; expected at most 1",
             ),
             (
-                "\"kind\":\"kill\",\"targets\":{\"role\":\"witness\"}",
+                "\"kind\":\"kill\",\"targets\":{\"role\":\"trigger\"}",
                 "expected a trigger, because its target has the role trigger",
             ),
             ("\"kind\":\"bandwidth\",\"links\":[[\"n1\",\"n2\"]],\"bytes_per_s\":0", "at least 1 byte"),
@@ -240,7 +240,7 @@ mod tests {
         assert!(order.contains("begins at 4 ms, before"), "{order}");
         let duration = pair("\"id\":0,\"at_ms\":5,\"for_ms\":0", "\"id\":1,\"at_ms\":4,\"for_ms\":9");
         assert!(duration.starts_with("s.json:5: fault 0: expected to last"), "{duration}");
-        for held in ["\"trigger_delay_ms\":3", "\"upon\":\"new-leader\",\"hold_ms\":9"] {
+        for held in ["\"trigger_delay_ms\":3", "\"trigger\":\"new-leader\",\"trigger_delay_ms\":9"] {
             let delay = with_fault(&format!("{held},{kill}"));
             assert!(
                 delay.starts_with("s.json:5: fault 0: expected trigger_delay_ms only with a trigger"),

@@ -53,7 +53,6 @@ pub enum Role {
     /// The leader in the highest term.
     Leader,
     /// The node that fired the trigger that the fault waits for.
-    #[serde(alias = "witness")]
     Trigger,
 }
 
@@ -124,7 +123,6 @@ pub enum Injection {
         /// The nodes.
         nodes: Vec<NodeId>,
         /// The fault.
-        #[serde(alias = "ill")]
         fault: DiskFault,
     },
 }

@@ -10,9 +10,6 @@ use crate::{FaultKind, Preset, Scope};
 /// Requests faults that begin at triggers of the target.
 const TRIGGERS: &str = "triggers";
 
-/// The name of [`TRIGGERS`] in earlier versions.
-const OLD_TRIGGERS: &str = "moments";
-
 /// Requests faults in quick succession, with long calms between them.
 const BURSTS: &str = "bursts";
 
@@ -170,7 +167,7 @@ impl Profile {
             }
             return true;
         }
-        if [TRIGGERS, OLD_TRIGGERS].contains(&name) {
+        if name == TRIGGERS {
             self.at_triggers = true;
             return true;
         }
@@ -238,7 +235,7 @@ mod tests {
             assert_eq!(Profile::parse(name).unwrap().to_string(), *name);
         }
         assert_eq!(Profile::parse("none").unwrap(), Profile::none());
-        assert_eq!(Profile::parse("moments"), Profile::parse("triggers"), "the name of earlier versions");
+
         assert_eq!(Profile::parse("partition, kill").unwrap(), Profile::default());
         assert_eq!(
             Profile::parse("all").unwrap().kinds.len(),

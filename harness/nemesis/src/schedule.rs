@@ -20,10 +20,10 @@ pub struct TimedFault {
     pub for_ms: u64,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
     /// not wait.
-    #[serde(default, alias = "upon", skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trigger: Option<String>,
     /// The delay after the trigger, in milliseconds. 0 without a trigger.
-    #[serde(default, alias = "hold_ms", skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero")]
     pub trigger_delay_ms: u64,
     /// The fault.
     #[serde(flatten)]
@@ -133,7 +133,7 @@ impl Schedule {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Crash, Disk, DiskFault, Kill, Targets};
+    use crate::{Crash, Kill, Targets};
 
     fn kill_leader() -> TimedFault {
         TimedFault::new(5, 90, Kill { targets: Targets::Role(Role::Leader) })
@@ -149,17 +149,6 @@ mod tests {
         for (text, fault) in [(plain, kill_leader()), (waits, waiting)] {
             assert_eq!(serde_json::from_str::<TimedFault>(text).unwrap(), fault);
         }
-    }
-
-    #[test]
-    fn the_names_of_earlier_versions_are_read() {
-        let old = r#"{"id":0,"at_ms":5,"for_ms":90,"upon":"append","hold_ms":7,"kind":"kill","targets":{"role":"witness"}}"#;
-        let kill = Kill { targets: Targets::Role(Role::Trigger) };
-        let expected = TimedFault::new(5, 90, kill).on("append", 7);
-        assert_eq!(serde_json::from_str::<TimedFault>(old).unwrap(), expected);
-        let old = r#"{"kind":"disk","targets":{"role":"leader"},"ill":"full"}"#;
-        let expected = Disk { targets: Targets::Role(Role::Leader), fault: DiskFault::Full };
-        assert_eq!(serde_json::from_str::<Fault>(old).unwrap(), expected.into());
     }
 
     #[test]

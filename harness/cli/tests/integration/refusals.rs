@@ -147,9 +147,8 @@ fn an_impossible_schedule_is_reported_before_the_test_starts() {
     let cut = r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"message","kind":"partition","shape":"one-way","links":[["n1","n2"]]}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{cut}]}}"));
     run(&file, 254, &["fault 0 waits for message", "ordalia sim"]);
-    // Older schedules have `upon` and `witness`.
     let trigger =
-        r#"{"id":0,"at_ms":10,"for_ms":10,"upon":"snapshot","kind":"kill","targets":{"role":"witness"}}"#;
+        r#"{"id":0,"at_ms":10,"for_ms":10,"trigger":"snapshot","kind":"kill","targets":{"role":"trigger"}}"#;
     let file = schedule(results.path(), &format!("{{{head},\"faults\":[{trigger}]}}"));
     run(&file, 254, &["fault 0 waits for snapshot", "ordalia sim"]);
     assert!(!latest(results.path()).exists(), "something was started");

@@ -18,7 +18,6 @@ pub struct Disk {
     /// The nodes.
     pub targets: Targets,
     /// The fault.
-    #[serde(alias = "ill")]
     pub fault: DiskFault,
 }
 

@@ -16,7 +16,7 @@ fn run(
     [reads, rules]: [&str; 2],
     bugs: &[&str],
 ) -> (SimRun, SimSettings, Box<dyn Workload>) {
-    let faults = "kill,partition,loss,duplicate,reorder,vote-storm,moments";
+    let faults = "kill,partition,loss,duplicate,reorder,vote-storm,triggers";
     let profile = Profile { interval_ms: 300, ..Profile::parse(faults).unwrap() };
     let options =
         [("election-timeout-ms", "100"), ("snapshot-every", "40"), ("reads", reads), ("rules", rules)];
