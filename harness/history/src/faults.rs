@@ -2,12 +2,13 @@
 //!
 //! Each fault has up to four events of type `info`. Their `f` is the kind of fault (`kill`, `partition`, …),
 //! and their value is `{"fault": 3, "phase": "started", "label": "kill n2", …}`, with the phases of
-//! [`FaultPhase`]. The first event has `"nodes": ["n2"]` if the fault targets nodes.
+//! [`FaultPhase`]. The first event has `"effects": ["ends-process", "keeps-down"]` (see [`FaultEffect`]), and
+//! `"nodes": ["n2"]` if the fault targets nodes.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::{Event, Process};
+use crate::{Event, FaultEffect, Process};
 
 /// The phase of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,8 +29,11 @@ pub enum FaultPhase {
 pub struct FaultWindow {
     /// The fault's number in its schedule.
     pub fault: u64,
-    /// The kind: `kill`, `partition`, …
+    /// The name of its kind, such as `kill`. It is only for display: ask [`FaultWindow::has`] what the fault does.
     pub kind: String,
+    /// What the fault does. Empty if that is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<FaultEffect>,
     /// The name for reports: `kill n2`.
     pub label: String,
     /// The nodes that the fault targets. Empty if it affects links, or was skipped.
@@ -41,7 +45,28 @@ pub struct FaultWindow {
     pub end_ns: Option<u64>,
 }
 
-/// The value of a nemesis event, without evidence.
+impl FaultWindow {
+    /// Whether the fault has this effect.
+    pub fn has(&self, effect: FaultEffect) -> bool {
+        self.effects.contains(&effect)
+    }
+
+    /// Whether the fault ends or pauses the processes of its nodes, and leaves all other nodes, links and disks alone.
+    pub fn only_stops_its_nodes(&self) -> bool {
+        use FaultEffect::{EndsProcess, InterruptsStep, KeepsDown, LosesUnsyncedData, Pauses};
+        let stops = |effect: &FaultEffect| {
+            matches!(effect, EndsProcess | KeepsDown | InterruptsStep | LosesUnsyncedData | Pauses)
+        };
+        !self.effects.is_empty() && self.effects.iter().all(stops)
+    }
+
+    /// Whether the fault begins by killing the processes of its nodes.
+    pub fn kills_at_start(&self) -> bool {
+        self.has(FaultEffect::KeepsDown) || self.has(FaultEffect::StopsCluster)
+    }
+}
+
+/// The value of a nemesis event, without nodes and effects.
 pub fn fault_event_value(fault: u64, phase: FaultPhase, label: &str) -> Value {
     json!({"fault": fault, "phase": phase, "label": label})
 }
@@ -55,6 +80,7 @@ struct Mark {
     label: String,
     #[serde(default)]
     nodes: Vec<String>,
+    effects: Option<Vec<FaultEffect>>,
 }
 
 /// The windows of all faults in a history, in order of their start.
@@ -70,6 +96,10 @@ pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
             windows.push(FaultWindow {
                 fault: mark.fault,
                 kind: event.f.to_string(),
+                effects: mark
+                    .effects
+                    .clone()
+                    .unwrap_or_else(|| FaultEffect::of_unrecorded(event.f.as_str()).to_vec()),
                 label: mark.label.clone(),
                 nodes: mark.nodes.clone(),
                 start_ns: event.time,
@@ -106,6 +136,17 @@ mod tests {
             node: None,
             intended: None,
         }
+    }
+
+    #[test]
+    fn recorded_effects_count_and_the_name_only_without_them() {
+        let mut event = nemesis(10, FaultPhase::Start, "kill n1");
+        let unrecorded = fault_windows(std::slice::from_ref(&event)).remove(0);
+        assert!(unrecorded.has(FaultEffect::KeepsDown) && unrecorded.only_stops_its_nodes());
+        event.value["effects"] = json!(["pauses", "melts"]);
+        let recorded = fault_windows(&[event]).remove(0);
+        assert_eq!(recorded.effects, [FaultEffect::Pauses, FaultEffect::Unknown]);
+        assert!(!recorded.only_stops_its_nodes());
     }
 
     #[test]

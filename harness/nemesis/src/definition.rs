@@ -1,5 +1,6 @@
 //! The description of a kind of fault. Each kind has a file in `kinds/`.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 
 use crate::draw::Draw;
@@ -9,10 +10,12 @@ use crate::{Fault, Injection, Link, Role, Roles, Targets};
 pub(crate) struct KindInfo {
     /// The name on the command line, in schedules and in histories.
     pub name: &'static str,
-    /// Its effect, in one line.
+    /// What its faults do, in one line for the user.
     pub about: &'static str,
     /// The evidence that such a fault was effective, in a few words.
     pub evidence: &'static str,
+    /// What its faults do. The history records this for the checkers, and it decides which injectors support the kind.
+    pub effects: &'static [FaultEffect],
     /// The hazards that an algorithm must tolerate to keep its guarantees under this fault.
     pub hazards: &'static [Hazard],
     /// Other properties.
@@ -28,12 +31,6 @@ pub(crate) struct KindInfo {
 /// A property that only some kinds have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trait {
-    /// It needs links between nodes.
-    Links,
-    /// Only the simulator supports it.
-    Simulated,
-    /// It stops nodes. Two such faults are not injected together, because one would hide the other.
-    StopsNodes,
     /// It is useful to begin it at a trigger.
     AtTriggers,
     /// Sweeps use it only on request.
@@ -69,7 +66,7 @@ pub(crate) struct Weighted {
     pub variant: &'static str,
     /// How often it is drawn per round. With 0 it is drawn only if it is requested by name.
     pub weight: usize,
-    /// The same in sweeps.
+    /// How often it is drawn per round in sweeps.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
     pub least_ms: u64,
@@ -126,7 +123,7 @@ pub(crate) trait Definition {
         None
     }
 
-    /// The same, mutable.
+    /// The targeted nodes, to change them. `None` if it affects links.
     fn targets_mut(&mut self) -> Option<&mut Targets> {
         None
     }

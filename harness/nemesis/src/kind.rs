@@ -3,10 +3,11 @@
 use std::fmt;
 use std::sync::LazyLock;
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Assumptions, Hazard};
 
-use crate::FaultKind;
 use crate::definition::Trait;
+use crate::{FaultKind, Injector};
 
 impl FaultKind {
     /// The name on the command line, in schedules and in histories.
@@ -17,6 +18,11 @@ impl FaultKind {
     /// Its effect, in one line.
     pub fn about(self) -> &'static str {
         self.info().about
+    }
+
+    /// What its faults do, as the history records it.
+    pub fn effects(self) -> &'static [FaultEffect] {
+        self.info().effects
     }
 
     /// The evidence that such a fault was effective, in a few words.
@@ -36,12 +42,17 @@ impl FaultKind {
 
     /// Whether it affects links. Then it needs at least two nodes that exchange messages.
     pub fn is_of_links(self) -> bool {
-        self.has(Trait::Links)
+        self.effects().iter().any(|effect| FaultEffect::OF_LINKS.contains(effect))
+    }
+
+    /// Whether it may end or pause processes. Two such faults are not drawn together, because one would hide the other.
+    pub(crate) fn stops_nodes(self) -> bool {
+        self.effects().iter().any(|effect| matches!(effect, FaultEffect::EndsProcess | FaultEffect::Pauses))
     }
 
     /// Whether only the simulator supports it.
     pub fn needs_simulator(self) -> bool {
-        self.has(Trait::Simulated)
+        !Self::real().contains(&self)
     }
 
     /// Whether sweeps use it by default.
@@ -56,8 +67,7 @@ impl FaultKind {
 
     /// The kinds that real processes support. The others need the simulator.
     pub fn real() -> &'static [Self] {
-        static REAL: LazyLock<Vec<FaultKind>> =
-            LazyLock::new(|| FaultKind::ALL.iter().copied().filter(|kind| !kind.needs_simulator()).collect());
+        static REAL: LazyLock<Vec<FaultKind>> = LazyLock::new(|| Injector::kinds(Injector::REAL));
         &REAL
     }
 
@@ -80,6 +90,15 @@ mod tests {
     fn names_are_those_of_the_json() {
         for kind in FaultKind::ALL {
             assert_eq!(serde_json::to_string(&kind).unwrap(), format!("\"{kind}\""));
+        }
+    }
+
+    #[test]
+    fn histories_without_effects_are_read_with_those_of_the_kind() {
+        for kind in FaultKind::ALL {
+            let unrecorded = FaultEffect::of_unrecorded(kind.name());
+            assert!(!kind.effects().is_empty(), "{kind}");
+            assert!(unrecorded.is_empty() || unrecorded == kind.effects(), "{kind}");
         }
     }
 

@@ -3,7 +3,7 @@
 //! Faults are drawn from a shuffled list without replacement. So even a schedule of a dozen faults has the rare
 //! variants. Weights and durations are chosen for the defects that they find. They are listed with each kind.
 
-use crate::definition::{Trait, Variant, Weighted};
+use crate::definition::{Variant, Weighted};
 use crate::rng::Rng;
 use crate::{FaultKind, Profile};
 
@@ -56,7 +56,7 @@ impl FaultTable {
                 Some(variant) => {
                     fits(variant) && is_tolerated(variant) && profile.includes(kind, variant.name)
                 }
-                None => nodes >= 2 || !kind.has(Trait::Links),
+                None => nodes >= 2 || !kind.is_of_links(),
             };
             // A variant with weight 0 gets weight 1 if it was requested by name.
             let weight = |row: &Weighted| {

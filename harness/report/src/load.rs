@@ -4,14 +4,14 @@ use std::collections::{BTreeSet, HashSet};
 use std::os::unix::fs::FileExt;
 
 use ordalia_history::verdict::{TestVerdict, Visualization};
-use ordalia_history::{Event, EventType, FaultWindow, Operation, PairError, Process, fault_windows, pair};
+use ordalia_history::{Event, FaultWindow, Operation, PairError, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunDirectory, RunInfo, StatusSample,
     read_history, read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::names::Names;
 
@@ -196,11 +196,7 @@ impl Loaded {
     /// The faults with their times, from the history; if it has none, from the fault records.
     fn fault_windows(&self, events: &[Event]) -> Vec<FaultWindow> {
         let windows = fault_windows(events);
-        if !windows.is_empty() {
-            return windows;
-        }
-        let events: Vec<Event> = self.faults.iter().map(as_event).collect();
-        fault_windows(&events)
+        if windows.is_empty() { FaultRecord::windows(&self.faults) } else { windows }
     }
 
     /// The last recorded time.
@@ -226,22 +222,6 @@ fn place(error: &PairError) -> u64 {
         | PairError::NothingOpen { index, .. }
         | PairError::OtherOperation { index, .. }
         | PairError::TimeBackwards { index, .. } => *index,
-    }
-}
-
-/// A fault record as an event of a history.
-fn as_event(record: &FaultRecord) -> Event {
-    Event {
-        index: 0,
-        time: record.time,
-        process: Process::Nemesis,
-        kind: EventType::Info,
-        f: record.kind.as_str().into(),
-        key: None,
-        value: json!({"fault": record.fault, "phase": record.phase, "label": record.label}),
-        error: None,
-        node: None,
-        intended: None,
     }
 }
 

@@ -3,6 +3,7 @@
 //! Plots are drawn in the light colours, which suit an SVG file on white. In the page each colour is replaced by its
 //! CSS variable, which follows the reader's colour scheme.
 
+use ordalia_history::{FaultEffect, FaultWindow};
 use plotters::style::RGBColor;
 
 /// A colour with its variable's name.
@@ -92,16 +93,19 @@ pub(crate) fn with_variables(svg: &str) -> String {
     })
 }
 
-/// The colour of a kind of fault.
-pub(crate) fn fault(kind: &str) -> Ink {
-    match kind {
-        "kill" | "crash" => KILL,
-        "pause" => PAUSE,
-        "partition" => PARTITION,
-        "delay" | "bandwidth" | "hold" => DELAY,
-        "loss" | "duplicate" | "reorder" | "replay" => LOSS,
-        _ => OTHER,
-    }
+/// The colour of a fault: that of the first of its effects in this list.
+pub(crate) fn fault(fault: &FaultWindow) -> Ink {
+    const INKS: [(FaultEffect, Ink); 8] = [
+        (FaultEffect::DisturbsDisk, OTHER),
+        (FaultEffect::EndsProcess, KILL),
+        (FaultEffect::Pauses, PAUSE),
+        (FaultEffect::CutsLinks, PARTITION),
+        (FaultEffect::LosesMessages, LOSS),
+        (FaultEffect::DuplicatesMessages, LOSS),
+        (FaultEffect::DelaysMessages, DELAY),
+        (FaultEffect::ReordersMessages, LOSS),
+    ];
+    INKS.into_iter().find(|(effect, _)| fault.has(*effect)).map_or(OTHER, |(_, ink)| ink)
 }
 
 /// The colour of an operation: fixed for common names, else by its `position` among the names.

@@ -1,7 +1,6 @@
 //! The states of nodes over time: role and term, killed or paused.
 
-use ordalia_history::FaultPhase;
-use ordalia_nemesis::{Fault, Injection, Kill, Pause, Targets};
+use ordalia_history::{FaultEffect, FaultPhase};
 use ordalia_node::NodeId;
 use ordalia_store::record::{FaultRecord, StatusSample};
 
@@ -57,38 +56,21 @@ pub(crate) struct Leadership {
     pub end_ns: u64,
 }
 
-/// The nodes that a resolved fault kills or pauses, with their state.
-fn stopped_nodes(record: &FaultRecord) -> Option<(Vec<NodeId>, State)> {
-    if let Ok(fault) = serde_json::from_value::<Fault>(record.resolved.clone()) {
-        return match fault {
-            Fault::Kill(Kill { targets: Targets::Nodes(nodes) }) => Some((nodes, State::Killed)),
-            Fault::Pause(Pause { targets: Targets::Nodes(nodes) }) => Some((nodes, State::Paused)),
-            _ => None,
-        };
-    }
-    match serde_json::from_value::<Injection>(record.resolved.clone()) {
-        Ok(Injection::Kill(nodes)) => Some((nodes, State::Killed)),
-        Ok(Injection::Pause(nodes)) => Some((nodes, State::Paused)),
-        _ => None,
-    }
-}
-
 /// The outages that faults caused, in the order of the faults' records.
 pub(crate) fn outages(records: &[FaultRecord], end_ns: u64) -> Vec<Outage> {
     let mut outages = Vec::new();
-    let mut seen = Vec::new();
-    for record in records {
-        if seen.contains(&record.fault) {
-            continue;
-        }
-        let Some((nodes, state)) = stopped_nodes(record) else { continue };
-        seen.push(record.fault);
-        let time = |phase| {
-            records.iter().find(|r| r.fault == record.fault && r.phase == phase).map(|record| record.time)
+    for fault in FaultRecord::windows(records) {
+        let state = match fault.kills_at_start() {
+            true => State::Killed,
+            false if fault.has(FaultEffect::Pauses) => State::Paused,
+            false => continue,
         };
-        let start_ns = time(FaultPhase::Started).unwrap_or(record.time);
-        let end_ns = time(FaultPhase::Healed).unwrap_or(end_ns);
-        outages.extend(nodes.into_iter().map(|node| Outage { node, state: state.clone(), start_ns, end_ns }));
+        let started =
+            records.iter().find(|record| record.fault == fault.fault && record.phase == FaultPhase::Started);
+        let (start_ns, end_ns) =
+            (started.map_or(fault.start_ns, |record| record.time), fault.end_ns.unwrap_or(end_ns));
+        let nodes = fault.nodes.iter().filter_map(|node| node.parse().ok());
+        outages.extend(nodes.map(|node| Outage { node, state: state.clone(), start_ns, end_ns }));
     }
     outages
 }
@@ -182,7 +164,18 @@ mod tests {
     fn record(time: u64, phase: FaultPhase, resolved: serde_json::Value) -> FaultRecord {
         let (kind, label) = ("kill".into(), "kill n1".into());
         let (effective, error, evidence) = (None, None, serde_json::Value::Null);
-        FaultRecord { time, fault: 4, kind, phase, label, resolved, effective, evidence, error }
+        FaultRecord {
+            time,
+            fault: 4,
+            kind,
+            phase,
+            label,
+            effects: Vec::new(),
+            resolved,
+            effective,
+            evidence,
+            error,
+        }
     }
 
     fn spans(segments: &[Segment]) -> Vec<(u64, u64, &str)> {
@@ -203,7 +196,7 @@ mod tests {
             vec![sample(0, 1, "follower", 1), sample(10, 1, "leader", 2), sample(20, 1, "leader", 2)];
         samples.push(StatusSample { time: 30, node: n1, status: None });
         samples.push(sample(50, 1, "follower", 3));
-        let kill = json!({"kind": "kill", "targets": {"nodes": ["n1"]}});
+        let kill = json!({"kill": ["n1"]});
         let records = [
             record(23, FaultPhase::Start, kill),
             record(25, FaultPhase::Started, json!(null)),
@@ -221,8 +214,12 @@ mod tests {
     }
 
     #[test]
-    fn outages_are_also_read_from_recorded_injections() {
-        let outages = outages(&[record(5, FaultPhase::Started, json!({"pause": ["n2"]}))], 9);
+    fn a_fault_of_an_unknown_kind_is_an_outage_by_its_effects() {
+        let started = record(5, FaultPhase::Started, json!({"pause": ["n2"]}));
+        let outages = outages(
+            &[FaultRecord { kind: "freeze".into(), effects: vec![FaultEffect::Pauses], ..started }],
+            9,
+        );
         assert_eq!((outages[0].state.clone(), outages[0].end_ns), (State::Paused, 9));
     }
 

@@ -12,8 +12,8 @@ use ordalia_checker::wording::wrong;
 use ordalia_checker::{
     Budget, Checker, Findings, Judgement, Measured, Message, Metric, Scope, Unit, View, message, wording,
 };
-use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::{duration, time};
+use ordalia_history::{FaultEffect, FaultWindow};
 
 use super::queries::{Query, monitored, queries};
 use crate::properties::outages::Outages;
@@ -73,7 +73,7 @@ fn overdue<'a>(
 ) -> Vec<&'a FaultWindow> {
     let from_ns = query.invoked_ns.saturating_sub(query.within_ns);
     let is_of_others = |fault: &&FaultWindow| {
-        ["kill", "crash", "pause"].contains(&&*fault.kind)
+        fault.only_stops_its_nodes()
             && fault.nodes.iter().all(|node| node != query.observer && monitored.contains_key(node.as_str()))
     };
     let lasts = |fault: &FaultWindow| {
@@ -82,7 +82,9 @@ fn overdue<'a>(
     let mut recent: Vec<&FaultWindow> =
         outages.all.iter().filter(|fault| query.is_affected(fault, from_ns)).collect();
     let is_judged = recent.iter().all(is_of_others);
-    recent.retain(|fault| is_judged && fault.kind == "kill" && fault.start_ns < from_ns && lasts(fault));
+    recent.retain(|fault| {
+        is_judged && fault.has(FaultEffect::KeepsDown) && fault.start_ns < from_ns && lasts(fault)
+    });
     recent
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::{FaultWindow, Operation, Outcome, Value};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value};
 
 use crate::properties::outages::{Outages, overlaps};
 
@@ -66,8 +66,8 @@ impl<'a> Query<'a> {
     /// Whether a fault had effects between a time and this answer. Faults of clocks never count, because promises are
     /// about the true time.
     pub fn is_affected(&self, fault: &FaultWindow, from_ns: u64) -> bool {
-        let lingers = ["delay", "disk"].contains(&&*fault.kind);
-        fault.kind != "clock"
+        let lingers = fault.has(FaultEffect::Lingers);
+        fault.effects != [FaultEffect::MovesClock]
             && overlaps(fault, from_ns.saturating_sub(if lingers { LINGER_NS } else { 0 }), self.completed_ns)
     }
 
@@ -76,7 +76,9 @@ impl<'a> Query<'a> {
     pub fn remembers_from(&self, outages: &Outages) -> u64 {
         let memory_ns = self.within_ns.saturating_mul(2);
         let mut from_ns = self.invoked_ns.saturating_sub(memory_ns);
-        for stop in outages.all.iter().rev().filter(|fault| ["pause", "disk"].contains(&&*fault.kind)) {
+        let stalls =
+            |fault: &&FaultWindow| fault.has(FaultEffect::Pauses) || fault.has(FaultEffect::DisturbsDisk);
+        for stop in outages.all.iter().rev().filter(stalls) {
             if self.is_affected(stop, from_ns) {
                 from_ns = from_ns.min(stop.start_ns.saturating_sub(memory_ns));
             }

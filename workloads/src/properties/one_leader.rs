@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
-use ordalia_history::{Operation, Outcome, fault_windows};
+use ordalia_history::{FaultEffect, Operation, Outcome, fault_windows};
 
 use super::node_events::{NodeEvents, Place, begun, ended, in_round, name, number, place, sensor};
 
@@ -60,7 +60,7 @@ impl Checker for OneLeader {
         }
         let releases = ReleaseLog::of(&seen.operations);
         releases.check_releases(&seen.operations, &mut findings);
-        let clocks = fault_windows(seen.events).iter().any(|fault| fault.kind.starts_with("clock"));
+        let clocks = fault_windows(seen.events).iter().any(|fault| fault.has(FaultEffect::MovesClock));
         if !clocks {
             releases.check_posts(&seen.operations, &mut findings);
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::{Event, FaultWindow, fault_windows};
+use ordalia_history::{Event, FaultEffect, FaultWindow, fault_windows};
 
 /// The faults of a history.
 pub(crate) struct Outages {
@@ -16,18 +16,19 @@ impl Outages {
     pub fn of(events: &[Event]) -> Self {
         let all = fault_windows(events);
         let mut crashes: BTreeMap<String, Vec<FaultWindow>> = BTreeMap::new();
-        for fault in
-            all.iter().filter(|fault| ["kill", "crash", "restart-all", "disk"].contains(&&*fault.kind))
-        {
+        for fault in all.iter().filter(|fault| fault.has(FaultEffect::EndsProcess)) {
             let alone = FaultWindow { nodes: Vec::new(), ..fault.clone() };
             fault.nodes.iter().for_each(|node| crashes.entry(node.clone()).or_default().push(alone.clone()));
         }
         Self { all, crashes }
     }
 
-    /// The earliest fault that certainly keeps a node down at this time. Only a kill does so from its start to its end.
+    /// The earliest fault that certainly keeps a node down at this time.
     pub fn kill(&self, node: &str, at_ns: u64) -> Option<&FaultWindow> {
-        self.crashes.get(node)?.iter().find(|fault| fault.kind == "kill" && overlaps(fault, at_ns, at_ns))
+        self.crashes
+            .get(node)?
+            .iter()
+            .find(|fault| fault.has(FaultEffect::KeepsDown) && overlaps(fault, at_ns, at_ns))
     }
 
     /// Whether a node may have been down at some time between these two.

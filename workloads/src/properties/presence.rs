@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
 use ordalia_checker::{Findings, Judgement, Message, View, message, wording};
-use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{ended, number, quiet, seconds, text};
 
@@ -57,7 +57,7 @@ impl<'a> Sessions<'a> {
     /// An agent answers `enter` only while the session is open. With clock faults, `silent_ms` is not reliable.
     fn of(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
         let mut sessions = Self::default();
-        let clocks = faults.iter().any(|fault| fault.kind.starts_with("clock"));
+        let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
         // Position, time at which the session was open, and whether this is the session's last event.
         let mut signs: BTreeMap<_, Vec<(u64, u64, bool)>> = BTreeMap::new();
         for one in operations.iter().filter(|one| one.outcome != Outcome::Fail) {

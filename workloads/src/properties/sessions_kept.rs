@@ -18,7 +18,7 @@
 use std::time::Duration;
 
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
-use ordalia_history::{FaultWindow, Operation, Outcome, fault_windows};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
 
 use super::node_events::{
     NodeEvents, Place, begun, end_ns, in_round, number, quiet, quiet_until, seconds, sensor, text,
@@ -58,7 +58,7 @@ impl Checker for SessionsKept {
         let sessions =
             || seen.operations.iter().filter(|one| one.f == "session" && one.outcome == Outcome::Ok);
         let state = |one: &Operation, name: &str| text(one, "state") == Some(name);
-        let clocks = faults.iter().any(|fault| fault.kind.starts_with("clock"));
+        let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
         let node_events = NodeEvents::of(&seen.operations);
         let expired: Vec<&Operation> = sessions().filter(|one| state(one, "expired")).collect();
         for one in &expired {

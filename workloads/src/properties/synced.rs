@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{by_key, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
-use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use super::node_events::{begun, ended};
 
@@ -72,8 +72,7 @@ fn before(operations: &[Operation]) -> BTreeMap<u64, &Operation> {
 
 /// Whether a read after a sync can be checked.
 fn fits(sync: &Operation, read: &Operation, faults: &[FaultWindow]) -> bool {
-    let loses_state =
-        |fault: &&FaultWindow| matches!(fault.kind.as_str(), "kill" | "crash" | "restart-all" | "disk");
+    let loses_state = |fault: &&FaultWindow| fault.has(FaultEffect::EndsProcess);
     let during = |fault: &FaultWindow| {
         let end = read.completed_ns.unwrap_or(u64::MAX);
         fault.start_ns <= end && fault.end_ns.is_none_or(|healed| healed >= sync.invoked_ns)

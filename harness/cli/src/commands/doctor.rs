@@ -4,7 +4,7 @@ use std::io::Write;
 
 use ordalia::Catalog;
 use ordalia::test::runtime;
-use ordalia_nemesis::FaultKind;
+use ordalia_nemesis::{FaultKind, Injector};
 use ordalia_runner::doctor;
 
 use crate::commands::table::table;
@@ -15,7 +15,7 @@ use crate::streams::stdout;
 pub fn doctor(catalog: &Catalog) -> Outcome {
     // Before any thread starts. Its error is reported below.
     let _ = doctor::acquire();
-    let names = |is_wanted: fn(FaultKind) -> bool| {
+    let names = |is_wanted: &dyn Fn(FaultKind) -> bool| {
         FaultKind::ALL
             .iter()
             .filter(|kind| is_wanted(**kind))
@@ -23,17 +23,14 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
             .collect::<Vec<_>>()
             .join(", ")
     };
+    let of = |injector: Injector| names(&|kind| injector.supports(kind));
     let tried = [
-        ("processes", "kill, pause, restart-all".to_owned(), runtime()?.block_on(doctor::processes())),
-        ("--network proxy", names(FaultKind::is_of_links), runtime()?.block_on(doctor::proxies())),
-        (
-            "--network userns",
-            "partition, loss, client-cut".to_owned(),
-            runtime()?.block_on(doctor::namespaces()),
-        ),
+        ("processes", of(Injector::Processes), runtime()?.block_on(doctor::processes())),
+        ("--network proxy", of(Injector::MessageProxy), runtime()?.block_on(doctor::proxies())),
+        ("--network userns", of(Injector::PacketFilter), runtime()?.block_on(doctor::namespaces())),
         (
             "simulator only",
-            names(FaultKind::needs_simulator),
+            names(&FaultKind::needs_simulator),
             Ok("it needs nothing from the machine".to_owned()),
         ),
     ];

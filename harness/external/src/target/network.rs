@@ -1,6 +1,6 @@
 //! Chooses between proxies and namespaces, and with that the faults that are possible.
 
-use ordalia_nemesis::FaultKind::{self, Bandwidth, Byzantine, Delay, Loss, Partition};
+use ordalia_nemesis::{FaultKind, Injector};
 use ordalia_runner::target::Transport;
 
 use crate::file::{Description, Network};
@@ -26,13 +26,13 @@ pub(super) fn choose(file: &Description, option: &str) -> Result<Links, String> 
 }
 
 pub(super) fn faults(file: &Description, links: &Links) -> Vec<FaultKind> {
-    let is_possible = |kind: &FaultKind| match links {
-        _ if !kind.is_of_links() => *kind != Byzantine,
-        Ok(Transport::Lines | Transport::Datagrams) => true,
-        Ok(Transport::Streams) => [Partition, Delay, Bandwidth].contains(kind),
-        Ok(Transport::Packets) => [Partition, Loss].contains(kind),
-        Err(_) => false,
-    };
+    let of_links = links.as_ref().ok().map(|transport| match transport {
+        Transport::Lines | Transport::Datagrams => Injector::MessageProxy,
+        Transport::Streams => Injector::StreamProxy,
+        Transport::Packets => Injector::PacketFilter,
+    });
+    let injectors: Vec<Injector> =
+        [Injector::Processes, Injector::Clients].into_iter().chain(of_links).collect();
     let is_allowed = |kind: &FaultKind| file.faults.as_ref().is_none_or(|allowed| allowed.contains(kind));
-    FaultKind::real().iter().copied().filter(is_possible).filter(is_allowed).collect()
+    Injector::kinds(&injectors).into_iter().filter(is_allowed).collect()
 }

@@ -167,7 +167,15 @@ mod tests {
         assert_eq!(judged(writes(1), &[]), ["keys-not-written"]);
         assert_eq!(judged(writes(3), &[]), [""; 0]);
         let (kind, label) = ("partition".to_owned(), String::new());
-        let fault = FaultWindow { fault: 0, kind, label, nodes: Vec::new(), start_ns: 0, end_ns: Some(200) };
+        let fault = FaultWindow {
+            fault: 0,
+            effects: Vec::new(),
+            kind,
+            label,
+            nodes: Vec::new(),
+            start_ns: 0,
+            end_ns: Some(200),
+        };
         assert_eq!(judged(writes(1), &[fault]), [""; 0]);
     }
 

@@ -277,6 +277,7 @@ mod tests {
         let faults = [FaultWindow {
             fault: 0,
             kind: "kill".into(),
+            effects: Vec::new(),
             label: String::new(),
             nodes: Vec::new(),
             start_ns: 0,

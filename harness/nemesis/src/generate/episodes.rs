@@ -186,7 +186,7 @@ impl<'a> Episodes<'a> {
 /// Whether two kinds may overlap. They must be different, and not both stop nodes: a killed process cannot be paused,
 /// and does not write.
 fn may_overlap(a: FaultKind, b: FaultKind) -> bool {
-    a != b && !(a.has(Trait::StopsNodes) && b.has(Trait::StopsNodes))
+    a != b && !(a.stops_nodes() && b.stops_nodes())
 }
 
 /// The scale of the durations in per cent, and the mean quiet period in milliseconds, so that faults begin every

@@ -2,10 +2,11 @@
 //!
 //! A jammed link first fills: its messages wait in a queue. Then it drains, and for a while all that arrives is old.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::schedule::is_zero;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -30,8 +31,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "bandwidth",
     about: "the bandwidth of links between nodes is limited",
     evidence: "messages on a slowed link",
+    effects: &[FaultEffect::DelaysMessages],
     hazards: &[Hazard::Delay],
-    traits: &[Trait::Links],
+    traits: &[],
     variants: &[
         Variant::new("steady", 2, "the limit is the same all the time"),
         Variant::new("jam", 2, "links carry nothing at first: their queues fill, and then drain"),

@@ -3,6 +3,7 @@
 //! A lie stays in the state of those who believed it. So a node that has lied once counts as a liar for the whole test,
 //! and all faults of a drawn schedule have the same liars.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::byzantine::Strategy;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
@@ -25,6 +26,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "byzantine",
     about: "nodes lie to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
     evidence: "a message of a node while it lied",
+    effects: &[FaultEffect::Byzantine],
     hazards: &[Hazard::Lie],
     traits: &[],
     variants: &[

@@ -2,6 +2,7 @@
 //!
 //! A request may take effect although its answer is lost. A client library that then sends it again may execute it twice.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +23,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "client-cut",
     about: "clients cannot reach some nodes (real processes only)",
     evidence: "a request or an answer that was dropped",
+    effects: &[FaultEffect::CutsClients],
     hazards: &[Hazard::Cut],
     traits: &[Trait::OnRequest],
     variants: selection::VARIANTS,

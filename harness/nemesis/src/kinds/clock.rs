@@ -3,10 +3,11 @@
 //! With a fast clock, a node believes too early that the lease of another node has expired. With a slow clock, it
 //! uses its own lease for too long.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, Variant, weighted};
+use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
@@ -35,8 +36,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "clock",
     about: "clocks of nodes jump ahead and run fast or slow (simulator only)",
     evidence: "a running node whose clock was changed",
+    effects: &[FaultEffect::MovesClock],
     hazards: &[Hazard::Clock],
-    traits: &[Trait::Simulated],
+    traits: &[],
     variants: &[
         Variant::new("drift", 1, "by up to 20 %, with jumps of up to 2 s"),
         Variant::new("broken", 1, "at a tenth of the right speed; only if it is named"),

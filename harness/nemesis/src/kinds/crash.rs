@@ -3,6 +3,7 @@
 //! A step of a node has several effects: messages, replies, records. A kill at a random time hits a node between two
 //! steps or during a write. This one strikes between any two effects, so that some peers got a message and others not.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -25,8 +26,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "crash",
     about: "processes are killed between two effects of a step, and restarted (simulator only)",
     evidence: "a process that was killed",
+    effects: &[FaultEffect::EndsProcess, FaultEffect::InterruptsStep],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::Simulated, Trait::StopsNodes, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: &[],
     table: &[weighted("", 1, 100, 300), weighted("", 1, 600, 1500)],
     draw: |_, draw| {

@@ -1,10 +1,11 @@
 //! Messages between nodes arrive late.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
 use crate::check::MAX_DELAY_MS;
-use crate::definition::{Definition, KindInfo, Trait, Variant, swept, weighted};
+use crate::definition::{Definition, KindInfo, Variant, swept, weighted};
 use crate::label::links_label;
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -25,8 +26,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "delay",
     about: "messages between nodes arrive late",
     evidence: "messages on a slowed link",
+    effects: &[FaultEffect::DelaysMessages, FaultEffect::Lingers],
     hazards: &[Hazard::Delay],
-    traits: &[Trait::Links],
+    traits: &[],
     variants: &[
         Variant::new("both-ways", 2, "in both directions"),
         Variant::new("one-way", 2, "in one direction: requests are in time and answers late, or the reverse"),

@@ -2,6 +2,7 @@
 //!
 //! A slow disk blocks a node in the middle of a step. A full disk ends its process there.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -46,8 +47,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "disk",
     about: "disks of nodes are slow, full or damaged (simulator only)",
     evidence: "a slow write, a process that ended on a write, or damaged data",
+    effects: &[FaultEffect::EndsProcess, FaultEffect::DisturbsDisk, FaultEffect::Lingers],
     hazards: &[Hazard::Restart, Hazard::Delay],
-    traits: &[Trait::Simulated, Trait::StopsNodes, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: &[
         Variant::new("slow", 1, "writes take longer to become durable"),
         Variant::new("restart", 1, "the process is killed and restarted at once, and its writes are slow"),

@@ -1,9 +1,10 @@
 //! Messages between nodes arrive twice.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -21,8 +22,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "duplicate",
     about: "messages between nodes arrive twice",
     evidence: "messages that arrived twice",
+    effects: &[FaultEffect::DuplicatesMessages],
     hazards: &[Hazard::Loss],
-    traits: &[Trait::Links],
+    traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
     draw: |_, draw| Duplicate { links: draw.links(), probability: draw.percent(&[5, 20, 50]) }.into(),

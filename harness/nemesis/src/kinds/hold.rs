@@ -4,6 +4,7 @@
 //! earlier term. The type is given by its number, because a schedule does not know the messages of a target. So rare
 //! types are held as often as frequent ones. In the simulator, the record of the fault names the type.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -29,8 +30,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "hold",
     about: "messages of one type between nodes are held, while all others pass",
     evidence: "messages that were held",
+    effects: &[FaultEffect::DelaysMessages, FaultEffect::ReordersMessages],
     hazards: &[Hazard::Delay, Hazard::Reorder],
-    traits: &[Trait::Links, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: &[],
     table: &[weighted("", 1, 200, 1000), weighted("", 1, 1000, 3000)],
     draw: |_, draw| {

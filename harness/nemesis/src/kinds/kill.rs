@@ -3,6 +3,7 @@
 //! If all nodes are killed at once, entries that were acknowledged too early are lost. A node that was down for a
 //! long time needs a snapshot, and takes part in elections with an old log.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +24,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "kill",
     about: "processes are killed with SIGKILL and restarted with the same data",
     evidence: "the signal that ended a process",
+    effects: &[FaultEffect::EndsProcess, FaultEffect::KeepsDown],
     hazards: &[Hazard::Restart],
-    traits: &[Trait::StopsNodes, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: selection::VARIANTS,
     table: &[
         weighted("all", 2, 100, 300),

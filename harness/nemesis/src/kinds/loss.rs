@@ -1,9 +1,10 @@
 //! Messages between nodes are lost.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::{links_label, percent};
 use crate::{Injection, Link, LinkChange, Roles};
 
@@ -21,8 +22,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "loss",
     about: "messages between nodes are lost",
     evidence: "messages that were lost",
+    effects: &[FaultEffect::LosesMessages],
     hazards: &[Hazard::Loss],
-    traits: &[Trait::Links],
+    traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
     draw: |_, draw| Loss { links: draw.links(), probability: draw.percent(&[1, 5, 10, 20, 40]) }.into(),

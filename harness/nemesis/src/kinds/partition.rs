@@ -6,6 +6,7 @@
 
 use std::fmt;
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -75,8 +76,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "partition",
     about: "links between nodes are cut, in many shapes",
     evidence: "a link that carried nothing",
+    effects: &[FaultEffect::CutsLinks],
     hazards: &[Hazard::Cut],
-    traits: &[Trait::Links, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: VARIANTS,
     table: &[
         weighted("leader", 3, 1500, 3000),

@@ -3,6 +3,7 @@
 //! A paused leader serves clients again when it continues, until it learns that there is a new leader. If the pause is
 //! about as long as an election timeout, it continues just before or during the election.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -23,8 +24,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "pause",
     about: "processes are stopped with SIGSTOP and continued",
     evidence: "a process in the state \"stopped\"",
+    effects: &[FaultEffect::Pauses],
     hazards: &[Hazard::Delay],
-    traits: &[Trait::StopsNodes, Trait::AtTriggers],
+    traits: &[Trait::AtTriggers],
     variants: selection::VARIANTS,
     table: &[
         weighted("leader", 4, 800, 2500),

@@ -3,10 +3,11 @@
 //! A link keeps some of the first messages, and delivers them once more at the end: in another term, or to a node that
 //! has forgotten them. Like a duplicate, this violates the assumption that messages arrive once.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
-use crate::definition::{Definition, KindInfo, Trait, weighted};
+use crate::definition::{Definition, KindInfo, weighted};
 use crate::label::{links_label, percent};
 use crate::links::halves;
 use crate::{Fault, Injection, Link, LinkChange, Roles};
@@ -25,8 +26,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "replay",
     about: "old messages between nodes are delivered again",
     evidence: "messages that were kept and delivered again",
+    effects: &[FaultEffect::DuplicatesMessages, FaultEffect::DelaysMessages],
     hazards: &[Hazard::Loss, Hazard::Delay],
-    traits: &[Trait::Links],
+    traits: &[],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
     draw: |_, draw| Replay { links: draw.links(), probability: draw.percent(&[5, 20, 100]) }.into(),

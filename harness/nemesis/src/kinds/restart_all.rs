@@ -3,6 +3,7 @@
 //! The first majority that is up must have all acknowledged entries, whichever nodes it has. The nodes that start
 //! later must not undo its decisions.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
 
@@ -22,8 +23,9 @@ pub(crate) const INFO: KindInfo = KindInfo {
     name: "restart-all",
     about: "all nodes are killed together and restarted one after the other, in a random order",
     evidence: "the signals that ended the processes",
+    effects: &[FaultEffect::EndsProcess, FaultEffect::StopsCluster],
     hazards: &[Hazard::Restart, Hazard::Blackout],
-    traits: &[Trait::StopsNodes, Trait::OnRequest],
+    traits: &[Trait::OnRequest],
     variants: &[],
     table: &[weighted("", 1, 500, 3000)],
     draw: |_, draw| RestartAll { targets: Targets::Nodes(draw.rng.shuffled(&draw.nodes)) }.into(),

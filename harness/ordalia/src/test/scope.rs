@@ -1,7 +1,8 @@
 //! Which faults a test can have: they must be possible, in the simulator or with real processes, and the target must
 //! claim to tolerate them.
 
-use ordalia_nemesis::{FaultKind, Schedule, Scope};
+use ordalia_history::FaultEffect;
+use ordalia_nemesis::{Injector, Schedule, Scope};
 use ordalia_node::{Group, NodeConfig, NodeId};
 #[cfg(feature = "real")]
 use ordalia_runner::target::Target;
@@ -21,9 +22,8 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     };
     let assumes = (topology.fault_model)(&plan.options).assumes;
     let groups = (topology.groups)(most, &plan.options);
-    let mut kinds = FaultKind::ALL.to_vec();
-    kinds.retain(|kind| *kind != FaultKind::ClientCut);
-    kinds.retain(|kind| topology.has_records || *kind != FaultKind::Disk);
+    let mut kinds = Injector::kinds(&[Injector::Simulator]);
+    kinds.retain(|kind| topology.has_records || !kind.effects().contains(&FaultEffect::DisturbsDisk));
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
         .electing(!Group::electing(&groups).is_empty())
         .beyond(plan.beyond_assumptions)

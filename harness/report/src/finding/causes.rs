@@ -1,6 +1,6 @@
 //! The faults at the time of a finding. Only shrinking proves that one is needed, so the words claim no more than the time.
 
-use ordalia_history::{FaultWindow, Operation};
+use ordalia_history::{FaultEffect, FaultWindow, Operation};
 use ordalia_nemesis::{Injection, Surroundings};
 use serde::Deserialize;
 
@@ -33,12 +33,7 @@ impl<'a> Explanation<'a> {
         }
         let shown_ns = self.failing().map_or(self.end_ns, |one| one.invoked_ns);
         faults.sort_by_key(|fault| {
-            let mildness = match fault.kind.as_str() {
-                "kill" | "crash" => 0,
-                "pause" => 2,
-                "delay" | "bandwidth" | "reorder" | "duplicate" => 3,
-                _ => 1,
-            };
+            let mildness = mildness(fault);
             // Slow links are the least likely cause, even while they last.
             (mildness == 3, healed(fault) < shown_ns, mildness, fault.start_ns.abs_diff(self.start_ns))
         });
@@ -134,7 +129,7 @@ impl<'a> Explanation<'a> {
         let is_during = |one: &&&Operation| end(one) > start && one.invoked_ns < healed;
         let during = self.failing().iter().chain(self.core.iter().rev()).find(is_during).copied();
         // A kill is a moment. What lasts is that the node is down.
-        let lasting = if ["kill", "crash"].contains(&fault.kind.as_str()) { "and stayed down " } else { "" };
+        let lasting = if only_kills(fault) { "and stayed down " } else { "" };
         match (before, during, self.core.iter().find(|one| one.invoked_ns >= start)) {
             _ if !self.is_timed => format!("at {}", format::time(start)),
             _ if self.is_over(fault) => {
@@ -155,6 +150,21 @@ impl<'a> Explanation<'a> {
             (Some(before), None, Some(after)) => format!("between {} and {}", noun(before), noun(after)),
             _ => format!("at {}", format::time(start)),
         }
+    }
+}
+
+fn only_kills(fault: &FaultWindow) -> bool {
+    fault.only_stops_its_nodes() && fault.has(FaultEffect::EndsProcess)
+}
+
+/// How unlikely a fault is as the cause of a finding, from 0 to 3.
+fn mildness(fault: &FaultWindow) -> u8 {
+    use FaultEffect::{DelaysMessages, DuplicatesMessages, Lingers, ReordersMessages};
+    match fault.effects[..] {
+        _ if only_kills(fault) => 0,
+        _ if fault.only_stops_its_nodes() => 2,
+        [DelaysMessages | DuplicatesMessages | ReordersMessages] | [DelaysMessages, Lingers] => 3,
+        _ => 1,
     }
 }
 

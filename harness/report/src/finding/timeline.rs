@@ -64,7 +64,7 @@ fn rows(finding: &Explanation<'_>) -> Vec<Row> {
     let faults = faults.into_iter().map(|fault| Row {
         name: "fault".to_owned(),
         label: finding.clause(fault),
-        ink: palette::fault(&fault.kind),
+        ink: palette::fault(fault),
         start: fault.start_ns,
         end: fault.end_ns.filter(|end| *end <= finding.end_ns),
         is_fault: true,

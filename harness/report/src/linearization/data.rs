@@ -165,7 +165,7 @@ fn short(texts: &[String]) -> Vec<String> {
 impl Fault {
     fn of(window: &FaultWindow) -> Self {
         Fault {
-            colour: crate::palette::fault(&window.kind).name,
+            colour: crate::palette::fault(window).name,
             label: format::abridge(&window.label, 80),
             start: window.start_ns,
             end: window.end_ns,

@@ -63,7 +63,7 @@ fn row(window: &FaultWindow, loaded: &Loaded, recoveries: &[Recovery]) -> Markup
         tr {
             td.number { (window.fault) }
             td {
-                span.chip style={ "--kind:" (palette::fault(&window.kind).variable()) } { (window.kind) }
+                span.chip style={ "--kind:" (palette::fault(window).variable()) } { (window.kind) }
                 " " (window.label)
             }
             td.number { (format::time(window.start_ns)) }

@@ -123,7 +123,7 @@ pub struct Frame {
 struct Band {
     left: f64,
     right: f64,
-    kind: String,
+    ink: Ink,
     hint: String,
 }
 
@@ -154,7 +154,7 @@ impl Frame {
             frame.bands.push(Band {
                 left,
                 right,
-                kind: fault.kind.clone(),
+                ink: palette::fault(fault),
                 hint: format::shorten(&hint, 200),
             });
         }
@@ -259,7 +259,7 @@ impl Frame {
     fn bands(&self) -> Markup {
         html! {
             @for (band, label) in self.bands.iter().zip(&self.rows.placed) {
-                @let ink = palette::fault(&band.kind).hex();
+                @let ink = band.ink.hex();
                 @let width = px((band.right - band.left).max(1.5));
                 @let row = LEGEND + label.row as f64 * ROW;
                 g {

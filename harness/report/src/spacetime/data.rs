@@ -187,7 +187,7 @@ fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
 fn faults(loaded: &Loaded, start: i64, end: i64) -> Vec<Fault> {
     let time = |ns: u64| i64::try_from(ns).unwrap_or(i64::MAX);
     let faults = loaded.windows.iter().map(|window| Fault {
-        colour: crate::palette::fault(&window.kind).name,
+        colour: crate::palette::fault(window).name,
         label: format::abridge(&window.label, 80),
         start: time(window.start_ns),
         end: window.end_ns.map(time),

@@ -127,6 +127,7 @@ mod tests {
             kind: "kill".into(),
             phase: FaultPhase::Started,
             label: "kill n1".into(),
+            effects: Vec::new(),
             resolved: Value::Null,
             effective,
             evidence: Value::Null,

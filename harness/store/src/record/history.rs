@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use ordalia_history::{Event, Process, ReadError, Recorded, decompress, jsonl};
 
-use crate::record::numbers::MOST;
 use crate::record::{ConfinedPath, RecordError, plain_or_compressed};
+use ordalia_history::numbers::MOST;
 
 /// The first process number of external services, in runs of earlier versions where all processes are numbers.
 const FIRST_SERVICE: u64 = 1_000_000_000;

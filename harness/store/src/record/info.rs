@@ -7,8 +7,8 @@ use ordalia_history::verdict::{Budget, Finding, Message, wording};
 use ordalia_node::Assertions;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::record::numbers::bounded;
 use crate::record::{Ending, NodeLog, Retry};
+use ordalia_history::numbers::bounded;
 
 /// The target and how it was started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -37,7 +37,6 @@ mod latest;
 mod lock;
 mod node_events;
 mod nodes;
-mod numbers;
 #[cfg(feature = "seal")]
 mod origin;
 mod reading;
@@ -65,8 +64,9 @@ pub use lock::DirectoryLock;
 pub use node_events::{Actor, MergedNodeEvents, NodeEventsInfo, Slots, StoredEvent, merge_node_events};
 pub use nodes::{Ending, NodeLog, Retry};
 pub use ordalia_history::verdict::Finding;
+pub use ordalia_nemesis::FaultRecord;
 pub use reading::{each_json_line, each_line, last_lines, read_json, read_json_lines, read_text};
-pub use samples::{DiskTotals, FaultRecord, LinkTotals, LogMark, StatusSample};
+pub use samples::{DiskTotals, LinkTotals, LogMark, StatusSample};
 pub use stamp::{binary_checksum, time_stamp, time_stamp_before, time_text};
 pub use trace::{Happened, TraceEvent};
 pub use traffic::Traffic;

@@ -1,12 +1,9 @@
 //! Samples and totals that are recorded in addition to the history.
 
-use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
-use ordalia_nemesis::Injection;
 use ordalia_node::{NodeId, Status};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
-use crate::record::numbers::bounded;
+use ordalia_history::numbers::bounded;
 
 /// The status that a node reported at one time: a line of `status.jsonl`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -19,59 +16,6 @@ pub struct StatusSample {
     /// The status; absent if the node did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Status>,
-}
-
-/// What a fault did: a line of `faults.jsonl`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct FaultRecord {
-    /// Nanoseconds since the start of the load.
-    #[serde(deserialize_with = "bounded")]
-    pub time: u64,
-    /// The fault's number in the schedule.
-    pub fault: u64,
-    /// The kind of the fault: `kill`, `partition`, …
-    pub kind: String,
-    /// The phase of the fault that this record reports.
-    pub phase: FaultPhase,
-    /// A description with resolved roles: `kill leader (n2)`.
-    pub label: String,
-    /// The fault with resolved targets, for an exact replay.
-    #[serde(default, skip_serializing_if = "Value::is_null")]
-    pub resolved: Value,
-    /// Whether the fault took effect; `None` if this phase does not show that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub effective: Option<bool>,
-    /// The evidence: exit signals, counters before and after.
-    #[serde(default, skip_serializing_if = "Value::is_null")]
-    pub evidence: Value,
-    /// Why the fault could not be injected; `None` if there was no error.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub error: Option<String>,
-}
-
-impl FaultRecord {
-    /// The event of this record in the history. The recorder sets its index and its time.
-    pub fn event(&self) -> Event {
-        let mut value = fault_event_value(self.fault, self.phase, &self.label);
-        let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
-        let injection = is_resolved.then(|| Injection::deserialize(&self.resolved).ok()).flatten();
-        if let Some(nodes) = injection.as_ref().and_then(Injection::nodes) {
-            value["nodes"] = serde_json::json!(nodes);
-        }
-        let (process, kind, f) = (Process::Nemesis, EventType::Info, self.kind.as_str().into());
-        Event {
-            index: 0,
-            time: 0,
-            process,
-            kind,
-            f,
-            key: None,
-            value,
-            error: None,
-            node: None,
-            intended: None,
-        }
-    }
 }
 
 /// The totals of one directed link over a run: an element of `links.json`.

@@ -3,7 +3,7 @@
 use ordalia_node::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::record::numbers::bounded;
+use ordalia_history::numbers::bounded;
 
 /// An event of a simulated run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

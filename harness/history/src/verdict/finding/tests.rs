@@ -65,7 +65,15 @@ fn a_run_names_clients_and_nodes_and_a_file_names_processes_and_events() {
 }
 
 fn fault(start_ns: u64, end_ns: Option<u64>) -> FaultWindow {
-    FaultWindow { fault: 0, kind: "kill".into(), label: String::new(), nodes: Vec::new(), start_ns, end_ns }
+    FaultWindow {
+        fault: 0,
+        effects: Vec::new(),
+        kind: "kill".into(),
+        label: String::new(),
+        nodes: Vec::new(),
+        start_ns,
+        end_ns,
+    }
 }
 
 #[test]

@@ -339,6 +339,7 @@ fn fault_records() -> Vec<FaultRecord> {
             kind: kind.into(),
             phase,
             label: label.into(),
+            effects: Vec::new(),
             resolved: resolved.clone(),
             effective: (phase == FaultPhase::Started).then_some(fault != 2),
             evidence: if phase == FaultPhase::Started { evidence.clone() } else { Value::Null },

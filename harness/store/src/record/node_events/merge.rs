@@ -3,19 +3,19 @@
 //! Each node writes its events to a file of its own, with times of the system's monotonic clock. They are merged when
 //! the cluster has stopped, or, if the controller of the run was killed, when the run is judged. Merging is idempotent.
 
-use ordalia_history::{Event, FaultPhase, Name, OpError, Process};
-use ordalia_nemesis::Injection;
+use ordalia_history::{Event, Name, OpError, Process};
+
 use ordalia_node::wire::NodeEventLine;
 use ordalia_node::{NodeEventKind, NodeId, Value};
 use serde::{Deserialize, Serialize};
 
 use super::slots::event_type;
 use super::{Actor, Slots, StoredEvent};
-use crate::record::numbers::MOST;
 use crate::record::{
     ConfinedPath, FaultRecord, NodeDeath, RecordError, RunDirectory, each_line, read_history, read_json,
     read_json_lines, write_history, write_json,
 };
+use ordalia_history::numbers::MOST;
 
 /// `node-events.json`: what is needed to merge the events of the nodes into the history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -196,12 +196,9 @@ fn with_ends(
 /// When faults began to kill a node, in order.
 fn kills(directory: &RunDirectory, node: NodeId) -> Result<Vec<u64>, RecordError> {
     let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did")?;
-    let kills_node = |record: &FaultRecord| {
-        let injection = serde_json::from_value::<Injection>(record.resolved.clone());
-        record.phase == FaultPhase::Start
-            && matches!(injection, Ok(Injection::Kill(nodes)) if nodes.contains(&node))
-    };
-    Ok(records.into_iter().filter(kills_node).map(|record| record.time).collect())
+    let (name, faults) = (node.to_string(), FaultRecord::windows(&records));
+    let kills = faults.iter().filter(|fault| fault.kills_at_start() && fault.nodes.contains(&name));
+    Ok(kills.map(|fault| fault.start_ns).collect())
 }
 
 #[cfg(test)]

@@ -1,0 +1,88 @@
+//! The mechanisms that carry out faults, and the kinds of fault that each of them supports.
+
+use ordalia_history::FaultEffect::{self, *};
+
+use crate::FaultKind;
+
+/// A mechanism that begins and ends faults for the [`Nemesis`](crate::Nemesis).
+///
+/// An injector declares the effects that it can produce. It supports a kind of fault if it can produce all effects of
+/// that kind, so a new kind needs no entry in any list of supported faults.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Injector {
+    /// Sends signals to the processes of nodes, and starts them again.
+    Processes,
+    /// Tells the host of a built-in node to change the messages that the node sends.
+    Host,
+    /// Drops the requests and answers of clients in the controller.
+    Clients,
+    /// A proxy on each link, which sees where each message begins and ends.
+    MessageProxy,
+    /// A proxy on each link, which sees only a stream of bytes.
+    StreamProxy,
+    /// Rules in the router between the network namespaces of the nodes.
+    PacketFilter,
+    /// Changes the processes, links, clocks and disks of a simulated cluster.
+    Simulator,
+}
+
+impl Injector {
+    /// The injectors that work with real processes.
+    pub const REAL: &[Self] = &[
+        Self::Processes,
+        Self::Host,
+        Self::Clients,
+        Self::MessageProxy,
+        Self::StreamProxy,
+        Self::PacketFilter,
+    ];
+
+    /// Whether this injector can produce all effects of a kind of fault.
+    pub fn supports(self, kind: FaultKind) -> bool {
+        kind.effects().iter().all(|effect| self.produces(*effect))
+    }
+
+    /// The kinds of fault that at least one of these injectors supports, in the order of [`FaultKind::ALL`].
+    pub fn kinds(injectors: &[Self]) -> Vec<FaultKind> {
+        let is_supported = |kind: &FaultKind| injectors.iter().any(|injector| injector.supports(*kind));
+        FaultKind::ALL.iter().copied().filter(is_supported).collect()
+    }
+
+    fn produces(self, effect: FaultEffect) -> bool {
+        match self {
+            Self::Processes => matches!(effect, EndsProcess | KeepsDown | StopsCluster | Pauses),
+            Self::Host => effect == Byzantine,
+            Self::Clients => effect == CutsClients,
+            Self::MessageProxy => FaultEffect::OF_LINKS.contains(&effect) || effect == Lingers,
+            Self::StreamProxy => matches!(effect, CutsLinks | DelaysMessages | Lingers),
+            Self::PacketFilter => matches!(effect, CutsLinks | LosesMessages | CutsClients),
+            Self::Simulator => effect != CutsClients,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_supported_kinds_follow_from_the_effects() {
+        use FaultKind as Kind;
+        assert_eq!(
+            Injector::kinds(&[Injector::StreamProxy]),
+            [Kind::Partition, Kind::Delay, Kind::Bandwidth]
+        );
+        assert_eq!(
+            Injector::kinds(&[Injector::PacketFilter]),
+            [Kind::Partition, Kind::Loss, Kind::ClientCut]
+        );
+        assert!(Kind::ALL.iter().all(|kind| Injector::MessageProxy.supports(*kind) == kind.is_of_links()));
+        assert!(
+            [Kind::Kill, Kind::Pause, Kind::RestartAll]
+                .iter()
+                .all(|kind| Injector::Processes.supports(*kind))
+        );
+        assert!([Kind::Crash, Kind::Clock, Kind::Disk].iter().all(|kind| kind.needs_simulator()));
+        assert!(!Injector::Simulator.supports(Kind::ClientCut));
+    }
+}

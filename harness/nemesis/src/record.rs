@@ -1,0 +1,64 @@
+//! The records of the nemesis: what each fault did, with evidence.
+
+use ordalia_history::numbers::bounded;
+use ordalia_history::{
+    Event, EventType, FaultEffect, FaultPhase, FaultWindow, Process, fault_event_value, fault_windows,
+};
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use crate::Injection;
+
+/// One phase of a fault: a line of `faults.jsonl`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FaultRecord {
+    /// Nanoseconds since the start of the load.
+    #[serde(deserialize_with = "bounded")]
+    pub time: u64,
+    /// The fault's number in the schedule.
+    pub fault: u64,
+    /// The name of the fault's kind, such as `kill` or `partition`.
+    pub kind: String,
+    /// The phase that the fault has reached. A fault that was skipped has only the phase `healed`.
+    pub phase: FaultPhase,
+    /// A description with resolved roles: `kill leader (n2)`.
+    pub label: String,
+    /// What the fault does. Only the first record of a fault has its effects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub effects: Vec<FaultEffect>,
+    /// The [`Injection`] as JSON in the phase `start`, and null in other phases.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub resolved: Value,
+    /// Whether the fault took effect, if this phase shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub effective: Option<bool>,
+    /// The evidence for `effective`, such as exit signals, or counters before and after.
+    #[serde(default, skip_serializing_if = "Value::is_null")]
+    pub evidence: Value,
+    /// Why the fault could not be injected or healed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
+}
+
+impl FaultRecord {
+    /// The event of this record in the history, with the index 0.
+    pub fn event(&self) -> Event {
+        let mut value = fault_event_value(self.fault, self.phase, &self.label);
+        let is_resolved = !self.resolved.is_null() && self.resolved.get("links").is_none();
+        let injection = is_resolved.then(|| Injection::deserialize(&self.resolved).ok()).flatten();
+        if let Some(nodes) = injection.as_ref().and_then(Injection::nodes) {
+            value["nodes"] = json!(nodes);
+        }
+        if !self.effects.is_empty() {
+            value["effects"] = json!(self.effects);
+        }
+        let (time, process, kind, f) =
+            (self.time, Process::Nemesis, EventType::Info, self.kind.as_str().into());
+        Event { index: 0, time, process, kind, f, key: None, value, error: None, node: None, intended: None }
+    }
+
+    /// The faults of these records with their nodes, effects and times, as a history shows them.
+    pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
+        fault_windows(&records.iter().map(Self::event).collect::<Vec<_>>())
+    }
+}
