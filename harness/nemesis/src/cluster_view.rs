@@ -56,7 +56,7 @@ impl ClusterView {
 }
 
 /// Whether `leader` was elected after `before`.
-pub fn is_new_leader(before: Option<Leader>, leader: Leader) -> bool {
+pub(crate) fn is_new_leader(before: Option<Leader>, leader: Leader) -> bool {
     match (before, leader) {
         (None, _) => true,
         (Some((_, Some(old))), (_, Some(new))) => new > old,

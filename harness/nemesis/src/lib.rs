@@ -1,4 +1,4 @@
-//! Faults and fault schedules, as pure data.
+//! Faults, fault schedules, and the nemesis that executes them.
 //!
 //! A [`Schedule`] is a list of timed [`Fault`]s for a cluster of a given size. It is [generated](generate) from a
 //! seed and a [`Profile`] and saved with the run. It can be read back, so that two targets can be tested with the
@@ -6,10 +6,11 @@
 //! ([`Fault::resolve`]). A fault may also wait for a trigger, such as a new leader. [`compose`] combines the changes
 //! of several faults on one link.
 //!
-//! Each kind of fault has one file in `kinds/`: its name and variants, its effect, the assumptions that it
+//! Each kind of fault has one file in `kinds/`: its name and variants, its effects, the assumptions that it
 //! violates, and how it is drawn, checked and printed. The [`Scope`] of a target says which kinds it supports.
 //!
-//! This crate does not inject faults. That is the task of the runner and the simulator.
+//! The [`Nemesis`] decides when each fault begins and ends, and makes its records. It does no I/O: the runner and the
+//! simulator give it the time, and carry out its decisions with their [`Injector`]s.
 
 mod check;
 mod clause;
@@ -28,6 +29,8 @@ mod label;
 mod limits;
 mod link_state;
 mod links;
+mod machine;
+mod outcome;
 mod parts;
 mod presets;
 mod profile;
@@ -42,12 +45,14 @@ mod table;
 
 pub use check::{SizeMismatch, ValidationError};
 pub use clause::Surroundings;
-pub use cluster_view::{ClusterView, Leader, is_new_leader};
+pub use cluster_view::{ClusterView, Leader};
 pub use file::ScheduleError;
 pub use generate::{generate, generate_for};
 pub use injector::Injector;
 pub use kinds::*;
 pub use link_state::{LinkState, compose};
+pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step};
+pub use outcome::Outcome;
 pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
 pub use presets::{Preset, PresetInfo, presets};
 pub use profile::{Profile, ProfileError};

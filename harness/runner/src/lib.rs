@@ -10,7 +10,7 @@
 //! | `world` | the processes, ports and links of one test |
 //! | `load`, `clients` | the clients, which run the operations of a workload |
 //! | `recorder`, `journal` | the history, and the log of the faults |
-//! | `faults/` | executes the fault schedule and collects evidence |
+//! | `faults/` | the injectors, which carry out the decisions of the nemesis and collect evidence |
 //! | `interactive/` | faults and operations that a person asks for |
 //! | `monitor` | polls the status of the nodes |
 //! | `external/` | the external service that nodes call over HTTP |

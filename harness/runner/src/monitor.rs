@@ -9,8 +9,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{ClusterView, Leader, Roles};
-use ordalia_node::{NodeId, Status, Trigger};
+use ordalia_nemesis::{ClusterView, Leader};
+use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -44,15 +44,6 @@ impl SharedView {
     /// See [`ClusterView::settled`].
     pub(crate) fn settled(&self) -> bool {
         self.lock().settled()
-    }
-
-    /// See [`ClusterView::at`].
-    pub(crate) fn at(&self, trigger: &Trigger) -> Option<NodeId> {
-        self.lock().at(trigger)
-    }
-
-    pub(crate) fn roles(&self) -> Roles {
-        self.lock().roles()
     }
 
     pub(crate) fn statuses(&self) -> BTreeMap<NodeId, Option<Status>> {

@@ -7,24 +7,28 @@ use ordalia_node::byzantine::Order;
 use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde_json::json;
 
-use super::Effect;
 use crate::world::World;
+use ordalia_nemesis::Outcome;
 
-pub(super) fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
+pub(super) fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome {
     let written =
         nodes.iter().try_for_each(|node| write_json(&ConfinedPath::new(&world.order_files[node]), &order));
-    written.map_or_else(|error| Effect::failed(&error), |()| Effect::default())
+    written.map_or_else(|error| Outcome::failed(&error), |()| Outcome::default())
 }
 
-pub(super) fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Effect {
+pub(super) fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome {
     for file in nodes.iter().map(|node| &world.order_files[node]) {
         if read_json(&ConfinedPath::new(file), "an order").ok() == Some(order)
             && let Err(error) = fs::remove_file(file)
         {
-            return Effect::failed(&error);
+            return Outcome::failed(&error);
         }
     }
     let has_lied = |node: &&NodeId| world.order_files[node].with_extension(order.fault.to_string()).exists();
     let liars: Vec<&NodeId> = nodes.iter().filter(has_lied).collect();
-    Effect { effective: (!liars.is_empty()).then_some(true), evidence: json!({ "lied": liars }), error: None }
+    Outcome {
+        effective: (!liars.is_empty()).then_some(true),
+        evidence: json!({ "lied": liars }),
+        error: None,
+    }
 }

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, compose};
+use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
 use serde_json::{Value, json};
 
-use super::Effect;
 use crate::network::proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
 use crate::target::Transport;
 
@@ -32,26 +31,26 @@ impl<'a> Links<'a> {
 
     /// Applies a change to links. The rule is active when this returns. Whether it was effective is known when it
     /// ends.
-    pub(super) fn change(&self, fault: u64, links: &[Link], change: LinkChange) -> Effect {
-        let Some(network) = self.network else { return Effect::failed("there are no proxies in this test") };
+    pub(super) fn change(&self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
+        let Some(network) = self.network else { return Outcome::failed("there are no proxies in this test") };
         let links = existing(network, links);
         let mut changes = self.lock();
         for link in &links {
             let before = network.counters(link.from, link.to).unwrap_or_default();
             changes.entry(*link).or_default().insert(fault, Change { change, before });
             if let Err(error) = apply(network, self.transport, *link, &changes) {
-                return Effect::failed(&error);
+                return Outcome::failed(&error);
             }
             // Messages that were in transit before the rule do not count.
             let before = network.counters(link.from, link.to).unwrap_or_default();
             changes.entry(*link).or_default().insert(fault, Change { change, before });
         }
-        Effect { evidence: json!({"links": links.len(), "rule": change}), ..Effect::default() }
+        Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() }
     }
 
     /// Takes the change back. The counters show whether it was effective.
-    pub(super) fn restore(&self, fault: u64, links: &[Link], change: LinkChange) -> Effect {
-        let Some(network) = self.network else { return Effect::failed("there are no proxies in this test") };
+    pub(super) fn restore(&self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
+        let Some(network) = self.network else { return Outcome::failed("there are no proxies in this test") };
         let mut changes = self.lock();
         let mut seen = Vec::new();
         for link in &existing(network, links) {
@@ -60,12 +59,12 @@ impl<'a> Links<'a> {
                 seen.push((*link, begun.before, after));
             }
             if let Err(error) = apply(network, self.transport, *link, &changes) {
-                return Effect::failed(&error);
+                return Outcome::failed(&error);
             }
         }
         if seen.is_empty() {
             // There are no links between these nodes.
-            return Effect::default();
+            return Outcome::default();
         }
         evaluate(change, self.transport, &seen)
     }
@@ -118,7 +117,11 @@ fn rule(state: &LinkState) -> Rule {
 
 /// Whether a change was effective, according to the counters. A cut was effective if none of its links delivered
 /// anything, a loss if a message was lost, and so on. Without traffic, the result is unknown.
-fn evaluate(change: LinkChange, transport: Transport, seen: &[(Link, LinkCounters, LinkCounters)]) -> Effect {
+fn evaluate(
+    change: LinkChange,
+    transport: Transport,
+    seen: &[(Link, LinkCounters, LinkCounters)],
+) -> Outcome {
     let grown = |counter: fn(&LinkCounters) -> u64| -> u64 {
         seen.iter().map(|(_, before, after)| counter(after).saturating_sub(counter(before))).sum()
     };
@@ -161,7 +164,7 @@ fn evaluate(change: LinkChange, transport: Transport, seen: &[(Link, LinkCounter
     let evidence = json!({
         "kind": name, "delivered": delivered, "offered": offered, "links": Value::from_iter(per_link),
     });
-    Effect { effective, evidence, error: None }
+    Outcome { effective, evidence, error: None }
 }
 
 /// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be

@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use ordalia_nemesis::{CutMode, Injection, LinkChange, compose};
+use ordalia_nemesis::{CutMode, Injection, LinkChange, Outcome, compose};
 use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use super::Effect;
 use super::links::affected;
 use crate::network::namespaces::{End, Packets, Path, Router, Rule};
 
@@ -40,7 +39,7 @@ impl Change {
     }
 
     /// A cut was effective if nothing passed, and a loss if something was dropped.
-    fn evaluate(&self, after: &[Packets]) -> Effect {
+    fn evaluate(&self, after: &[Packets]) -> Outcome {
         let (mut all_passed, mut all_dropped, mut links) = (0, 0, Vec::<Value>::new());
         for ((path, before), after) in self.paths.iter().zip(&self.before).zip(after) {
             let (passed, dropped) =
@@ -51,7 +50,7 @@ impl Change {
         let is_cut = matches!(self.change, LinkChange::Cut(_));
         let effective = if is_cut { Some(all_passed == 0) } else { affected(all_dropped, all_passed) };
         let evidence = json!({"packets_passed": all_passed, "packets_dropped": all_dropped, "links": links});
-        Effect { effective, evidence, error: None }
+        Outcome { effective, evidence, error: None }
     }
 }
 
@@ -67,19 +66,19 @@ impl<'a> Filter<'a> {
         Self { router, faults: Mutex::default() }
     }
 
-    pub(super) async fn begin(&self, fault: u64, mut change: Change) -> io::Result<Effect> {
+    pub(super) async fn begin(&self, fault: u64, mut change: Change) -> io::Result<Outcome> {
         let mut faults = self.faults.lock().await;
         faults.insert(fault, change.clone());
         self.router.set(&rules(&change.paths, &faults)).await?;
         change.before = self.router.packets(&change.paths).await?;
         let evidence = json!({"links": change.paths.len(), "rule": change.change});
         faults.insert(fault, change);
-        Ok(Effect { evidence, ..Effect::default() })
+        Ok(Outcome { evidence, ..Outcome::default() })
     }
 
-    pub(super) async fn end(&self, fault: u64) -> io::Result<Effect> {
+    pub(super) async fn end(&self, fault: u64) -> io::Result<Outcome> {
         let mut faults = self.faults.lock().await;
-        let Some(change) = faults.remove(&fault) else { return Ok(Effect::default()) };
+        let Some(change) = faults.remove(&fault) else { return Ok(Outcome::default()) };
         let after = self.router.packets(&change.paths).await;
         self.router.set(&rules(&change.paths, &faults)).await?;
         Ok(change.evaluate(&after?))

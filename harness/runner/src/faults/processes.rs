@@ -9,9 +9,9 @@ use ordalia_node::NodeId;
 use serde::Serialize;
 use serde_json::json;
 
-use super::Effect;
 use crate::placement::ClusterError;
 use crate::world::World;
+use ordalia_nemesis::Outcome;
 
 /// The faults that keep a node down or paused.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +32,7 @@ impl<'a> Processes<'a> {
     }
 
     /// Kills the nodes, except those that another fault has killed already.
-    pub(super) async fn kill(&self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) async fn kill(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let kills = nodes.iter().map(|node| async move {
             if !self.hold(*node, |holds| first(&mut holds.killed_by, fault)) {
                 return superseded(*node, "killed already by another fault");
@@ -40,11 +40,11 @@ impl<'a> Processes<'a> {
             let killed = self.world.cluster.read().await.kill(*node).await;
             done(*node, killed.inspect(|_| self.world.stopped.begin(*node)))
         });
-        Effect::gather(join_all(kills).await)
+        Outcome::gather(join_all(kills).await)
     }
 
     /// Starts the nodes that no other fault keeps down, and waits until they respond.
-    pub(super) async fn restart(&self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) async fn restart(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let restarts = nodes.iter().map(|node| async move {
             if !self.hold(*node, |holds| last(&mut holds.killed_by, fault)) {
                 return superseded(*node, "kept down by another fault");
@@ -59,11 +59,11 @@ impl<'a> Processes<'a> {
                 self.world.wait_ready(*node).await.err().map(|error| error.to_string()).or(effect.error);
             ended(*node, "killed", answers, effect)
         });
-        Effect::gather(join_all(restarts).await)
+        Outcome::gather(join_all(restarts).await)
     }
 
     /// Pauses the nodes that run, except those that another fault has paused already.
-    pub(super) async fn pause(&self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) async fn pause(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let pauses = nodes.iter().map(|node| async move {
             let is_down = self.hold(*node, |holds| !holds.killed_by.is_empty());
             if is_down {
@@ -75,11 +75,11 @@ impl<'a> Processes<'a> {
             let paused = self.world.cluster.read().await.pause(*node).await;
             done(*node, paused.inspect(|_| self.world.stopped.begin(*node)))
         });
-        Effect::gather(join_all(pauses).await)
+        Outcome::gather(join_all(pauses).await)
     }
 
     /// Continues the nodes that no other fault keeps paused.
-    pub(super) async fn resume(&self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) async fn resume(&self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let resumes = nodes.iter().map(|node| async move {
             if !self.hold(*node, |holds| last(&mut holds.paused_by, fault)) {
                 return superseded(*node, "not held by this fault alone");
@@ -92,7 +92,7 @@ impl<'a> Processes<'a> {
                 outcome => ended(*node, "paused", answers, done(*node, outcome)),
             }
         });
-        Effect::gather(join_all(resumes).await)
+        Outcome::gather(join_all(resumes).await)
     }
 
     fn hold<T>(&self, node: NodeId, change: impl FnOnce(&mut Holds) -> T) -> T {
@@ -112,20 +112,20 @@ fn last(holders: &mut BTreeSet<u64>, fault: u64) -> bool {
 }
 
 /// Nothing was done because of another fault. Whether this fault is effective is unknown.
-fn superseded(node: NodeId, why: &str) -> Effect {
-    Effect { effective: None, evidence: json!({"node": node, "left_alone": why}), error: None }
+fn superseded(node: NodeId, why: &str) -> Outcome {
+    Outcome { effective: None, evidence: json!({"node": node, "left_alone": why}), error: None }
 }
 
 /// The effect at the end of a fault. That of the signal was recorded when it began, but answers of the node refute it.
-fn ended(node: NodeId, state: &str, answers: u64, effect: Effect) -> Effect {
+fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
     if answers == 0 {
-        return Effect { effective: None, ..effect };
+        return Outcome { effective: None, ..effect };
     }
     let error = format!(
         "{node} answered {} while its processes were {state}; its command may be a wrapper of a server that runs elsewhere",
         many(answers, "request")
     );
-    Effect {
+    Outcome {
         effective: Some(false),
         evidence: json!({"node": node, "answered": answers}),
         error: Some(error),
@@ -133,33 +133,24 @@ fn ended(node: NodeId, state: &str, answers: u64, effect: Effect) -> Effect {
 }
 
 /// The effect of an operation on a process.
-fn done(node: NodeId, outcome: Result<impl Serialize, ClusterError>) -> Effect {
+fn done(node: NodeId, outcome: Result<impl Serialize, ClusterError>) -> Outcome {
     match outcome {
-        Ok(evidence) => Effect {
+        Ok(evidence) => Outcome {
             effective: Some(true),
             evidence: serde_json::to_value(evidence).unwrap_or_default(),
             error: None,
         },
         // The process ended by itself. This is judged separately. The fault is not possible any more.
         Err(error @ ClusterError::NotRunning { .. }) => {
-            Effect { error: Some(error.to_string()), ..superseded(node, "is down") }
+            Outcome { error: Some(error.to_string()), ..superseded(node, "is down") }
         }
-        Err(error) => Effect::failed(&error),
+        Err(error) => Outcome::failed(&error),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn one_failure_among_several_nodes_is_a_failure() {
-        let good = Effect { effective: Some(true), ..Effect::default() };
-        let none = Effect::default();
-        assert_eq!(Effect::gather(vec![good.clone(), none.clone()]).effective, Some(true));
-        assert_eq!(Effect::gather(vec![good, Effect::failed("no")]).effective, Some(false));
-        assert_eq!(Effect::gather(vec![none]).effective, None);
-    }
 
     #[test]
     fn the_first_fault_begins_and_the_last_one_ends() {

@@ -1,21 +1,23 @@
 //! Faults that begin and end on request.
 
-use ordalia_nemesis::{Fault, FaultKind, Injection, Roles, Schedule, TimedFault};
+use ordalia_nemesis::{Fault, FaultKind, Handle, Injection, Input, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
 
-use crate::faults::Nemesis;
+use crate::faults::Driver;
 
 pub(crate) struct Faults<'a> {
-    pub nemesis: &'a Nemesis<'a>,
+    pub driver: &'a Driver<'a>,
+    /// The end of the load in milliseconds. A fault lasts until then unless it is healed.
+    pub limit_ms: u64,
     /// Stores the schedule after each change, so that a killed controller leaves one that fits its records.
     pub changed: &'a dyn Fn(&Schedule) -> Result<(), String>,
-    pub active: Vec<(TimedFault, Injection)>,
+    pub active: Vec<(Handle, Fault, Injection)>,
 }
 
 impl Faults<'_> {
-    /// Returns its label.
+    /// Begins a fault, and returns its label.
     pub async fn inject(&mut self, fault: Fault) -> Result<String, String> {
-        let (world, kind) = (self.nemesis.world, fault.kind());
+        let (world, kind) = (self.driver.world, fault.kind());
         let has_links = world.network.is_some() || world.router.is_some();
         let is_possible = |kind: &&FaultKind| has_links || !kind.is_of_links();
         let possible: Vec<&str> =
@@ -32,37 +34,37 @@ impl Faults<'_> {
         let injection =
             fault.resolve(&Roles::default(), &world.nodes).ok_or("expected nodes, found a role")?;
         let label = fault.label(Some(&injection));
-        if self.active.iter().any(|(active, _)| active.fault == fault) {
+        if self.active.iter().any(|(_, active, _)| *active == fault) {
             return Err(format!("{label} is in force already"));
         }
-        let mut current = self.nemesis.journal.injections().into_iter();
+        let mut current = self.driver.in_force().1.into_iter();
         if current.any(|other| matches!(other, Injection::Kill(_)) && other.nodes() == injection.nodes()) {
             return Err(format!("{label} is not possible: the node is killed"));
         }
-        let timed = self.nemesis.agenda.add(self.nemesis.now_ms(), fault);
-        (self.changed)(&self.nemesis.agenda.schedule())?;
-        let problem = self.nemesis.inject(&timed, &injection).await.map_err(|error| error.to_string())?;
-        self.active.push((timed, injection));
+        let handle = self.driver.nemesis.borrow_mut().add(self.driver.now_ms(), self.limit_ms, fault.clone());
+        let problem = self.advance(handle, Input::Start).await?;
+        self.active.push((handle, fault, injection));
         problem.map_or(Ok(label), Err)
     }
 
-    /// Says what was healed.
+    /// Stores the changed schedule, and then begins or ends a fault. Returns what went wrong with the fault.
+    async fn advance(&self, handle: Handle, input: Input) -> Result<Option<String>, String> {
+        (self.changed)(&self.driver.nemesis.borrow().schedule())?;
+        self.driver.advance(handle, input).await.map(|rest| rest.problem).map_err(|error| error.to_string())
+    }
+
+    /// Ends all faults that were injected on request, or those of one kind on one node. Returns what was healed.
     pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, String> {
-        let is_meant = |(timed, injection): &mut (TimedFault, Injection)| {
+        let is_meant = |(_, fault, injection): &mut (Handle, Fault, Injection)| {
             which.is_none_or(|(kind, node)| {
-                timed.fault.kind() == kind && injection.nodes().is_some_and(|nodes| nodes.contains(&node))
+                fault.kind() == kind && injection.nodes().is_some_and(|nodes| nodes.contains(&node))
             })
         };
         let mut healed = Vec::new();
-        for (timed, injection) in self.active.extract_if(.., is_meant) {
-            let label = timed.label(Some(&injection));
-            self.nemesis.agenda.end(timed.id, self.nemesis.now_ms());
-            (self.changed)(&self.nemesis.agenda.schedule())?;
-            let problem = self
-                .nemesis
-                .lift(&timed, &label, &injection, Vec::new())
-                .await
-                .map_err(|error| error.to_string())?;
+        for (handle, fault, injection) in self.active.extract_if(.., is_meant).collect::<Vec<_>>() {
+            let label = fault.label(Some(&injection));
+            self.driver.nemesis.borrow_mut().shorten(handle, self.driver.now_ms());
+            let problem = self.advance(handle, Input::Stop).await?;
             healed.push(format!(
                 "healed: {label}{}",
                 problem.map_or(String::new(), |why| format!(", but {why}"))

@@ -84,19 +84,17 @@ impl Orders {
         mut stopped: watch::Receiver<bool>,
         end: impl Fn(),
     ) -> Result<(), String> {
-        let (nemesis, faults) = (faults.nemesis, Mutex::new(faults));
+        let (driver, faults) = (faults.driver, Mutex::new(faults));
         let carry_out = async |order| match order {
             Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),
             Order::Heal(which) => faults.lock().await.heal(which).await.map(Done::Text),
             Order::Call(node, op) => calls.call(node, &op).await.map(Done::Completed),
             Order::Status => {
-                let reports = ask_all(nemesis.world.target, &nemesis.world.addresses, STATUS_TIMEOUT).await;
+                let reports = ask_all(driver.world.target, &driver.world.addresses, STATUS_TIMEOUT).await;
                 let statuses =
                     reports.into_iter().map(|(node, report)| (node, report.map(|report| report.status)));
-                Ok(Done::Status(
-                    NodeState::all(statuses, &nemesis.journal.injections()),
-                    nemesis.journal.in_force(),
-                ))
+                let (labels, injections) = driver.in_force();
+                Ok(Done::Status(NodeState::all(statuses, &injections), labels))
             }
             Order::End => {
                 end();

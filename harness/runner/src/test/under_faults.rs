@@ -13,7 +13,7 @@ use tokio::time::interval;
 
 use super::{Test, recording};
 use crate::counts::Counts;
-use crate::faults::{Agenda, Nemesis};
+use crate::faults::Driver;
 use crate::interactive::{Calls, Faults};
 use crate::journal::Journal;
 use crate::load::Load;
@@ -38,15 +38,14 @@ impl Test<'_> {
         let journal = Journal::create(&faults, Arc::clone(&recorder)).map_err(recording(&faults))?;
         let ((stop, stopped), (end, mut ended), ended_ms) =
             (watch::channel(false), watch::channel(false), Cell::new(None));
-        let agenda = Agenda::new(&self.settings.schedule, span::in_ms(plan.time_limit()));
-        let nemesis = Nemesis::new(world, &journal, agenda, recorder.start(), stopped.clone());
+        let driver = Driver::new(world, &journal, &self.settings.schedule, recorder.start());
         self.observer.schedule(&self.settings.schedule);
         let loading = async {
             let outcome = load.run(self.workload.load(), plan.time_limit(), &mut ended).await;
             stop.send_replace(true);
             outcome.map_err(recording(&history))
         };
-        let faulting = async { nemesis.run().await.map_err(recording(&faults)) };
+        let faulting = async { driver.run(stop.subscribe()).await.map_err(recording(&faults)) };
         let obeying = async {
             let Some(orders) = self.observer.orders() else { return Ok(()) };
             let changed = |schedule: &Schedule| {
@@ -61,12 +60,17 @@ impl Test<'_> {
                 busy: Default::default(),
             };
             let end_now = || {
-                ended_ms.set(ended_ms.get().or(Some(nemesis.now_ms())));
+                ended_ms.set(ended_ms.get().or(Some(driver.now_ms())));
                 end.send_replace(true);
                 stop.send_replace(true);
             };
             let obeyed = orders.obey(
-                Faults { nemesis: &nemesis, changed: &changed, active: Vec::new() },
+                Faults {
+                    driver: &driver,
+                    limit_ms: span::in_ms(plan.time_limit()),
+                    changed: &changed,
+                    active: Vec::new(),
+                },
                 calls,
                 stopped,
                 end_now,
@@ -80,10 +84,11 @@ impl Test<'_> {
         };
         tokio::select! {
             outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome.map(|_| ())?,
-            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &journal, view)) } => {}
+            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &driver, view)) } => {}
         }
         journal.sync().map_err(recording(&faults))?;
-        self.record_changes(nemesis.agenda.schedule(), ended_ms.get())
+        let schedule = driver.nemesis.borrow().schedule();
+        self.record_changes(schedule, ended_ms.get())
     }
 
     /// Records the test as it really was, so that it can be judged and repeated.
@@ -107,13 +112,13 @@ impl Test<'_> {
         &self,
         recorder: &Recorder,
         counts: &Counts,
-        journal: &Journal,
+        driver: &Driver<'_>,
         view: &SharedView,
     ) {
         let (mut ticks, mut window) = (interval(PROGRESS_PERIOD), VecDeque::new());
         loop {
             ticks.tick().await;
-            let ((ok, fail, info), injections) = (counts.totals(), journal.injections());
+            let ((ok, fail, info), (faults, injections)) = (counts.totals(), driver.in_force());
             let elapsed = Duration::from_nanos(recorder.now_ns());
             window.push_back((elapsed, ok + fail + info));
             if window.len() > 5 {
@@ -127,7 +132,7 @@ impl Test<'_> {
                 info,
                 ops_per_s: rate(&window),
                 slowest: Duration::from_nanos(counts.take_slowest_ns()),
-                faults: journal.in_force(),
+                faults,
                 leader: view.leader(),
                 nodes: NodeState::all(view.statuses(), &injections),
                 injections,

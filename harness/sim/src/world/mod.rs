@@ -16,7 +16,7 @@ use clients::Clients;
 use coverage::Coverage;
 use external::External;
 use invariants::Invariants;
-use nemesis::Nemesis;
+use nemesis::Injectors;
 use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
@@ -59,12 +59,8 @@ enum WorldEvent<N: Node> {
     ClientTimeout { thread: Thread, call: u64 },
     /// The clients check whether an operation is due.
     PollClients,
-    /// A fault is due, or checks again whether it can begin. `at` is its position in the schedule.
-    FaultDue { at: usize },
-    /// The trigger of a fault has fired, and its delay is over.
-    BeginFault { at: usize, injection: Box<ordalia_nemesis::Injection> },
-    /// A fault ends, or a part of it.
-    EndFault { at: usize },
+    /// A wait of a fault is over.
+    Fault { fault: ordalia_nemesis::Handle, alarm: ordalia_nemesis::Alarm },
     /// The status of all nodes is recorded.
     SampleStatus,
     /// From now on, all random numbers are drawn anew.
@@ -93,7 +89,7 @@ pub(crate) struct World<'a, N: Node> {
     disks: Rng,
     processes: Rng,
     clients: Clients<'a>,
-    nemesis: Nemesis,
+    injectors: Injectors,
     /// The triggers of the target.
     triggers: &'static [Trigger],
     external: External,
@@ -147,7 +143,7 @@ impl<'a, N: Node> World<'a, N> {
             disks: rng(Purpose::Disk),
             processes,
             clients: Clients::new(settings, Group::for_clients(&groups), rng(Purpose::Clients)),
-            nemesis: Nemesis::new(settings.schedule.faults.len()),
+            injectors: Injectors::new(&settings.schedule),
             triggers: N::fault_model(&settings.target.options).triggers,
             external,
             invariants: Invariants::new(settings),
@@ -209,9 +205,9 @@ impl<'a, N: Node> World<'a, N> {
             WorldEvent::HttpReply { number, outcome } => self.receive_http_reply(number, *outcome),
             WorldEvent::ClientTimeout { thread, call } => self.time_out(thread, call),
             WorldEvent::PollClients => self.poll_clients(),
-            WorldEvent::FaultDue { at } => self.fault_due(at),
-            WorldEvent::BeginFault { at, injection } => self.begin_fault(at, *injection),
-            WorldEvent::EndFault { at } => self.end_due(at),
+            WorldEvent::Fault { fault, alarm } => {
+                self.advance_fault(fault, ordalia_nemesis::Input::Alarm(alarm))
+            }
             WorldEvent::SampleStatus => self.sample_status(),
             WorldEvent::Branch { seed } => self.branch(seed),
         }

@@ -154,7 +154,7 @@ impl<N: Node> World<'_, N> {
         let incarnation = self.nodes[id.index()].incarnation;
         let mut pending = pending.drain(..);
         while let Some(effect) = pending.next() {
-            let may_strike = self.nemesis.may_strike_in_step();
+            let may_strike = self.injectors.may_strike_in_step();
             if may_strike && self.crash_if_due(id) {
                 return false;
             }
@@ -196,7 +196,7 @@ impl<N: Node> World<'_, N> {
             let term = running.and_then(|running| running.node.status().term);
             Happened::Traced { node, event: event.to_owned(), detail, term }
         });
-        if self.nemesis.may_strike_in_step() {
+        if self.injectors.may_strike_in_step() {
             self.fire_trigger(node, event);
         }
     }
@@ -223,7 +223,7 @@ impl<N: Node> World<'_, N> {
         }
         let link = Link { from, to };
         self.put_on_link(link, number, message);
-        if self.nemesis.may_strike_in_step() {
+        if self.injectors.may_strike_in_step() {
             self.fire_message_trigger(link);
         }
     }

@@ -2,8 +2,8 @@
 
 use ordalia_node::{Node, NodeId};
 
-use super::Effect;
 use crate::world::World;
+use ordalia_nemesis::Outcome;
 
 impl<N: Node> World<'_, N> {
     pub(super) fn begin_drift(
@@ -12,7 +12,7 @@ impl<N: Node> World<'_, N> {
         nodes: &[NodeId],
         jump_ms: u64,
         drift_ppm: i64,
-    ) -> Effect {
+    ) -> Outcome {
         let mut hit = Vec::new();
         for id in nodes {
             let now_ns = self.now_ns;
@@ -23,15 +23,15 @@ impl<N: Node> World<'_, N> {
             // The fault has an effect only on a running process.
             hit.extend(self.nodes[id.index()].is_up().then_some(*id));
         }
-        Effect::on(&hit, "clocks_changed")
+        Outcome::on(&hit, "clocks_changed")
     }
 
-    pub(super) fn end_drift(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn end_drift(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         for id in nodes {
             self.nodes[id.index()].drifts_ppm.remove(&fault);
             self.update_drift(*id);
         }
-        Effect::default()
+        Outcome::default()
     }
 
     /// Sets the rate of a clock from its own drift and the drift of all faults.

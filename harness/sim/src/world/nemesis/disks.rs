@@ -1,30 +1,29 @@
 //! Disk faults: disks are slow, full or damaged.
 
-use ordalia_nemesis::DiskFault;
+use ordalia_nemesis::{DiskFault, Outcome};
 use ordalia_node::{Node, NodeId};
 use serde_json::json;
 
-use super::Effect;
 use crate::world::World;
 
 impl<N: Node> World<'_, N> {
-    pub(super) fn begin_disk_fault(&mut self, fault: u64, nodes: &[NodeId], what: DiskFault) -> Effect {
+    pub(super) fn begin_disk_fault(&mut self, fault: u64, nodes: &[NodeId], what: DiskFault) -> Outcome {
         match what {
             DiskFault::Slow { delay_ms } => {
                 for id in nodes {
                     self.nodes[id.index()].slow_ns.insert(fault, delay_ms.saturating_mul(1_000_000));
                 }
-                Effect::default()
+                Outcome::default()
             }
             DiskFault::Restart { delay_ms } => {
                 self.begin_disk_fault(fault, nodes, DiskFault::Slow { delay_ms });
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| self.kill(*id, "killed")).collect();
                 hit.iter().for_each(|id| self.start(*id));
-                Effect::on(&hit, "restarted")
+                Outcome::on(&hit, "restarted")
             }
             DiskFault::Full => {
                 nodes.iter().for_each(|id| self.nodes[id.index()].full_by.push(fault));
-                Effect::default()
+                Outcome::default()
             }
             DiskFault::Flip => {
                 let mut damage = |id: &NodeId| {
@@ -32,7 +31,7 @@ impl<N: Node> World<'_, N> {
                     self.nodes[id.index()].disk.damage()
                 };
                 let hit: Vec<NodeId> = nodes.iter().copied().filter(|id| damage(id)).collect();
-                Effect::on(&hit, "damaged")
+                Outcome::on(&hit, "damaged")
             }
         }
     }
@@ -45,18 +44,18 @@ impl<N: Node> World<'_, N> {
         nodes: &[NodeId],
         what: DiskFault,
         slowed: u64,
-    ) -> Effect {
+    ) -> Outcome {
         match what {
             DiskFault::Slow { .. } | DiskFault::Restart { .. } => {
                 for id in nodes {
                     self.nodes[id.index()].slow_ns.remove(&fault);
                 }
                 let effective = (slowed > 0).then_some(true);
-                Effect { effective, evidence: json!({ "writes_slowed": slowed }) }
+                Outcome { effective, evidence: json!({ "writes_slowed": slowed }), error: None }
             }
             DiskFault::Full => {
                 nodes.iter().for_each(|id| self.nodes[id.index()].full_by.retain(|by| *by != fault));
-                Effect::on(&self.start_ended(fault, nodes), "ended_on_a_write")
+                Outcome::on(&self.start_ended(fault, nodes), "ended_on_a_write")
             }
             DiskFault::Flip => self.end_kill(fault, nodes),
         }

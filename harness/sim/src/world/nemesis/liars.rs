@@ -3,28 +3,28 @@
 use ordalia_node::byzantine::{Liar, Order};
 use ordalia_node::{Node, NodeId};
 
-use super::Effect;
 use crate::world::World;
+use ordalia_nemesis::Outcome;
 
 impl<N: Node> World<'_, N> {
-    pub(super) fn begin_lies(&mut self, nodes: &[NodeId], order: Order) -> Effect {
+    pub(super) fn begin_lies(&mut self, nodes: &[NodeId], order: Order) -> Outcome {
         for id in nodes {
             self.end_liar(*id, |_| true);
             self.node(*id).liar = Some(Liar::new(order));
         }
-        Effect::default()
+        Outcome::default()
     }
 
-    pub(super) fn end_lies(&mut self, nodes: &[NodeId], fault: u64) -> Effect {
+    pub(super) fn end_lies(&mut self, nodes: &[NodeId], fault: u64) -> Outcome {
         nodes.iter().for_each(|id| self.end_liar(*id, |order| order.fault == fault));
-        Effect::on(&self.nemesis.liars.remove(&fault).unwrap_or_default(), "lied")
+        Outcome::on(&self.injectors.liars.remove(&fault).unwrap_or_default(), "lied")
     }
 
     fn end_liar(&mut self, id: NodeId, is_meant: impl Fn(Order) -> bool) {
         if let Some(liar) =
             self.node(id).liar.take_if(|liar| is_meant(liar.order)).filter(|liar| liar.messages > 0)
         {
-            self.nemesis.liars.entry(liar.order.fault).or_default().push(id);
+            self.injectors.liars.entry(liar.order.fault).or_default().push(id);
         }
     }
 }

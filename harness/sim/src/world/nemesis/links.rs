@@ -2,19 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_nemesis::{Link, LinkChange};
+use ordalia_nemesis::{Link, LinkChange, Outcome};
 use ordalia_node::Node;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::Effect;
 use crate::world::World;
 
 impl<N: Node> World<'_, N> {
-    pub(super) fn begin_change(&mut self, fault: u64, links: &[Link], change: LinkChange) -> Effect {
+    pub(super) fn begin_change(&mut self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
         links.iter().for_each(|link| self.network.change(*link, fault, change));
         // A cut is always effective. Every other fault must affect a message.
         let is_cut = matches!(change, LinkChange::Cut(_));
-        Effect { effective: is_cut.then_some(true), evidence: Value::Null }
+        Outcome { effective: is_cut.then_some(true), ..Outcome::default() }
     }
 
     /// Takes the change back, and sends the messages that the links held.
@@ -24,7 +23,7 @@ impl<N: Node> World<'_, N> {
         links: &[Link],
         change: LinkChange,
         affected: u64,
-    ) -> Effect {
+    ) -> Outcome {
         let held = match change {
             LinkChange::Hold(number) => self.type_names(links, number),
             _ => BTreeSet::new(),
@@ -40,7 +39,7 @@ impl<N: Node> World<'_, N> {
         if !held.is_empty() {
             evidence["held_types"] = json!(held);
         }
-        Effect { effective, evidence }
+        Outcome { effective, evidence, error: None }
     }
 
     /// The names of the type that appeared on each of these links as the n-th.

@@ -2,52 +2,52 @@
 
 use ordalia_node::{Node, NodeId};
 
-use super::Effect;
 use crate::world::World;
+use ordalia_nemesis::Outcome;
 
 impl<N: Node> World<'_, N> {
-    pub(super) fn begin_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn begin_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let hit: Vec<NodeId> =
             nodes.iter().copied().filter(|node| self.kill_and_keep_down(*node, fault)).collect();
-        Effect::on(&hit, "killed")
+        Outcome::on(&hit, "killed")
     }
 
-    pub(super) fn end_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn end_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         nodes.iter().for_each(|node| self.allow_start(*node, fault));
-        Effect::default()
+        Outcome::default()
     }
 
-    pub(super) fn begin_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn begin_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let hit: Vec<NodeId> = nodes.iter().copied().filter(|node| self.pause(*node, fault)).collect();
-        Effect::on(&hit, "stopped")
+        Outcome::on(&hit, "stopped")
     }
 
-    pub(super) fn end_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn end_pause(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         nodes.iter().for_each(|node| self.resume(*node, fault));
-        Effect::default()
+        Outcome::default()
     }
 
-    pub(super) fn begin_crash(&mut self, fault: u64, nodes: &[NodeId], after: u64) -> Effect {
-        self.nemesis.crashes.extend(nodes.iter().map(|node| ((*node, fault), after)));
-        Effect::default()
+    pub(super) fn begin_crash(&mut self, fault: u64, nodes: &[NodeId], after: u64) -> Outcome {
+        self.injectors.crashes.extend(nodes.iter().map(|node| ((*node, fault), after)));
+        Outcome::default()
     }
 
-    pub(super) fn end_crash(&mut self, fault: u64, nodes: &[NodeId]) -> Effect {
+    pub(super) fn end_crash(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         for node in nodes {
-            self.nemesis.crashes.remove(&(*node, fault));
+            self.injectors.crashes.remove(&(*node, fault));
         }
-        Effect::on(&self.start_ended(fault, nodes), "killed")
+        Outcome::on(&self.start_ended(fault, nodes), "killed")
     }
 
     /// A node is about to carry out an effect. Kills it if a fault strikes there.
     pub(in crate::world) fn crash_if_due(&mut self, id: NodeId) -> bool {
-        let mut crashes = self.nemesis.crashes.range_mut((id, 0)..=(id, u64::MAX));
+        let mut crashes = self.injectors.crashes.range_mut((id, 0)..=(id, u64::MAX));
         let Some((&(_, fault), left)) = crashes.next() else { return false };
         if *left > 0 {
             *left -= 1;
             return false;
         }
-        self.nemesis.crashes.remove(&(id, fault));
+        self.injectors.crashes.remove(&(id, fault));
         self.kill_and_keep_down(id, fault);
         true
     }

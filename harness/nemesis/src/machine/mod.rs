@@ -1,0 +1,182 @@
+//! The nemesis: a state machine that executes a schedule, for real and for simulated runs.
+//!
+//! Each fault waits for its time, then for its trigger and its role, and then for its delay. It begins, and ends in
+//! one step or for one node after the other. If it cannot begin before its end, it is skipped.
+//!
+//! The nemesis reads no clock and does no I/O. A driver calls [`Nemesis::step`] for a fault, first with
+//! [`Input::Start`]. It writes the record of the step, does what [`Next`] says, and passes the result to the next step.
+//! Steps of different faults may interleave in any way. All times are nanoseconds since the start of the load.
+
+mod progress;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeSet;
+
+use ordalia_node::{NodeId, Trigger};
+use progress::Progress;
+
+use crate::{ClusterView, Fault, FaultRecord, Injection, Link, Outcome, Schedule, TimedFault};
+
+/// Executes the faults of one test.
+#[derive(Debug)]
+pub struct Nemesis {
+    /// The planned faults, and then those that were added.
+    faults: Vec<Progress>,
+    planned: usize,
+    /// The faults that wait for [`Input::Fired`].
+    listening: BTreeSet<Handle>,
+    nodes: u16,
+    seed: Option<u64>,
+    polling: Polling,
+}
+
+/// How a [`Nemesis`] learns of roles and triggers from the status of the nodes.
+#[derive(Clone, Debug)]
+pub struct Polling {
+    /// The time between two requests for a cluster view, in nanoseconds. It must not be 0.
+    pub interval_ns: u64,
+    /// The triggers that it looks for in the status. The driver reports all others with [`Input::Fired`].
+    pub triggers: Vec<Trigger>,
+}
+
+/// Identifies a fault of one [`Nemesis`]. Unlike the fault's number, it stays the same when faults are added.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Handle(usize);
+
+/// The reason for a wait. The driver passes it back with [`Input::Alarm`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Alarm {
+    /// The next step of the fault is due.
+    Due,
+    /// The fault is skipped if it still waits for its trigger.
+    GiveUp,
+}
+
+/// What a driver tells the [`Nemesis`] about one fault. An input for which the fault does not wait has no effect.
+#[derive(Clone, Debug)]
+pub enum Input {
+    /// The first input of each fault.
+    Start,
+    /// The time of a [`Next::Wait`] has come.
+    Alarm(Alarm),
+    /// The answer to [`Next::Observe`].
+    View(ClusterView),
+    /// A node has fired the trigger for which the fault [listens](Nemesis::listeners).
+    Fired {
+        /// The node that fired the trigger.
+        node: NodeId,
+        /// For [`TimedFault::MESSAGE`], the receiver of the node's message.
+        receiver: Option<NodeId>,
+        /// The cluster at that time.
+        view: ClusterView,
+    },
+    /// The answer to [`Next::Begin`] or [`Next::End`].
+    Done(Outcome),
+    /// The fault must end now. If it has not begun, it never will, and it leaves no record.
+    Stop,
+}
+
+/// What a driver must do for a fault.
+#[derive(Clone, Debug, PartialEq)]
+pub enum Next {
+    /// Answer with [`Input::Alarm`] at this time, in nanoseconds since the start of the load.
+    Wait(u64, Alarm),
+    /// Ask the nodes for their status, and answer with [`Input::View`].
+    Observe,
+    /// Begin an injection for the fault with this number, and answer with [`Input::Done`].
+    Begin(u64, Injection),
+    /// End an injection of the fault with this number, or its part for one node, and answer with [`Input::Done`].
+    End(u64, Injection),
+    /// There is nothing to do.
+    Idle,
+}
+
+/// The result of [`Nemesis::step`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct Step {
+    /// A record that the driver must write before it goes on.
+    pub record: Option<FaultRecord>,
+    /// What the driver must do then.
+    pub next: Next,
+}
+
+impl Nemesis {
+    /// Creates the nemesis for a valid schedule.
+    pub fn new(schedule: &Schedule, polling: Polling) -> Self {
+        let faults: Vec<Progress> = schedule.faults.iter().cloned().map(Progress::new).collect();
+        let (planned, nodes, seed) = (faults.len(), schedule.nodes, schedule.seed);
+        Self { faults, planned, listening: BTreeSet::new(), nodes, seed, polling }
+    }
+
+    /// The faults of the schedule, in order of time, without those that were added.
+    pub fn planned(&self) -> impl Iterator<Item = Handle> + use<> {
+        (0..self.planned).map(Handle)
+    }
+
+    /// Advances a fault at the time `now_ns`.
+    ///
+    /// # Panics
+    /// Panics if the handle is that of another nemesis.
+    pub fn step(&mut self, handle: Handle, now_ns: u64, input: Input) -> Step {
+        let (planned, added) = self.faults.split_at_mut(self.planned);
+        if let Some(fault) = planned.get_mut(handle.0).filter(|fault| fault.is_ahead()) {
+            // Faults are numbered in order of time, so an added fault moves the numbers of all later ones.
+            let earlier = added.partition_point(|added| added.timed.at_ms < fault.timed.at_ms);
+            fault.timed.id = (handle.0 + earlier) as u64;
+        }
+        let fault = &mut self.faults[handle.0];
+        let step = fault.step(now_ns, input, self.nodes, &self.polling);
+        match fault.is_listening() {
+            true => self.listening.insert(handle),
+            false => self.listening.remove(&handle),
+        };
+        step
+    }
+
+    /// Whether any fault waits for [`Input::Fired`].
+    pub fn is_listening(&self) -> bool {
+        !self.listening.is_empty()
+    }
+
+    /// The faults that wait for [`Input::Fired`] of the trigger with this name.
+    pub fn listeners(&self, trigger: &str) -> Vec<Handle> {
+        let waits = |handle: &Handle| self.faults[handle.0].timed.target_trigger() == Some(trigger);
+        self.listening.iter().copied().filter(waits).collect()
+    }
+
+    /// The label of each fault that has begun and is not healed yet, with what is left of its injection.
+    pub fn in_force(&self) -> impl Iterator<Item = (&str, &Injection)> {
+        self.faults.iter().filter_map(Progress::in_force)
+    }
+
+    /// Adds a fault that begins at `at_ms`, the present time, and lasts until `end_ms`.
+    pub fn add(&mut self, at_ms: u64, end_ms: u64, fault: Fault) -> Handle {
+        let later = self.faults[..self.planned].iter().filter(|planned| planned.timed.at_ms > at_ms).count();
+        let timed = TimedFault::new(at_ms, end_ms.saturating_sub(at_ms).max(1), fault);
+        self.faults.push(Progress::due(TimedFault { id: (self.faults.len() - later) as u64, ..timed }));
+        Handle(self.faults.len() - 1)
+    }
+
+    /// Notes in the [schedule](Self::schedule) that a fault ends at `end_ms`. [`Input::Stop`] then ends it.
+    ///
+    /// # Panics
+    /// Panics if the handle is that of another nemesis.
+    pub fn shorten(&mut self, handle: Handle, end_ms: u64) {
+        let timed = &mut self.faults[handle.0].timed;
+        timed.for_ms = end_ms.saturating_sub(timed.at_ms).max(1);
+    }
+
+    /// The schedule with the faults that were added. Its numbers are those in the records.
+    pub fn schedule(&self) -> Schedule {
+        Schedule::new(self.nodes, self.seed, self.faults.iter().map(|fault| fault.timed.clone()).collect())
+    }
+}
+
+/// Whether a message concerns an injection: it would be answered over one of its links, or one of its nodes sent it.
+fn concerns(sent: Link, injection: &Injection) -> bool {
+    match injection {
+        Injection::Links { links, .. } => links.contains(&Link { from: sent.to, to: sent.from }),
+        other => other.nodes().is_some_and(|nodes| nodes.contains(&sent.from)),
+    }
+}

@@ -1,0 +1,199 @@
+use ordalia_history::FaultEffect;
+use ordalia_node::Status;
+
+use super::*;
+use crate::{Kill, Pause, RestartAll, Role, Targets};
+
+const MS: u64 = 1_000_000;
+
+/// Drives the first fault of a schedule for three nodes, and logs what the nemesis asks for.
+struct Driver {
+    nemesis: Nemesis,
+    /// The status of the nodes that the driver reports.
+    view: ClusterView,
+    /// The alarms that have not rung, with their times.
+    alarms: Vec<(u64, Alarm)>,
+    records: Vec<FaultRecord>,
+    log: Vec<String>,
+}
+
+impl Driver {
+    fn new(fault: TimedFault) -> Self {
+        let in_status: fn(&Status) -> bool = |status| status.role == "candidate";
+        let election =
+            Trigger { name: "election", events: &[], has_leader: false, in_status: Some(in_status) };
+        let polling = Polling { interval_ns: 10 * MS, triggers: vec![election] };
+        let nemesis = Nemesis::new(&Schedule::new(3, None, vec![fault]), polling);
+        let mut driver = Self {
+            nemesis,
+            view: ClusterView::default(),
+            alarms: Vec::new(),
+            records: Vec::new(),
+            log: Vec::new(),
+        };
+        driver.tell(0, Input::Start);
+        driver
+    }
+
+    fn tell(&mut self, now_ms: u64, input: Input) {
+        let Step { record, next } = self.nemesis.step(Handle(0), now_ms * MS, input);
+        self.records.extend(record);
+        let (what, injection) = match next {
+            Next::Wait(until_ns, alarm) => return self.alarms.push((until_ns / MS, alarm)),
+            Next::Observe => return self.tell(now_ms, Input::View(self.view.clone())),
+            Next::Idle => return,
+            Next::Begin(_, injection) => ("begin", injection),
+            Next::End(_, injection) => ("end", injection),
+        };
+        let nodes = injection.nodes().unwrap_or_default();
+        self.log.push(format!(
+            "{now_ms} {what}{}",
+            nodes.iter().map(|node| format!(" {node}")).collect::<String>()
+        ));
+        self.tell(now_ms, Input::Done(Outcome::on(nodes, what)));
+    }
+
+    /// Rings all alarms up to this time, in order.
+    fn run_until(&mut self, until_ms: u64) -> &mut Self {
+        loop {
+            self.alarms.sort_by_key(|(at_ms, _)| *at_ms);
+            if self.alarms.first().is_none_or(|(at_ms, _)| *at_ms > until_ms) {
+                return self;
+            }
+            let (at_ms, alarm) = self.alarms.remove(0);
+            self.tell(at_ms, Input::Alarm(alarm));
+        }
+    }
+
+    fn set(&mut self, node: u16, role: &str, term: u64) -> &mut Self {
+        let status = Status { role: role.into(), term: Some(term), ..Status::default() };
+        self.view.update(NodeId::new(node), Some(status));
+        self
+    }
+
+    fn fire(&mut self, now_ms: u64, node: u16, receiver: Option<u16>) -> &mut Self {
+        let (node, receiver, view) = (NodeId::new(node), receiver.map(NodeId::new), self.view.clone());
+        self.run_until(now_ms).tell(now_ms, Input::Fired { node, receiver, view });
+        self
+    }
+
+    fn phases(&self) -> Vec<String> {
+        self.records.iter().map(|record| format!("{} {:?}", record.time / MS, record.phase)).collect()
+    }
+}
+
+fn kill(role: Role) -> TimedFault {
+    TimedFault::new(100, 90, Kill { targets: Targets::Role(role) })
+}
+
+fn restart_all() -> TimedFault {
+    TimedFault::new(100, 90, RestartAll { targets: Targets::Nodes(NodeId::all(3)) })
+}
+
+#[test]
+fn a_fault_waits_for_its_role_and_has_four_records() {
+    let mut driver = Driver::new(kill(Role::Leader));
+    driver.run_until(115).set(2, "leader", 1).run_until(150);
+    assert_eq!(driver.nemesis.in_force().map(|(label, _)| label).collect::<Vec<_>>(), ["kill leader (n2)"]);
+    assert_eq!(driver.run_until(999).log, ["120 begin n2", "190 end n2"]);
+    assert_eq!(driver.phases(), ["120 Start", "120 Started", "190 Heal", "190 Healed"]);
+    assert_eq!(driver.records[1].effective, Some(true));
+    assert_eq!(driver.nemesis.in_force().count(), 0);
+}
+
+#[test]
+fn the_history_has_the_nodes_and_effects_of_a_fault() {
+    let mut driver = Driver::new(kill(Role::Leader));
+    let first = driver.set(2, "leader", 1).run_until(999).records[0].event();
+    assert_eq!(first.value["effects"], serde_json::json!(["ends-process", "keeps-down"]));
+    assert_eq!(first.value["nodes"], serde_json::json!(["n2"]));
+}
+
+#[test]
+fn a_fault_is_skipped_without_its_role_its_trigger_or_time_for_its_delay() {
+    let mut drivers =
+        [kill(Role::Leader), kill(Role::Trigger).on("append", 0), kill(Role::Trigger).on("append", 50)]
+            .map(Driver::new);
+    drivers[2].fire(140, 1, None);
+    let expected =
+        [("190 Healed", "no node had"), ("190 Healed", "its trigger"), ("140 Healed", "its trigger")];
+    for (mut driver, (phase, why)) in drivers.into_iter().zip(expected) {
+        assert!(driver.run_until(999).log.is_empty() && !driver.nemesis.is_listening());
+        assert_eq!(driver.phases(), [phase]);
+        let FaultRecord { effective, error, effects, .. } = &driver.records[0];
+        assert!(effective.is_none() && error.as_ref().unwrap().starts_with(why), "{error:?}");
+        assert!(effects.contains(&FaultEffect::KeepsDown));
+    }
+}
+
+#[test]
+fn a_new_leader_is_one_after_the_leader_at_the_time_of_the_fault() {
+    let mut driver = Driver::new(kill(Role::Leader).on(TimedFault::NEW_LEADER, 7));
+    driver.set(1, "leader", 1).run_until(125).set(3, "leader", 2);
+    assert_eq!(driver.run_until(999).log, ["137 begin n3", "190 end n3"]);
+}
+
+#[test]
+fn a_trigger_is_found_in_the_status_or_reported() {
+    let mut polled = Driver::new(kill(Role::Trigger).on("election", 0));
+    assert!(!polled.run_until(105).nemesis.is_listening());
+    assert_eq!(polled.set(3, "candidate", 1).run_until(999).log, ["110 begin n3", "190 end n3"]);
+
+    let mut reported = Driver::new(kill(Role::Trigger).on("append", 0));
+    reported.fire(50, 1, None).run_until(100);
+    assert_eq!(["append", "snapshot"].map(|name| reported.nemesis.listeners(name).len()), [1, 0]);
+    assert_eq!(
+        reported.fire(130, 2, None).fire(140, 3, None).run_until(999).log,
+        ["130 begin n2", "190 end n2"]
+    );
+}
+
+#[test]
+fn a_message_fires_only_the_faults_that_it_concerns() {
+    let cut = Fault::cut(&[NodeId::new(1)], 3);
+    for fault in [cut, Fault::kill(NodeId::new(1))] {
+        let mut driver = Driver::new(TimedFault::new(100, 90, fault).on(TimedFault::MESSAGE, 0));
+        driver.fire(110, 2, Some(3)).fire(120, 1, Some(3));
+        assert_eq!(driver.phases(), ["120 Start", "120 Started"]);
+    }
+}
+
+#[test]
+fn a_fault_that_ends_in_turn_has_the_evidence_of_all_parts() {
+    let mut driver = Driver::new(restart_all());
+    assert_eq!(driver.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "160 end n2", "190 end n3"]);
+    assert_eq!(driver.phases(), ["100 Start", "100 Started", "190 Heal", "190 Healed"]);
+    assert_eq!(driver.records[3].evidence.as_array().unwrap().len(), 3);
+}
+
+#[test]
+fn a_stop_ends_what_is_left_and_lets_nothing_begin() {
+    let mut begun = Driver::new(restart_all());
+    begun.run_until(140).tell(140, Input::Stop);
+    assert_eq!(begun.run_until(999).log, ["100 begin n1 n2 n3", "130 end n1", "140 end n2 n3"]);
+
+    for stop_ms in [50, 105, 115] {
+        let mut waiting = Driver::new(kill(Role::Trigger).on("append", 20));
+        if stop_ms > 110 {
+            waiting.fire(110, 1, None);
+        }
+        waiting.run_until(stop_ms).tell(stop_ms, Input::Stop);
+        assert!(waiting.fire(120, 1, None).run_until(999).records.is_empty(), "{stop_ms}");
+    }
+}
+
+#[test]
+fn added_faults_have_the_numbers_of_the_final_schedule() {
+    let targets = || Targets::Nodes(NodeId::all(1));
+    let planned = [10, 20, 30].map(|at_ms| TimedFault::new(at_ms, 5, Kill { targets: targets() }));
+    let polling = Polling { interval_ns: MS, triggers: Vec::new() };
+    let mut nemesis = Nemesis::new(&Schedule::new(3, None, planned.into()), polling);
+    let added = nemesis.add(20, 100, Pause { targets: targets() }.into());
+    let due = || Input::Alarm(Alarm::Due);
+    let inputs = [(Handle(0), due()), (Handle(1), due()), (added, Input::Start), (Handle(2), due())];
+    let numbers = inputs.map(|(handle, input)| nemesis.step(handle, 0, input).record.unwrap().fault);
+    assert_eq!(numbers, [0, 1, 2, 3]);
+    nemesis.shorten(added, 27);
+    let pause = &nemesis.schedule().faults[2];
+    assert_eq!((pause.id, pause.label(None).as_str(), pause.for_ms), (2, "pause n1", 7));
+}
