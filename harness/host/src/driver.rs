@@ -1,4 +1,4 @@
-//! The core of a host: one node, its timers and its storage.
+//! The core of a host: one process and its storage.
 //!
 //! The core takes inputs from an inbox in batches. Effects before the first persisted record of a batch are carried out
 //! at once. Then all records of the batch are written and synced together (group commit). Then the other effects are
@@ -9,9 +9,9 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use ordalia_node::byzantine::Liar;
+use ordalia_node::process::{Effect, Effects, Input, Payload, Process, Program};
 use ordalia_node::{
-    Body, Effect, Effects, Env, HttpCallError, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Status,
-    Ticket, Time, Value,
+    Body, Env, HttpCallError, NodeConfig, NodeEvent, NodeId, Refusal, Status, Ticket, Time, Value,
 };
 use tokio::task::yield_now;
 use tokio::time::timeout;
@@ -22,7 +22,6 @@ use crate::clock::Clock;
 use crate::inbox::Inbox;
 use crate::orders::Orders;
 use crate::storage::{Disk, Storage};
-use crate::timers::Timers;
 
 #[cfg(test)]
 mod tests;
@@ -32,9 +31,9 @@ const BATCH: usize = 1024;
 
 /// An input from the network.
 #[derive(Debug)]
-pub(crate) enum Inbound<M> {
+pub(crate) enum Inbound {
     /// A peer's message.
-    Message { from: NodeId, message: M },
+    Message { from: NodeId, message: Payload },
     /// A client's request.
     Request { ticket: Ticket, request: Body },
     /// A request for the node's status.
@@ -45,9 +44,9 @@ pub(crate) enum Inbound<M> {
 
 /// An effect that the network carries out.
 #[derive(Debug)]
-pub(crate) enum Outbound<M> {
+pub(crate) enum Outbound {
     /// A message to a peer.
-    Send { to: NodeId, message: M },
+    Send { to: NodeId, message: Payload },
     /// The reply to a request.
     Reply { ticket: Ticket, result: Result<Body, Refusal> },
     /// The reply to a request for the status.
@@ -59,61 +58,63 @@ pub(crate) enum Outbound<M> {
 }
 
 /// An effect that is not carried out yet.
-enum Pending<M> {
-    Out(Outbound<M>),
+enum Pending {
+    Out(Outbound),
     Trace { event: &'static str, detail: String },
 }
 
-/// A node with its timers and storage. `O` takes the outbound effects.
-pub(crate) struct Driver<N: Node, D, O> {
+/// A process with its storage. `O` takes the outbound effects.
+pub(crate) struct Driver<D, O> {
     id: NodeId,
     peers: BTreeSet<NodeId>,
-    node: N,
+    program: &'static dyn Program,
+    process: Box<dyn Process>,
     env: Env,
     clock: Clock,
-    effects: Effects<N>,
-    timers: Timers<N::Timer>,
+    effects: Effects,
     storage: Storage<D>,
     assertions: AssertionLog,
     orders: Orders,
-    liar: Option<Liar<N::Message>>,
+    liar: Option<Liar>,
     outlet: O,
     /// Effects before the first persisted record.
-    immediate: Vec<Pending<N::Message>>,
+    immediate: Vec<Pending>,
     /// Effects after it, which wait until the records are durable.
-    held: Vec<Pending<N::Message>>,
+    held: Vec<Pending>,
 }
 
-impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostError>> Driver<N, D, O> {
+impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
     /// Recovers the durable state and starts the node from it.
     pub(crate) fn start(
+        program: &'static dyn Program,
         config: &NodeConfig,
         seed: u64,
         disk: D,
         clock: Clock,
         outlet: O,
     ) -> Result<Self, HostError> {
-        let (storage, recovered) = Storage::open::<N::Record>(disk)?;
+        let (storage, recovered) = Storage::open(disk, |json| program.read_record(json))?;
         let mut env = Env::new(seed);
         env.set_now(clock.now());
-        let assertions = AssertionLog::open(N::POINTS);
+        let assertions = AssertionLog::open(program.points());
         if assertions.is_open() {
             env.record_assertions();
         }
         let mut effects = Effects::new();
-        let node = N::start(config, recovered, &mut env, &mut effects)
+        let process = program
+            .start(config, &recovered, &mut env, &mut effects)
             .map_err(|source| HostError::Start { node: config.id, source })?;
-        let (timers, immediate, held) = (Timers::new(), Vec::new(), Vec::new());
-        let (id, peers) =
-            (config.id, N::neighbours(config).into_iter().filter(|peer| *peer != config.id).collect());
+        let (immediate, held) = (Vec::new(), Vec::new());
+        let (id, neighbours) = (config.id, (program.topology().neighbours)(config));
+        let peers = neighbours.into_iter().filter(|peer| *peer != id).collect();
         let mut driver = Self {
             id,
             peers,
-            node,
+            program,
+            process,
             env,
             clock,
             effects,
-            timers,
             storage,
             assertions,
             orders: Orders::open(),
@@ -128,7 +129,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
     }
 
     /// Runs until something fails. Records that were written behind are lost when the future is dropped, as in a crash.
-    pub(crate) async fn run(&mut self, inbox: &Inbox<N::Message>) -> Result<Infallible, HostError> {
+    pub(crate) async fn run(&mut self, inbox: &Inbox) -> Result<Infallible, HostError> {
         loop {
             self.wait(inbox).await;
             self.batch(inbox)?;
@@ -136,7 +137,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
     }
 
     /// Waits until there is an input or the next timer fires.
-    async fn wait(&self, inbox: &Inbox<N::Message>) {
+    async fn wait(&self, inbox: &Inbox) {
         if !inbox.is_empty() {
             // The last batch was full. The network runs before the next one.
             return yield_now().await;
@@ -150,30 +151,32 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
 
     /// The deadline of the next timer.
     pub(crate) fn next_deadline(&self) -> Option<Time> {
-        self.timers.next_deadline()
+        self.process.next_timer().map(|(deadline, _)| deadline)
     }
 
     /// Handles all waiting inputs, then the timers that are due, then carries out the effects.
     ///
     /// Timers come last, so that a waiting message, such as a heartbeat of the leader, can still reset a timer that
     /// became due while the core was busy.
-    pub(crate) fn batch(&mut self, inbox: &Inbox<N::Message>) -> Result<(), HostError> {
+    pub(crate) fn batch(&mut self, inbox: &Inbox) -> Result<(), HostError> {
         for input in std::iter::from_fn(|| inbox.pop()).take(BATCH) {
             self.take(input)?;
         }
         let now = self.clock.now();
         // The number is limited, because a timer may set itself again with a delay of zero.
-        for _ in 0..self.timers.len() {
-            let Some(timer) = self.timers.pop_due(now) else { break };
-            self.step(Input::Timer(timer))?;
+        for _ in 0..self.process.timers() {
+            if self.next_deadline().is_none_or(|deadline| deadline > now) {
+                break;
+            }
+            self.step(Input::Timer)?;
         }
         self.flush()
     }
 
-    fn take(&mut self, input: Inbound<N::Message>) -> Result<(), HostError> {
+    fn take(&mut self, input: Inbound) -> Result<(), HostError> {
         match input {
             Inbound::Message { from, message } => self.step(Input::Message { from, message }),
-            Inbound::Request { ticket, request } => match N::INFO.read(&request) {
+            Inbound::Request { ticket, request } => match self.program.read_request(&request) {
                 Ok(request) => self.step(Input::Request { ticket, request }),
                 Err(refusal) => {
                     self.queue(Pending::Out(Outbound::Reply { ticket, result: Err(refusal) }));
@@ -182,16 +185,16 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
             },
             Inbound::HttpReply { call, outcome } => self.step(Input::HttpReply { call, outcome }),
             Inbound::Status { ticket } => {
-                let (status, fsyncs) = (self.node.status(), self.storage.fsyncs());
+                let (status, fsyncs) = (self.process.status(), self.storage.fsyncs());
                 self.queue(Pending::Out(Outbound::Status { ticket, status, fsyncs }));
                 Ok(())
             }
         }
     }
 
-    fn step(&mut self, input: Input<N>) -> Result<(), HostError> {
+    fn step(&mut self, input: Input) -> Result<(), HostError> {
         self.env.set_now(self.clock.now());
-        self.node.step(input, &mut self.env, &mut self.effects);
+        self.process.step(input, &mut self.env, &mut self.effects);
         self.lie_if_ordered();
         self.accept_effects()
     }
@@ -202,14 +205,13 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
             self.liar = order.map(Liar::new);
         }
         let Some(liar) = &mut self.liar else { return };
-        liar.corrupt(&self.node, &mut self.env, &mut self.effects);
+        liar.corrupt(self.program, &*self.process, &mut self.env, &mut self.effects);
         if liar.messages > 0 {
             self.orders.confirm(liar.order);
         }
     }
 
-    /// Takes the effects that the node wrote. Timers are set and cancelled at once, so that an input can still cancel a
-    /// timer that would fire later in the same batch.
+    /// Stages the records that the process wrote, and queues its other effects.
     fn accept_effects(&mut self) -> Result<(), HostError> {
         let mut effects = std::mem::take(&mut self.effects);
         for effect in effects.drain() {
@@ -220,7 +222,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
                 // To itself, or to a node that does not exist.
                 Effect::Send { .. } => {}
                 Effect::Reply { ticket, result } => {
-                    let result = result.map(|reply| Body::of(&reply));
+                    let result = result.map(|reply| reply.body());
                     self.queue(Pending::Out(Outbound::Reply { ticket, result }));
                 }
                 Effect::Trace { event, detail } => self.queue(Pending::Trace { event, detail }),
@@ -229,8 +231,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
                     let http_call = Outbound::HttpCall { call, url, body, timeout };
                     self.queue(Pending::Out(http_call));
                 }
-                Effect::SetTimer { timer, after } => self.timers.set(timer, self.env.now() + after),
-                Effect::CancelTimer(timer) => self.timers.cancel(timer),
+
                 Effect::WriteBehind(record) => self.storage.stage(&record)?,
                 Effect::Persist(record) => {
                     self.storage.stage(&record)?;
@@ -243,7 +244,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
         Ok(())
     }
 
-    fn queue(&mut self, pending: Pending<N::Message>) {
+    fn queue(&mut self, pending: Pending) {
         let queue = if self.storage.needs_commit() { &mut self.held } else { &mut self.immediate };
         queue.push(pending);
     }
@@ -262,7 +263,7 @@ impl<N: Node, D: Disk, O: FnMut(Vec<Outbound<N::Message>>) -> Result<(), HostErr
     }
 
     /// Carries out effects in order, and returns the empty list for reuse.
-    fn release(&mut self, mut list: Vec<Pending<N::Message>>) -> Result<Vec<Pending<N::Message>>, HostError> {
+    fn release(&mut self, mut list: Vec<Pending>) -> Result<Vec<Pending>, HostError> {
         let mut out = Vec::with_capacity(list.len());
         for pending in list.drain(..) {
             match pending {

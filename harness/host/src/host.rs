@@ -7,6 +7,7 @@ use std::sync::mpsc;
 use std::thread::{self, JoinHandle};
 
 use ordalia_node::Node;
+use ordalia_node::process::{Program, program};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -24,11 +25,19 @@ const BACKLOG: i32 = 1024;
 ///
 /// # Errors
 /// The node could not start, or could not continue.
-pub fn run<N: Node + 'static>(settings: HostSettings) -> Result<(), HostError> {
+pub fn run<N: Node>(settings: HostSettings) -> Result<(), HostError> {
+    run_program(program::<N>(), settings)
+}
+
+/// Runs a process of any program as one node of a cluster, in the same way as [`run`].
+///
+/// # Errors
+/// The process could not start, or could not continue.
+pub fn run_program(program: &'static dyn Program, settings: HostSettings) -> Result<(), HostError> {
     let watch_stdin = settings.exit_on_stdin_eof;
     // Before the node starts, so that SIGTERM works as soon as the node answers.
     let (signals, terminated) = watch_termination()?;
-    let host = start::<N, _>(settings, open_directory)?;
+    let host = start_in_directory(program, settings)?;
     report_termination(signals, terminated, host.ended_by.clone())?;
     if watch_stdin {
         let ended = host.ended_by.clone();
@@ -68,19 +77,16 @@ impl Host {
     /// # Errors
     /// The node cannot listen on the address. Later errors, including damaged storage, are returned by
     /// [`wait`](Host::wait) and [`stop`](Host::stop).
-    pub fn spawn<N: Node + 'static>(settings: HostSettings) -> Result<Host, HostError> {
-        start::<N, _>(settings, open_directory)
+    pub fn spawn<N: Node>(settings: HostSettings) -> Result<Host, HostError> {
+        start_in_directory(program::<N>(), settings)
     }
 
     /// Starts a node with a disk of the caller. [`HostSettings::data`] is ignored.
     ///
     /// # Errors
     /// As [`spawn`](Host::spawn).
-    pub fn spawn_on<N: Node + 'static, D: Disk + 'static>(
-        settings: HostSettings,
-        disk: D,
-    ) -> Result<Host, HostError> {
-        start::<N, _>(settings, move |_| Ok(disk))
+    pub fn spawn_on<N: Node, D: Disk + 'static>(settings: HostSettings, disk: D) -> Result<Host, HostError> {
+        start(program::<N>(), settings, move |_| Ok(disk))
     }
 
     /// The address that the node listens on.
@@ -128,15 +134,18 @@ pub(crate) enum End {
     Terminated,
 }
 
-fn open_directory(settings: &HostSettings) -> Result<Directory, StorageError> {
-    Directory::open(&settings.data).map_err(|source| StorageError::Io {
-        action: "create the directory",
-        file: settings.data.display().to_string(),
-        source,
+fn start_in_directory(program: &'static dyn Program, settings: HostSettings) -> Result<Host, HostError> {
+    start(program, settings, |settings| {
+        Directory::open(&settings.data).map_err(|source| StorageError::Io {
+            action: "create the directory",
+            file: settings.data.display().to_string(),
+            source,
+        })
     })
 }
 
-fn start<N: Node + 'static, D: Disk + 'static>(
+fn start<D: Disk + 'static>(
+    program: &'static dyn Program,
     settings: HostSettings,
     open: impl FnOnce(&HostSettings) -> Result<D, StorageError>,
 ) -> Result<Host, HostError> {
@@ -151,7 +160,7 @@ fn start<N: Node + 'static, D: Disk + 'static>(
     let network = Network::new(settings, listener, runtime_for("network")?);
     let reports = ended_by.clone();
     let body = move || {
-        let result = network::serve::<N, _>(network, disk, stopped);
+        let result = network::serve(program, network, disk, stopped);
         if let Err(error) = &result {
             tracing::error!(%node, %error, "the node failed");
         }

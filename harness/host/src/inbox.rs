@@ -9,13 +9,13 @@ use crate::driver::Inbound;
 
 /// The inputs in order of arrival. The network and the core share one thread, so there is no lock.
 #[derive(Debug)]
-pub(crate) struct Inbox<M> {
-    waiting: RefCell<VecDeque<Inbound<M>>>,
+pub(crate) struct Inbox {
+    waiting: RefCell<VecDeque<Inbound>>,
     limit: usize,
     filled: Notify,
 }
 
-impl<M> Inbox<M> {
+impl Inbox {
     /// An empty inbox for at most `limit` inputs.
     pub(crate) fn new(limit: usize) -> Self {
         Self { waiting: RefCell::default(), limit, filled: Notify::new() }
@@ -23,7 +23,7 @@ impl<M> Inbox<M> {
 
     /// Adds an input; false if the inbox is full.
     #[must_use]
-    pub(crate) fn push(&self, input: Inbound<M>) -> bool {
+    pub(crate) fn push(&self, input: Inbound) -> bool {
         let mut waiting = self.waiting.borrow_mut();
         if waiting.len() >= self.limit {
             return false;
@@ -34,13 +34,13 @@ impl<M> Inbox<M> {
     }
 
     /// Adds the reply to a call of the node itself. The limit does not apply.
-    pub(crate) fn push_own(&self, input: Inbound<M>) {
+    pub(crate) fn push_own(&self, input: Inbound) {
         self.waiting.borrow_mut().push_back(input);
         self.filled.notify_one();
     }
 
     /// Removes the oldest input.
-    pub(crate) fn pop(&self) -> Option<Inbound<M>> {
+    pub(crate) fn pop(&self) -> Option<Inbound> {
         self.waiting.borrow_mut().pop_front()
     }
 

@@ -27,9 +27,8 @@ pub mod storage;
 #[doc(hidden)]
 pub mod testing;
 mod throttle;
-mod timers;
 
 pub use error::HostError;
-pub use host::{Host, run, runtime};
+pub use host::{Host, run, run_program, runtime};
 pub use node_events::monotonic_ns;
 pub use settings::HostSettings;

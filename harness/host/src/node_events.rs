@@ -35,9 +35,9 @@ impl NodeEventLog {
 
     /// Removes the node events from a batch and writes them to the file with one system call, so that they survive a
     /// crash of the process.
-    pub(crate) fn write<M>(&mut self, batch: &mut Vec<Outbound<M>>) -> Result<(), HostError> {
-        let is_event = |outbound: &mut Outbound<M>| matches!(outbound, Outbound::NodeEvent(_));
-        let events: Vec<Outbound<M>> = batch.extract_if(.., is_event).collect();
+    pub(crate) fn write(&mut self, batch: &mut Vec<Outbound>) -> Result<(), HostError> {
+        let is_event = |outbound: &mut Outbound| matches!(outbound, Outbound::NodeEvent(_));
+        let events: Vec<Outbound> = batch.extract_if(.., is_event).collect();
         let events = events.into_iter().filter_map(|outbound| match outbound {
             Outbound::NodeEvent(event) => Some(event),
             _ => None,
@@ -98,12 +98,13 @@ fn open(path: &Path) -> io::Result<(File, bool)> {
 #[cfg(test)]
 mod tests {
     use ordalia_node::NodeEventKind;
+    use ordalia_node::process::Payload;
 
     use super::*;
 
-    fn batch(f: &'static str) -> Vec<Outbound<()>> {
+    fn batch(f: &'static str) -> Vec<Outbound> {
         let event = Outbound::NodeEvent(NodeEvent::new(1, NodeEventKind::Invoke, f, 7));
-        vec![Outbound::Send { to: NodeId::new(2), message: () }, event]
+        vec![Outbound::Send { to: NodeId::new(2), message: Payload::new(()) }, event]
     }
 
     #[test]
@@ -111,7 +112,7 @@ mod tests {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("events.jsonl");
         let mut first = NodeEventLog::new(NodeId::new(1), Some(path.clone()));
-        let mut nothing: Vec<Outbound<()>> = Vec::new();
+        let mut nothing: Vec<Outbound> = Vec::new();
         first.write(&mut nothing).unwrap();
         assert!(!path.exists(), "there were no events");
         let mut written = batch("measure");

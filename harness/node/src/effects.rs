@@ -243,6 +243,11 @@ impl<E: Emits> Effects<E> {
         }
     }
 
+    /// Appends an effect.
+    pub(crate) fn push(&mut self, effect: Effect<E>) {
+        self.list.push(effect);
+    }
+
     /// Replaces each message by any number of others, in its place.
     pub(crate) fn replace_messages(
         &mut self,

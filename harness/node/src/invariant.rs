@@ -53,7 +53,7 @@ impl InvariantInfo {
 ///
 /// Only durable state is visible. A running node is visible except while it writes to its disk, because then its memory
 /// is ahead of the disk. A crashed node has the state that it would recover from its disk.
-pub trait Cluster<N> {
+pub trait Cluster<N: ?Sized> {
     /// The number of nodes, visible or not.
     fn size(&self) -> u16;
 
@@ -74,6 +74,30 @@ impl<N> dyn Cluster<N> + '_ {
     }
 }
 
+/// The nodes inside a cluster of processes.
+struct Nodes<'a, P: ?Sized, F> {
+    processes: &'a dyn Cluster<P>,
+    node_of: F,
+}
+
+impl<N, P: ?Sized, F: Fn(&P) -> Option<&N>> Cluster<N> for Nodes<'_, P, F> {
+    fn size(&self) -> u16 {
+        self.processes.size()
+    }
+
+    fn node(&self, id: NodeId) -> Option<&N> {
+        (self.node_of)(self.processes.node(id)?)
+    }
+
+    fn is_up(&self, id: NodeId) -> bool {
+        self.processes.is_up(id)
+    }
+
+    fn now(&self) -> Duration {
+        self.processes.now()
+    }
+}
+
 /// Checks a cluster after a step that changed one node.
 type StepCheck<N> = dyn FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation>;
 
@@ -81,7 +105,7 @@ type StepCheck<N> = dyn FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation>;
 type EndCheck<N> = dyn FnMut(&dyn Cluster<N>) -> Result<(), Violation>;
 
 /// When a predicate is checked.
-enum Check<N> {
+enum Check<N: ?Sized> {
     Always(Box<StepCheck<N>>),
     Eventually(Box<EndCheck<N>>),
     Asserted,
@@ -113,7 +137,7 @@ enum Check<N> {
 /// }
 /// # election_safety();
 /// ```
-pub struct Invariant<N> {
+pub struct Invariant<N: ?Sized> {
     /// The descriptions of what it checks.
     pub infos: Vec<InvariantInfo>,
     check: Check<N>,
@@ -155,6 +179,30 @@ impl<N> Invariant<N> {
         Self { infos: infos.to_vec(), check: Check::Asserted }
     }
 
+    /// The same invariant over a cluster of processes. `node_of` finds the node in a process.
+    pub(crate) fn over<P: ?Sized + 'static>(
+        self,
+        node_of: impl Fn(&P) -> Option<&N> + Copy + 'static,
+    ) -> Invariant<P>
+    where
+        N: 'static,
+    {
+        let check = match self.check {
+            Check::Always(mut check) => {
+                Check::Always(Box::new(move |processes: &dyn Cluster<P>, changed| {
+                    check(&Nodes { processes, node_of }, changed)
+                }))
+            }
+            Check::Eventually(mut check) => Check::Eventually(Box::new(move |processes: &dyn Cluster<P>| {
+                check(&Nodes { processes, node_of })
+            })),
+            Check::Asserted => Check::Asserted,
+        };
+        Invariant { infos: self.infos, check }
+    }
+}
+
+impl<N: ?Sized> Invariant<N> {
     /// Checks the cluster after a node changed.
     ///
     /// # Errors
@@ -183,7 +231,7 @@ impl<N> Invariant<N> {
     }
 }
 
-impl<N> fmt::Debug for Invariant<N> {
+impl<N: ?Sized> fmt::Debug for Invariant<N> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.infos.fmt(f)
     }

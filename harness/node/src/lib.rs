@@ -11,6 +11,8 @@
 //! Requests and replies are sent as a [`Body`], Maelstrom's JSON object with a `type`. Each node defines its own serde
 //! types for them ([`Node::Request`], [`Node::Reply`]).
 //!
+//! Drivers do not know the type of the node. They run it as a [`process::Process`].
+//!
 //! This crate uses no sockets, files, clocks or threads.
 
 pub mod assertion;
@@ -33,6 +35,7 @@ mod invariant;
 mod key;
 mod message_types;
 mod node;
+pub mod process;
 mod status;
 pub mod wire;
 

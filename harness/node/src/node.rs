@@ -17,7 +17,7 @@ use crate::{
 ///
 /// The behaviour of a node depends on its arguments only, so collections that it iterates over must be ordered.
 /// Invalid input is rejected; it never causes a panic.
-pub trait Node: Sized + Debug {
+pub trait Node: Sized + Debug + 'static {
     /// A message between nodes. Serialized as a JSON object with a `type`.
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
     /// A record in durable storage.

@@ -8,8 +8,7 @@ use crate::rng::Rng;
 /// knows how the checksums of the real storage treat a torn or damaged record, and does the same.
 #[derive(Clone, Debug)]
 pub(crate) struct Disk<R> {
-    snapshot: Option<Vec<u8>>,
-    records: Vec<R>,
+    durable: Recovered<R>,
     /// Not durable yet, in order.
     staged: Vec<R>,
     /// How many of `staged` the next commit makes durable.
@@ -25,8 +24,7 @@ pub(crate) struct Disk<R> {
 impl<R> Default for Disk<R> {
     fn default() -> Self {
         Self {
-            snapshot: None,
-            records: Vec::new(),
+            durable: Recovered::default(),
             staged: Vec::new(),
             to_sync: 0,
             staged_snapshot: None,
@@ -36,7 +34,7 @@ impl<R> Default for Disk<R> {
     }
 }
 
-impl<R: Clone> Disk<R> {
+impl<R> Disk<R> {
     pub(crate) fn write_behind(&mut self, record: R) {
         self.staged.push(record);
     }
@@ -61,10 +59,10 @@ impl<R: Clone> Disk<R> {
     pub(crate) fn commit(&mut self) {
         self.commits += 1;
         if let Some(state) = self.staged_snapshot.take() {
-            self.snapshot = Some(state);
-            self.records.clear();
+            self.durable.snapshot = Some(state);
+            self.durable.records.clear();
         }
-        self.records.extend(self.staged.drain(..self.to_sync));
+        self.durable.records.extend(self.staged.drain(..self.to_sync));
         self.to_sync = 0;
     }
 
@@ -77,7 +75,7 @@ impl<R: Clone> Disk<R> {
             }
         } else if writing {
             let whole = rng.up_to(self.to_sync as u64) as usize;
-            self.records.extend(self.staged.drain(..whole));
+            self.durable.records.extend(self.staged.drain(..whole));
         }
         self.staged.clear();
         self.staged_snapshot = None;
@@ -97,7 +95,7 @@ impl<R: Clone> Disk<R> {
 
     /// Flips a bit. False if nothing is stored.
     pub(crate) fn damage(&mut self) -> bool {
-        self.damaged |= self.snapshot.is_some() || !self.records.is_empty();
+        self.damaged |= self.durable.snapshot.is_some() || !self.durable.records.is_empty();
         self.damaged
     }
 
@@ -107,8 +105,8 @@ impl<R: Clone> Disk<R> {
     }
 
     /// What the node recovers at its start. `None` if the checksums show damage.
-    pub(crate) fn recover(&self) -> Option<Recovered<R>> {
-        (!self.damaged).then(|| Recovered { snapshot: self.snapshot.clone(), records: self.records.clone() })
+    pub(crate) fn recover(&self) -> Option<&Recovered<R>> {
+        (!self.damaged).then_some(&self.durable)
     }
 }
 
@@ -118,7 +116,7 @@ mod tests {
     use crate::rng::Purpose;
 
     fn records(disk: &Disk<u32>) -> Vec<u32> {
-        disk.recover().unwrap().records
+        disk.recover().unwrap().records.clone()
     }
 
     #[test]

@@ -43,6 +43,7 @@ pub use choices::Choices;
 pub use corpus::{Corpus, Variation};
 use ordalia_generator::Workload;
 use ordalia_node::Node;
+use ordalia_node::process::{Program, program};
 pub use run::{Effort, Reached, SimRun, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};
@@ -65,7 +66,17 @@ pub struct Watch {
 /// A function that simulates one kind of node. A target passes it to the command line.
 pub type Simulate = fn(&SimSettings, &dyn Workload, Watch) -> SimRun;
 
-/// Runs one test.
+/// Runs one test with nodes of type `N`.
 pub fn simulate<N: Node>(settings: &SimSettings, workload: &dyn Workload, watch: Watch) -> SimRun {
-    world::World::<N>::new(settings, workload, watch).run()
+    simulate_program(program::<N>(), settings, workload, watch)
+}
+
+/// Runs one test with the processes of any program.
+pub fn simulate_program(
+    program: &dyn Program,
+    settings: &SimSettings,
+    workload: &dyn Workload,
+    watch: Watch,
+) -> SimRun {
+    world::World::new(program, settings, workload, watch).run()
 }

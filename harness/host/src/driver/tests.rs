@@ -8,13 +8,14 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ordalia_node::Key;
+use ordalia_node::process::program;
 
 use super::*;
 use crate::storage::Directory;
 
 #[path = "../../tests/integration/ledger/mod.rs"]
 mod ledger;
-use ledger::{Ledger, Request, Update};
+use ledger::{Ledger, Request};
 
 type Journal = Arc<Mutex<Vec<String>>>;
 
@@ -61,17 +62,17 @@ impl Disk for Recorded {
     }
 }
 
-type Outlet = Box<dyn FnMut(Vec<Outbound<Update>>) -> Result<(), HostError>>;
+type Outlet = Box<dyn FnMut(Vec<Outbound>) -> Result<(), HostError>>;
 
 /// A driver with its inbox and a journal of its effects.
 struct Fixture {
-    driver: Driver<Ledger, Recorded, Outlet>,
-    inbox: Inbox<Update>,
+    driver: Driver<Recorded, Outlet>,
+    inbox: Inbox,
     journal: Journal,
     status: Rc<RefCell<Status>>,
 }
 
-fn describe(outbound: &Outbound<Update>) -> String {
+fn describe(outbound: &Outbound) -> String {
     match outbound {
         Outbound::Send { to, .. } => format!("send {to}"),
         Outbound::Reply { ticket, result } => format!("reply {} {}", ticket.0, result.is_ok()),
@@ -99,7 +100,7 @@ impl Fixture {
             NodeConfig { id: nodes[0], nodes, options: Default::default(), bugs: Default::default() };
         let directory = Directory::open(path).unwrap();
         let disk = Recorded { directory, journal: Arc::clone(&journal), fails: false };
-        let driver = Driver::start(&config, 1, disk, Clock::start(), outlet).unwrap();
+        let driver = Driver::start(program::<Ledger>(), &config, 1, disk, Clock::start(), outlet).unwrap();
         Fixture { driver, inbox: Inbox::new(100), journal, status }
     }
 
@@ -243,7 +244,7 @@ async fn the_driver_wakes_up_for_a_timer() {
     let mut fixture = Fixture::over(directory.path());
     fixture.request([write("tick", 1)]);
     fixture.batch();
-    while fixture.driver.timers.len() > 0 {
+    while fixture.driver.process.timers() > 0 {
         fixture.driver.wait(&fixture.inbox).await;
         assert!(fixture.inbox.is_empty());
         fixture.batch();

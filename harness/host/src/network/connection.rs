@@ -7,8 +7,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use ordalia_node::Ticket;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+
 use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::Notify;
@@ -92,10 +91,7 @@ impl Connection {
 }
 
 /// Serves a connection until it ends.
-pub(super) async fn serve<M>(stream: TcpStream, remote: SocketAddr, router: Rc<Router<M>>)
-where
-    M: Serialize + DeserializeOwned,
-{
+pub(super) async fn serve(stream: TcpStream, remote: SocketAddr, router: Rc<Router>) {
     let (reading, writing) = stream.into_split();
     let connection = router.enter(remote, writing);
     let ended = tokio::select! {
@@ -112,10 +108,7 @@ where
     }
 }
 
-async fn read<M>(stream: OwnedReadHalf, connection: &Connection, router: &Router<M>) -> io::Result<()>
-where
-    M: Serialize + DeserializeOwned,
-{
+async fn read(stream: OwnedReadHalf, connection: &Connection, router: &Router) -> io::Result<()> {
     let mut lines = Lines::new(stream, LONGEST_LINE);
     while let Some(line) = lines.next().await? {
         if !line.trim_ascii().is_empty() {

@@ -6,10 +6,11 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ordalia_node::NodeId;
+use ordalia_node::process::Payload;
 use ordalia_node::wire::peer_head;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use serde::Serialize;
+
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedReadHalf;
@@ -58,10 +59,10 @@ impl Link {
     }
 
     /// Sends a message, or drops it if the peer is not connected or too slow.
-    pub(super) fn send<M: Serialize>(&self, message: &M) {
+    pub(super) fn send(&self, message: &Payload) {
         let pushed = self.outbox.push(|bytes| {
             bytes.extend_from_slice(self.head.as_bytes());
-            serde_json::to_writer(&mut *bytes, message)?;
+            message.write_json(bytes)?;
             bytes.push(b'}');
             Ok(())
         });

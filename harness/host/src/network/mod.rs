@@ -19,10 +19,10 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use link::Link;
-use ordalia_node::{Node, NodeConfig, NodeId};
+use ordalia_node::process::Program;
+use ordalia_node::{NodeConfig, NodeId};
 use router::Router;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+
 use tokio::net::{TcpListener, TcpStream};
 use tokio::runtime::Runtime;
 use tokio::sync::oneshot;
@@ -61,14 +61,15 @@ impl Network {
 }
 
 /// Runs the node until it fails or `stop` is dropped, then closes all connections.
-pub(crate) fn serve<N: Node + 'static, D: Disk + 'static>(
+pub(crate) fn serve<D: Disk + 'static>(
+    program: &'static dyn Program,
     network: Network,
     disk: D,
     stop: oneshot::Receiver<()>,
 ) -> Result<(), HostError> {
     let Network { runtime, listener, config, peers, events, token, seed } = network;
     let events = NodeEventLog::new(config.id, events);
-    let neighbours = N::neighbours(&config);
+    let neighbours = (program.topology().neighbours)(&config);
     let local = LocalSet::new();
     local.block_on(&runtime, async move {
         let listener =
@@ -79,12 +80,12 @@ pub(crate) fn serve<N: Node + 'static, D: Disk + 'static>(
             spawn_local(link::keep(link.clone()));
             (peer, link)
         });
-        let router = Rc::new(Router::new(&config, links.collect(), Inbox::new(INBOX), token));
+        let router = Rc::new(Router::new(program, &config, links.collect(), Inbox::new(INBOX), token));
         let accepting = router.clone();
         spawn_local(async move { accept(&listener, &accepting).await });
         let node = config.id;
         // The core is a separate task, so that it runs after all sockets that are ready, and its panics are caught.
-        let core = spawn_local(core::<N, D>(config, seed, disk, router, events));
+        let core = spawn_local(core(program, config, seed, disk, router, events));
         tokio::select! {
             ended = core => ended.unwrap_or(Err(HostError::Panicked { node })),
             _ = stop => Ok(()),
@@ -93,15 +94,16 @@ pub(crate) fn serve<N: Node + 'static, D: Disk + 'static>(
 }
 
 /// Runs the core.
-async fn core<N: Node + 'static, D: Disk>(
+async fn core<D: Disk>(
+    program: &'static dyn Program,
     config: NodeConfig,
     seed: u64,
     disk: D,
-    router: Rc<Router<N::Message>>,
+    router: Rc<Router>,
     mut events: NodeEventLog,
 ) -> Result<(), HostError> {
     let http_client = HttpClient::default();
-    let outlet = |mut batch: Vec<Outbound<N::Message>>| {
+    let outlet = |mut batch: Vec<Outbound>| {
         // Events are recorded before the effects that follow them become visible.
         events.write(&mut batch)?;
         for outbound in batch {
@@ -119,10 +121,10 @@ async fn core<N: Node + 'static, D: Disk>(
         router.flush();
         Ok(())
     };
-    match Driver::<N, D, _>::start(&config, seed, disk, Clock::start(), outlet)?.run(router.inbox()).await? {}
+    match Driver::start(program, &config, seed, disk, Clock::start(), outlet)?.run(router.inbox()).await? {}
 }
 
-async fn accept<M: Serialize + DeserializeOwned + 'static>(listener: &TcpListener, router: &Rc<Router<M>>) {
+async fn accept(listener: &TcpListener, router: &Rc<Router>) {
     loop {
         match listener.accept().await {
             Ok((stream, remote)) => {

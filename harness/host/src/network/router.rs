@@ -5,10 +5,10 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use ordalia_node::process::Program;
 use ordalia_node::wire::{Envelope, ReplyBody, RequestBody, StatusBody};
 use ordalia_node::{Body, ErrorCode, NodeConfig, NodeId, Refusal, Status, Ticket};
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::net::tcp::OwnedWriteHalf;
 
 use super::connection::Connection;
@@ -24,12 +24,13 @@ use crate::throttle::Throttle;
 const PING: &str = r#"{"type":"ping"}"#;
 
 /// The connections of a node, and the inbox of its core.
-pub(super) struct Router<M> {
+pub(super) struct Router {
+    program: &'static dyn Program,
     me: NodeId,
     name: String,
     peers: BTreeSet<NodeId>,
     links: BTreeMap<NodeId, Rc<Link>>,
-    inbox: Inbox<M>,
+    inbox: Inbox,
     /// Connections with new lines to write.
     unwritten: RefCell<Vec<Rc<Connection>>>,
     connections: RefCell<HashMap<u32, Rc<Connection>>>,
@@ -47,7 +48,7 @@ struct PingBody {
     in_reply_to: u64,
 }
 
-impl<M: Serialize + DeserializeOwned> Router<M> {
+impl Router {
     /// Handles a line. Invalid lines are refused or dropped.
     pub(super) fn handle(&self, connection: &Connection, line: &[u8]) {
         let read = match serde_json::from_slice::<Line<'_>>(line) {
@@ -82,7 +83,7 @@ impl<M: Serialize + DeserializeOwned> Router<M> {
             return self
                 .warn(connection, &format!("{from} is not a peer, or the message is for {:?}", line.dest));
         }
-        match serde_json::from_str(body) {
+        match self.program.read_message(body) {
             Ok(message) => drop(self.push(Inbound::Message { from, message })),
             Err(_) if inbound::is_ping(body) => {}
             Err(error) => self.warn(connection, &format!("{from} sent an invalid message: {error}")),
@@ -131,7 +132,7 @@ impl<M: Serialize + DeserializeOwned> Router<M> {
         connection: &Connection,
         client: &str,
         msg_id: u64,
-        inbound: impl FnOnce(Ticket) -> Inbound<M>,
+        inbound: impl FnOnce(Ticket) -> Inbound,
     ) {
         let Some(ticket) = connection.ticket(client, msg_id) else {
             self.warn(connection, "too many unanswered requests; the connection is closed");
@@ -146,7 +147,7 @@ impl<M: Serialize + DeserializeOwned> Router<M> {
     }
 
     /// Adds an input to the inbox of the core, if there is room.
-    fn push(&self, inbound: Inbound<M>) -> Result<(), ()> {
+    fn push(&self, inbound: Inbound) -> Result<(), ()> {
         if self.inbox.push(inbound) {
             return Ok(());
         }
@@ -165,16 +166,15 @@ impl<M: Serialize + DeserializeOwned> Router<M> {
             None => self.warn(connection, &format!("a line is not a message: {error}")),
         }
     }
-}
-
-impl<M> Router<M> {
     pub(super) fn new(
+        program: &'static dyn Program,
         config: &NodeConfig,
         links: BTreeMap<NodeId, Rc<Link>>,
-        inbox: Inbox<M>,
+        inbox: Inbox,
         token: String,
     ) -> Self {
         Self {
+            program,
             me: config.id,
             name: config.id.to_string(),
             peers: config.peers().collect(),
@@ -199,7 +199,7 @@ impl<M> Router<M> {
     }
 
     /// The inbox of the core.
-    pub(super) fn inbox(&self) -> &Inbox<M> {
+    pub(super) fn inbox(&self) -> &Inbox {
         &self.inbox
     }
 
@@ -221,10 +221,7 @@ impl<M> Router<M> {
     }
 
     /// Sends an effect of the core to its connection.
-    pub(super) fn dispatch(&self, outbound: Outbound<M>)
-    where
-        M: Serialize,
-    {
+    pub(super) fn dispatch(&self, outbound: Outbound) {
         match outbound {
             Outbound::Send { to, message } => {
                 if let Some(link) = self.links.get(&to) {

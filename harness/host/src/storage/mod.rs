@@ -29,8 +29,7 @@ pub use error::StorageError;
 use frame::Found;
 use generation::{Generations, log_name, snapshot_name, temporary_name};
 use ordalia_node::Recovered;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use ordalia_node::process::Payload;
 
 /// The durable state of one node.
 #[derive(Debug)]
@@ -49,11 +48,14 @@ pub struct Storage<D> {
 }
 
 impl<D: Disk> Storage<D> {
-    /// Opens the durable state, or creates an empty one if there is none.
+    /// Opens the durable state, or creates an empty one if there is none. `parse` reads the JSON text of a record.
     ///
     /// # Errors
     /// The state is damaged, or the file system returned an error.
-    pub fn open<R: DeserializeOwned>(disk: D) -> Result<(Self, Recovered<R>), StorageError> {
+    pub fn open<R>(
+        disk: D,
+        parse: impl Fn(&str) -> serde_json::Result<R>,
+    ) -> Result<(Self, Recovered<R>), StorageError> {
         let mut disk = disk;
         let names = disk.list().map_err(|source| failed(&disk, "list the directory of", "log-0", source))?;
         let found = Generations::of(&names);
@@ -70,7 +72,7 @@ impl<D: Disk> Storage<D> {
             because,
         })?;
         let snapshot = if generation > 0 { Some(storage.read_snapshot()?) } else { None };
-        let records = storage.read_log()?;
+        let records = storage.read_log(parse)?;
         for file in found.left_over(&names) {
             storage.disk.remove(&file).map_err(|source| failed(&storage.disk, "remove", &file, source))?;
         }
@@ -92,9 +94,9 @@ impl<D: Disk> Storage<D> {
     ///
     /// # Errors
     /// The record cannot be serialized, or is too long.
-    pub fn stage<R: Serialize>(&mut self, record: &R) -> Result<(), StorageError> {
+    pub fn stage(&mut self, record: &Payload) -> Result<(), StorageError> {
         let start = frame::begin(&mut self.staged);
-        serde_json::to_writer(&mut self.staged, record).map_err(StorageError::Encode)?;
+        record.write_json(&mut self.staged).map_err(StorageError::Encode)?;
         frame::seal(&mut self.staged, start).map_err(|bytes| StorageError::TooLong { bytes })
     }
 
@@ -107,7 +109,7 @@ impl<D: Disk> Storage<D> {
     ///
     /// # Errors
     /// As [`stage`](Storage::stage).
-    pub fn stage_snapshot<R: Serialize>(&mut self, state: &[u8], records: &[R]) -> Result<(), StorageError> {
+    pub fn stage_snapshot(&mut self, state: &[u8], records: &[Payload]) -> Result<(), StorageError> {
         let mut snapshot = Vec::with_capacity(state.len() + frame::HEADER);
         let start = frame::begin(&mut snapshot);
         snapshot.extend_from_slice(state);
@@ -211,7 +213,7 @@ impl<D: Disk> Storage<D> {
     }
 
     /// Reads all records, and truncates a torn one at the end.
-    fn read_log<R: DeserializeOwned>(&mut self) -> Result<Vec<R>, StorageError> {
+    fn read_log<R>(&mut self, parse: impl Fn(&str) -> serde_json::Result<R>) -> Result<Vec<R>, StorageError> {
         let log = self.log.clone();
         let bytes = self.read_file(&log)?;
         let damaged = |disk: &D, offset: usize, problem: String| StorageError::Damaged {
@@ -223,7 +225,7 @@ impl<D: Disk> Storage<D> {
         loop {
             match frame::read(&bytes, offset) {
                 Found::Frame { payload, next } => {
-                    let record = serde_json::from_slice(payload);
+                    let record = str::from_utf8(payload).map_err(serde::de::Error::custom).and_then(&parse);
                     let record = record.map_err(|error| {
                         damaged(&self.disk, offset, format!("expected a record of this node: {error}"))
                     })?;

@@ -8,13 +8,17 @@ use proptest::prelude::*;
 
 use super::*;
 
+fn number(json: &str) -> serde_json::Result<u32> {
+    serde_json::from_str(json)
+}
+
 fn open(path: &Path) -> Result<(Storage<Directory>, Recovered<u32>), StorageError> {
-    Storage::open(Directory::open(path).unwrap())
+    Storage::open(Directory::open(path).unwrap(), number)
 }
 
 fn persist<D: Disk>(storage: &mut Storage<D>, records: &[u32]) -> Result<(), StorageError> {
     for record in records {
-        storage.stage(record)?;
+        storage.stage(&Payload::new(*record))?;
     }
     storage.require_commit();
     storage.commit()
@@ -39,7 +43,7 @@ fn each_commit_is_one_fsync_and_a_snapshot_four() {
     persist(&mut storage, &[1, 2, 3]).unwrap();
     storage.commit().unwrap();
     assert_eq!(storage.fsyncs(), 2, "an empty commit does not sync");
-    storage.stage_snapshot(b"state", &[4]).unwrap();
+    storage.stage_snapshot(b"state", &[Payload::new(4)]).unwrap();
     storage.commit().unwrap();
     assert_eq!(storage.fsyncs(), 6, "log, snapshot, and the directory before and after the rename");
 }
@@ -102,7 +106,7 @@ fn a_last_record_with_a_wrong_checksum_is_removed() {
 fn a_frame_that_is_not_a_record_of_this_node_is_an_error() {
     let directory = tempfile::tempdir().unwrap();
     let mut storage = open(directory.path()).unwrap().0;
-    storage.stage(&"text").unwrap();
+    storage.stage(&Payload::new("text")).unwrap();
     storage.require_commit();
     storage.commit().unwrap();
     let error = open(directory.path()).unwrap_err().to_string();
@@ -113,7 +117,7 @@ fn a_frame_that_is_not_a_record_of_this_node_is_an_error() {
 fn with_snapshot(path: &Path) -> Vec<u8> {
     let (mut storage, _) = open(path).unwrap();
     persist(&mut storage, &[1, 2, 3]).unwrap();
-    storage.stage_snapshot(b"state", &[4_u32]).unwrap();
+    storage.stage_snapshot(b"state", &[Payload::new(4_u32)]).unwrap();
     storage.commit().unwrap();
     persist(&mut storage, &[5]).unwrap();
     fs::read(path.join("snapshot-1")).unwrap()
@@ -138,11 +142,11 @@ fn a_snapshot_replaces_earlier_records() {
 fn a_snapshot_replaces_earlier_records_of_the_same_commit_but_not_later_ones() {
     let directory = tempfile::tempdir().unwrap();
     let (mut storage, _) = open(directory.path()).unwrap();
-    storage.stage(&1_u32).unwrap();
-    storage.stage_snapshot(b"", &[2_u32]).unwrap();
-    storage.stage(&3_u32).unwrap();
+    storage.stage(&Payload::new(1_u32)).unwrap();
+    storage.stage_snapshot(b"", &[Payload::new(2_u32)]).unwrap();
+    storage.stage(&Payload::new(3_u32)).unwrap();
     storage.require_commit();
-    storage.stage(&4_u32).unwrap();
+    storage.stage(&Payload::new(4_u32)).unwrap();
     storage.commit().unwrap();
     let recovered = open(directory.path()).unwrap().1;
     assert_eq!(recovered, Recovered { snapshot: Some(Vec::new()), records: vec![2, 3] });
@@ -308,14 +312,17 @@ impl Disk for &mut Fragile {
 fn count_up(disk: &mut Fragile) -> (u32, u32) {
     let (mut confirmed, mut attempted) = (0, 0);
     let mut write = || -> Result<(), StorageError> {
-        let (mut storage, _) = Storage::open::<u32>(&mut *disk)?;
+        let (mut storage, _) = Storage::open(&mut *disk, number)?;
         for round in 0..4 {
             attempted += 2;
             persist(&mut storage, &[attempted - 2, attempted - 1])?;
             confirmed = attempted;
             if round % 2 == 1 {
                 // The last record stays in the log.
-                storage.stage_snapshot(&[u8::try_from(attempted - 1).unwrap()], &[attempted - 1])?;
+                storage.stage_snapshot(
+                    &[u8::try_from(attempted - 1).unwrap()],
+                    &[Payload::new(attempted - 1)],
+                )?;
                 storage.commit()?;
             }
         }
@@ -326,7 +333,7 @@ fn count_up(disk: &mut Fragile) -> (u32, u32) {
 }
 
 fn recovered_count(disk: &mut Fragile) -> u32 {
-    let recovered = Storage::open::<u32>(disk).unwrap().1;
+    let recovered = Storage::open(disk, number).unwrap().1;
     let start = recovered.snapshot.map_or(0, |state| u32::from(state[0]));
     let count = start + u32::try_from(recovered.records.len()).unwrap();
     assert_eq!(recovered.records, (start..count).collect::<Vec<_>>());
@@ -358,6 +365,6 @@ proptest! {
         let mut disk = Fragile { operations_left: usize::MAX, ..Fragile::default() };
         (&mut disk).create("log-0").unwrap();
         (&mut disk).append("log-0", &bytes).unwrap();
-        let _ = Storage::open::<u32>(&mut disk);
+        let _ = Storage::open(&mut disk, number);
     }
 }

@@ -54,20 +54,14 @@ struct State {
 }
 
 /// The disk. Clones are the same disk.
-#[derive(Debug)]
-pub(super) struct MemoryDisk<M> {
+#[derive(Clone, Debug)]
+pub(super) struct MemoryDisk {
     state: Arc<Mutex<State>>,
-    journal: Journal<M>,
+    journal: Journal,
 }
 
-impl<M> Clone for MemoryDisk<M> {
-    fn clone(&self) -> Self {
-        Self { state: Arc::clone(&self.state), journal: Arc::clone(&self.journal) }
-    }
-}
-
-impl<M> MemoryDisk<M> {
-    pub(super) fn new(journal: Journal<M>) -> Self {
+impl MemoryDisk {
+    pub(super) fn new(journal: Journal) -> Self {
         Self { state: Arc::default(), journal }
     }
 
@@ -182,7 +176,7 @@ impl State {
     }
 }
 
-impl<M: Send> Disk for MemoryDisk<M> {
+impl Disk for MemoryDisk {
     fn list(&mut self) -> io::Result<Vec<String>> {
         Ok(lock(&self.state).names.keys().cloned().collect())
     }

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use memory::{Image, MemoryDisk};
+use ordalia_node::process::{Payload, program};
 use ordalia_node::{
     Body, HttpCallError, Node, NodeConfig, NodeEvent, NodeId, Recovered, Refusal, Status, Ticket, Time,
 };
@@ -56,23 +57,22 @@ pub enum Event<N: Node> {
 
 /// An event before its ticket or its disk image is resolved.
 #[derive(Debug)]
-enum Raw<M> {
-    Outbound(Outbound<M>),
+enum Raw {
+    Outbound(Outbound),
     Durable(Image),
 }
 
-type Journal<M> = Arc<Mutex<Vec<Raw<M>>>>;
-type Outlet<M> = Box<dyn FnMut(Vec<Outbound<M>>) -> Result<(), HostError>>;
-type Process<N> = Driver<N, MemoryDisk<<N as Node>::Message>, Outlet<<N as Node>::Message>>;
+type Journal = Arc<Mutex<Vec<Raw>>>;
+type Outlet = Box<dyn FnMut(Vec<Outbound>) -> Result<(), HostError>>;
 
 /// A host without sockets.
 pub struct TestHost<N: Node> {
     config: NodeConfig,
     clock: Clock,
-    disk: MemoryDisk<N::Message>,
-    journal: Journal<N::Message>,
+    disk: MemoryDisk,
+    journal: Journal,
     /// The running process, if there is one, with its inbox and its tickets.
-    process: Option<(Process<N>, Inbox<N::Message>, Tickets)>,
+    process: Option<(Driver<MemoryDisk, Outlet>, Inbox, Tickets)>,
     incarnations: u32,
     durable: Image,
     events: Vec<Event<N>>,
@@ -105,14 +105,14 @@ impl<N: Node> TestHost<N> {
         self.disk.open();
         self.durable = self.disk.image();
         let journal = Arc::clone(&self.journal);
-        let outlet: Outlet<N::Message> = Box::new(move |batch| {
+        let outlet: Outlet = Box::new(move |batch| {
             lock(&journal).extend(batch.into_iter().map(Raw::Outbound));
             Ok(())
         });
         self.incarnations += 1;
         let tickets = Tickets::new(self.incarnations);
         let (disk, clock, seed) = (self.disk.clone(), self.clock.clone(), u64::from(self.incarnations));
-        let started = guarded(|| Driver::start(&self.config, seed, disk, clock, outlet));
+        let started = guarded(|| Driver::start(program::<N>(), &self.config, seed, disk, clock, outlet));
         self.read_journal(&tickets, started.is_ok());
         let process = started.inspect_err(|_| self.disk.crash())?;
         self.process = Some((process, Inbox::new(INBOX), tickets));
@@ -151,7 +151,7 @@ impl<N: Node> TestHost<N> {
     pub fn deliver(&self, from: NodeId, message: N::Message) {
         if let Some((_, inbox, _)) = &self.process {
             // As in a host, the message is lost if the inbox is full.
-            let _ = inbox.push(Inbound::Message { from, message });
+            let _ = inbox.push(Inbound::Message { from, message: Payload::new(message) });
         }
     }
 
@@ -233,13 +233,13 @@ impl<N: Node> TestHost<N> {
         self.note_durable(written, succeeded);
     }
 
-    fn note_left(&mut self, outbound: Outbound<N::Message>, tickets: &Tickets) {
+    fn note_left(&mut self, outbound: Outbound, tickets: &Tickets) {
         // As in the router, which first looks for the connection of a ticket.
         let redeem = |ticket| {
             (Tickets::connection_of(ticket) == self.incarnations).then(|| tickets.redeem(ticket)).flatten()
         };
         match outbound {
-            Outbound::Send { to, message } => self.events.push(Event::Sent { to, message }),
+            Outbound::Send { to, message } => self.events.push(Event::Sent { to, message: message.take() }),
             Outbound::Reply { ticket, result } => {
                 let request = redeem(ticket);
                 self.events
@@ -261,8 +261,8 @@ impl<N: Node> TestHost<N> {
     }
 
     fn recovered(&self, image: &Image) -> Option<Recovered<N::Record>> {
-        let disk = MemoryDisk::<N::Message>::with_files(image.clone());
-        Storage::open::<N::Record>(disk).ok().map(|(_, recovered)| recovered)
+        let disk = MemoryDisk::with_files(image.clone());
+        Storage::open(disk, |json| serde_json::from_str(json)).ok().map(|(_, recovered)| recovered)
     }
 }
 

@@ -4,9 +4,10 @@ use serde_json::Value;
 
 use super::{Lie, Strategy};
 
-/// The message with one value changed. The change is small, so that the message stays plausible.
-pub(super) fn falsify(json: &str, lie: Lie) -> String {
-    let mut message: Value = serde_json::from_str(json).unwrap_or_default();
+/// The message with one value changed. The change is small, so that the message stays plausible. `None` if the text is
+/// not JSON.
+pub(super) fn falsify(json: &[u8], lie: Lie) -> Option<String> {
+    let mut message: Value = serde_json::from_slice(json).ok()?;
     let mut all = Vec::new();
     leaves(&mut message, &mut all);
     let (choice, bits) = match lie.strategy {
@@ -21,7 +22,7 @@ pub(super) fn falsify(json: &str, lie: Lie) -> String {
         Some(number) => *number = number.as_u64().map(|number| number ^ bits).into(),
         None => {}
     }
-    message.to_string()
+    Some(message.to_string())
 }
 
 fn leaves<'a>(value: &'a mut Value, found: &mut Vec<&'a mut Value>) {
@@ -40,7 +41,7 @@ mod tests {
     #[test]
     fn one_value_changes_and_colluders_change_the_same() {
         let lie = |strategy, random| {
-            falsify(r#"["a",[true,6]]"#, Lie { strategy, to: crate::NodeId::new(1), random })
+            falsify(br#"["a",[true,6]]"#, Lie { strategy, to: crate::NodeId::new(1), random }).unwrap()
         };
         assert_eq!(lie(Strategy::Flip, 1), r#"["a",[false,6]]"#);
         assert_eq!(lie(Strategy::Random, 8), r#"["a",[true,15]]"#);

@@ -1,18 +1,18 @@
 //! Byzantine nodes: a [`Liar`] stands between any node and the network, and changes what the node sends to its peers.
 //!
 //! The node itself runs unchanged, and so do its answers to clients. It stands for the client's own library, which
-//! nobody could protect against. A target that knows its messages can lie better: see [`Node::lie`].
+//! nobody could protect against. A target that knows its messages can lie better: see [`Node::lie`](crate::Node::lie).
 
 mod falsify;
 
 use std::collections::VecDeque;
-use std::mem::discriminant;
 use std::time::Duration;
 
 use rand::RngExt;
 use serde::{Deserialize, Serialize};
 
-use crate::{Effects, Env, Node, NodeId, Time};
+use crate::process::{Effects, Payload, Process, Program};
+use crate::{Env, NodeId, Time};
 
 /// The environment variable with the file from which a real node reads its [`Order`]. Without the file it is honest.
 pub const ORDER_VARIABLE: &str = "ORDALIA_LIAR";
@@ -74,36 +74,43 @@ impl Lie {
 
 /// Changes the messages of a node. Drivers call it after each step.
 #[derive(Debug)]
-pub struct Liar<M> {
+pub struct Liar {
     /// Its order.
     pub order: Order,
     /// The number of messages that have passed it.
     pub messages: u64,
     /// The first message of each type.
-    first: Vec<M>,
-    delayed: VecDeque<(Time, NodeId, M)>,
+    first: Vec<Payload>,
+    delayed: VecDeque<(Time, NodeId, Payload)>,
 }
 
-impl<M: Clone + std::fmt::Debug + Serialize + serde::de::DeserializeOwned> Liar<M> {
+impl Liar {
     /// A liar with this order.
     pub fn new(order: Order) -> Self {
         Self { order, messages: 0, first: Vec::new(), delayed: VecDeque::new() }
     }
 
     /// Replaces the messages among the effects of one step. Delayed ones leave with a later step.
-    pub fn corrupt<N: Node<Message = M>>(&mut self, node: &N, env: &mut Env, effects: &mut Effects<N>) {
+    pub fn corrupt(
+        &mut self,
+        program: &dyn Program,
+        process: &dyn Process,
+        env: &mut Env,
+        effects: &mut Effects,
+    ) {
         effects.replace_messages(|to, message| {
             self.messages += 1;
             let lie = Lie { strategy: self.order.strategy, to, random: env.rng().random() };
-            node.lie(lie, &message)
-                .unwrap_or_else(|| self.blind_lie(lie, message, env.now()).into_iter().collect())
+            process
+                .lie(lie, &message)
+                .unwrap_or_else(|| self.blind_lie(program, lie, message, env.now()).into_iter().collect())
         });
         let due = self.delayed.partition_point(|(at, ..)| *at <= env.now());
         self.delayed.drain(..due).for_each(|(_, to, message)| effects.send(to, message));
     }
 
     /// A lie that needs no knowledge of the message.
-    fn blind_lie(&mut self, lie: Lie, message: M, now: Time) -> Option<M> {
+    fn blind_lie(&mut self, program: &dyn Program, lie: Lie, message: Payload, now: Time) -> Option<Payload> {
         match lie.strategy {
             Strategy::Silent => None,
             Strategy::Delay => {
@@ -111,14 +118,13 @@ impl<M: Clone + std::fmt::Debug + Serialize + serde::de::DeserializeOwned> Liar<
                 None
             }
             Strategy::Replay => {
-                let earlier =
-                    self.first.iter().find(|first| discriminant(*first) == discriminant(&message)).cloned();
+                let earlier = self.first.iter().find(|first| first.has_variant_of(&message)).cloned();
                 self.first.extend(earlier.is_none().then(|| message.clone()));
                 earlier.or(Some(message))
             }
             Strategy::Equivocate if !lie.deceives() => Some(message),
             // What is no message any more would be dropped by its receiver.
-            _ => serde_json::from_str(&falsify::falsify(&serde_json::to_string(&message).ok()?, lie)).ok(),
+            _ => program.read_message(&falsify::falsify(&message.json(), lie)?).ok(),
         }
     }
 }

@@ -157,7 +157,7 @@ impl<N: Node> TestCluster<N> {
         machine.starts += 1;
         machine.env = Env::new(u64::from(id.number()) << 8 | machine.starts);
         machine.env.set_now(now);
-        let recovered = machine.disk.recover().unwrap();
+        let recovered = machine.disk.recover().unwrap().clone();
         let mut out = Effects::new();
         let node = N::start(&machine.config, recovered, &mut machine.env, &mut out);
         machine.node = Some(node.unwrap_or_else(|error| panic!("{id} does not start: {error}")));

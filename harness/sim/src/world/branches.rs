@@ -1,13 +1,12 @@
 //! Continues a run with other random numbers.
 
-use ordalia_node::Node;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
 use super::{World, WorldEvent};
 use crate::rng::{Purpose, Rng};
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// Puts all branches of the test on the queue.
     pub(super) fn schedule_branches(&mut self) {
         for branch in &self.settings.branches {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_generator::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
 use ordalia_history::{Event, OpError};
-use ordalia_node::{Body, Node, NodeId, Refusal, Ticket};
+use ordalia_node::{Body, NodeId, Refusal, Ticket, process};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -72,7 +72,7 @@ impl Clients<'_> {
     }
 }
 
-impl<'a, N: Node> World<'a, N> {
+impl<'a> World<'a> {
     /// Begins a phase of the workload with these operations.
     pub(super) fn begin_phase(&mut self, generator: Box<dyn Generator + 'a>) {
         let now = self.load_ns();
@@ -158,7 +158,7 @@ impl<'a, N: Node> World<'a, N> {
     pub(super) fn receive_request(&mut self, id: NodeId, incarnation: u32, thread: Thread, number: u64) {
         let Some(call) = self.clients.call(thread, number).filter(|call| !call.broken) else { return };
         if self.nodes[id.index()].runs_incarnation(incarnation) {
-            let request = N::INFO.read(&call.request);
+            let request = self.program.read_request(&call.request);
             self.tracer.note(self.now_ns, || Happened::Heard { node: id, call: number });
             self.deliver_request(id, ticket(thread, number), request);
         }
@@ -166,7 +166,7 @@ impl<'a, N: Node> World<'a, N> {
 
     /// A node replies. A second reply to the same ticket, or a reply to a ticket of an earlier incarnation, is
     /// ignored.
-    pub(super) fn reply(&mut self, id: NodeId, ticket: Ticket, result: Result<N::Reply, Refusal>) {
+    pub(super) fn reply(&mut self, id: NodeId, ticket: Ticket, result: Result<process::Reply, Refusal>) {
         if !self.node(id).running().is_some_and(|running| running.unanswered.remove(&ticket)) {
             return;
         }
@@ -180,7 +180,7 @@ impl<'a, N: Node> World<'a, N> {
         if self.clients.call(thread, number).is_none_or(|call| call.broken || call.node != id) {
             return;
         }
-        let answer = |answer| Reply::Answer(Body::of(&answer));
+        let answer = |answer: process::Reply| Reply::Answer(answer.body());
         let reply = Box::new(result.map_or_else(Reply::Refused, answer));
         let latency_ns = self.clients.rng.latency(self.settings.environment.client);
         self.queue.put(self.now_ns + latency_ns, WorldEvent::Reply { thread, call: number, reply });

@@ -8,7 +8,8 @@ use std::fmt::{self, Debug, Write};
 use std::hash::{Hash, Hasher};
 use std::mem;
 
-use ordalia_node::{Node, NodeId, Refusal, Status};
+use ordalia_node::process::{Payload, Reply};
+use ordalia_node::{NodeId, Refusal, Status};
 
 use super::World;
 use super::process::SimNode;
@@ -50,7 +51,7 @@ impl Coverage {
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// A fault begins or ends, or a node reports an event.
     pub(super) fn cover(&mut self, event: Option<(NodeId, &str)>) {
         let Some(coverage) = &mut self.coverage else { return };
@@ -67,7 +68,7 @@ impl<N: Node> World<'_, N> {
     }
 
     /// A node receives a message.
-    pub(super) fn cover_message(&mut self, to: NodeId, message: &N::Message) {
+    pub(super) fn cover_message(&mut self, to: NodeId, message: &Payload) {
         let Some(coverage) = &mut self.coverage else { return };
         let last = &mut coverage.nodes[to.index()];
         let before = mem::replace(&mut last.message, kind(message));
@@ -83,7 +84,7 @@ impl<N: Node> World<'_, N> {
     }
 
     /// A node answers or refuses a request.
-    pub(super) fn cover_reply(&mut self, from: NodeId, result: &Result<N::Reply, Refusal>) {
+    pub(super) fn cover_reply(&mut self, from: NodeId, result: &Result<Reply, Refusal>) {
         let Some(coverage) = &mut self.coverage else { return };
         let answer = result.as_ref().map(kind).map_err(|refusal| refusal.code.number());
         let state = ("reply", coverage.nodes[from.index()].role, answer);
@@ -95,7 +96,7 @@ impl<N: Node> World<'_, N> {
 type Standing<'a> = (bool, Option<(&'a str, u64)>);
 
 /// The nodes without their names. Of several equal ones only two count, so clusters of different sizes compare.
-fn standings<'a, N: Node>(nodes: &[SimNode<N>], statuses: &'a [Option<Status>]) -> Vec<Standing<'a>> {
+fn standings<'a>(nodes: &[SimNode], statuses: &'a [Option<Status>]) -> Vec<Standing<'a>> {
     let highest = statuses.iter().flatten().filter_map(|status| status.term).max();
     let standing = |status: &'a Status| (status.role.as_str(), behind(highest, status.term));
     let each = nodes.iter().zip(statuses);

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_history::Event;
-use ordalia_node::{ExternalService, HttpCallError, Input, Node, NodeEvent, NodeId, Value};
+use ordalia_node::process::Input;
+use ordalia_node::{ExternalService, HttpCallError, NodeEvent, NodeId, Topology, Value};
 use ordalia_store::record::{Actor, Slots};
 
 use super::clients::nanos;
@@ -37,11 +38,11 @@ pub(super) struct External {
 }
 
 impl External {
-    pub(super) fn new<N: Node>(settings: &SimSettings) -> Self {
+    pub(super) fn new(topology: &Topology, settings: &SimSettings) -> Self {
         let bugs = settings.target.bugs.iter().cloned().collect();
         Self {
             slots: Slots::default(),
-            service: N::external_service(&settings.target.options, &bugs, settings.seed),
+            service: (topology.external_service)(&settings.target.options, &bugs, settings.seed),
             rng: Rng::new(settings.seed, Purpose::ExternalService),
             calls: BTreeMap::new(),
             last_number: 0,
@@ -54,7 +55,7 @@ impl External {
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// A node adds an event to the history.
     pub(super) fn add_node_event(&mut self, id: NodeId, event: NodeEvent) {
         self.tracer.note(self.now_ns, || Happened::NodeEvent {

@@ -3,7 +3,8 @@
 use std::time::Duration;
 
 use ordalia_history::verdict::{Finding, message, wording};
-use ordalia_node::{Cluster, Effects, Env, Invariant, Node, NodeId, Violation};
+use ordalia_node::process::{Effects, Process, Program};
+use ordalia_node::{Cluster, Env, Invariant, NodeId, Violation};
 use ordalia_store::record::ASSERTIONS;
 
 use super::World;
@@ -16,16 +17,16 @@ use crate::panics::guarded;
 const HARNESS: &str = "harness";
 
 /// The invariants, and the first violation.
-pub(super) struct Invariants<N> {
-    list: Vec<Invariant<N>>,
+pub(super) struct Invariants {
+    list: Vec<Invariant<dyn Process>>,
     violation: Option<Finding>,
     /// Whether the run has come to the checks of its end.
     has_ended: bool,
 }
 
-impl<N: Node> Invariants<N> {
-    pub(super) fn new(settings: &SimSettings) -> Self {
-        let mut list = N::invariants();
+impl Invariants {
+    pub(super) fn new(program: &dyn Program, settings: &SimSettings) -> Self {
+        let mut list = program.invariants();
         list.retain(|invariant| invariant.infos.iter().any(|info| settings.checks(info.name)));
         Self { list, violation: None, has_ended: false }
     }
@@ -43,14 +44,14 @@ impl<N: Node> Invariants<N> {
 }
 
 /// The nodes of this world, as the invariants read them.
-struct Nodes<'a, N: Node> {
-    all: &'a [SimNode<N>],
+struct Nodes<'a> {
+    all: &'a [SimNode],
     /// Whether a node is hidden while its memory is ahead of its disk.
     only_durable: bool,
     now_ns: u64,
 }
 
-impl<N: Node> Cluster<N> for Nodes<'_, N> {
+impl Cluster<dyn Process> for Nodes<'_> {
     fn size(&self) -> u16 {
         self.all.len() as u16
     }
@@ -63,26 +64,28 @@ impl<N: Node> Cluster<N> for Nodes<'_, N> {
         Duration::from_nanos(self.now_ns)
     }
 
-    fn node(&self, id: NodeId) -> Option<&N> {
+    fn node(&self, id: NodeId) -> Option<&(dyn Process + 'static)> {
         let node = self.all.get(id.index())?;
         match &node.state {
-            State::Up(running) => (!(self.only_durable && node.disk.needs_sync())).then_some(&running.node),
+            State::Up(running) => {
+                (!(self.only_durable && node.disk.needs_sync())).then_some(&*running.process)
+            }
             State::Down | State::Booting => node.after_crash.as_deref().filter(|_| !node.disk.is_damaged()),
         }
     }
 }
 
-impl<N: Node> SimNode<N> {
+impl SimNode {
     /// The node as it would start from its disk.
-    fn recovered_node(&self) -> Option<Box<N>> {
+    fn recovered_node(&self, program: &dyn Program) -> Option<Box<dyn Process>> {
         let recovered = self.disk.recover()?;
-        let start = || N::start(&self.config, recovered, &mut Env::new(0), &mut Effects::new());
+        let start = || program.start(&self.config, recovered, &mut Env::new(0), &mut Effects::new());
         // A node that does not start is reported when it is restarted.
-        guarded(start).ok()?.ok().map(Box::new)
+        guarded(start).ok()?.ok()
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// Checks all invariants after a step of this node. If the node has state that is not durable yet, they are
     /// checked after the write. A violation ends the run.
     pub(super) fn check_invariants(&mut self, changed: NodeId) {
@@ -112,7 +115,7 @@ impl<N: Node> World<'_, N> {
     fn check_each(
         &mut self,
         only_durable: bool,
-        check: impl Fn(&mut Invariant<N>, &Nodes<'_, N>) -> Result<(), Violation>,
+        check: impl Fn(&mut Invariant<dyn Process>, &Nodes<'_>) -> Result<(), Violation>,
     ) -> Result<(), Violation> {
         let (list, nodes) =
             (&mut self.invariants.list, Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns });
@@ -138,7 +141,7 @@ impl<N: Node> World<'_, N> {
     pub(super) fn check_after_crash(&mut self, crashed: NodeId) {
         if !self.invariants.list.is_empty() {
             let node = &mut self.nodes[crashed.index()];
-            node.after_crash = node.recovered_node();
+            node.after_crash = node.recovered_node(self.program);
             self.check_invariants(crashed);
         }
     }

@@ -21,8 +21,9 @@ use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
 use ordalia_nemesis::ClusterView;
+use ordalia_node::process::{Effect, Input, Payload, Program, Request};
 use ordalia_node::{
-    Assertions, Effect, Group, HttpCallError, Input, Node, NodeConfig, NodeId, Refusal, Ticket, Trigger,
+    Assertions, Group, HttpCallError, NodeConfig, NodeId, Refusal, Ticket, Topology, Trigger,
 };
 use ordalia_store::record::{FaultRecord, NodeDeath, StatusSample};
 use process::{Arrival, SimNode};
@@ -36,9 +37,9 @@ use crate::{SimSettings, Watch};
 
 /// A future event on the queue.
 #[derive(Debug)]
-enum WorldEvent<N: Node> {
+enum WorldEvent {
     /// A message arrives at a node. It is lost if the node has restarted since.
-    Message { to: NodeId, incarnation: u32, from: NodeId, number: u64, message: N::Message },
+    Message { to: NodeId, incarnation: u32, from: NodeId, number: u64, message: Payload },
     /// Messages that are queued on a link of limited bandwidth may be due.
     LinkQueue { link: ordalia_nemesis::Link },
     /// A node checks its timers.
@@ -75,17 +76,19 @@ const MAX_EVENTS_PER_MS: u64 = 2_000_000;
 const MAX_EVENTS: u64 = 20_000_000;
 
 /// A simulated cluster with its clients and faults.
-pub(crate) struct World<'a, N: Node> {
+pub(crate) struct World<'a> {
+    program: &'a dyn Program,
+    topology: Topology,
     settings: &'a SimSettings,
     workload: &'a dyn Workload,
     watch: Watch,
-    queue: Queue<WorldEvent<N>>,
+    queue: Queue<WorldEvent>,
     now_ns: u64,
     load_start_ns: u64,
-    nodes: Vec<SimNode<N>>,
+    nodes: Vec<SimNode>,
     /// A buffer for the effects of a batch, reused by the next batch.
-    pending: Vec<Effect<N>>,
-    network: Network<N::Message>,
+    pending: Vec<Effect>,
+    network: Network<Payload>,
     disks: Rng,
     processes: Rng,
     clients: Clients<'a>,
@@ -93,7 +96,7 @@ pub(crate) struct World<'a, N: Node> {
     /// The triggers of the target.
     triggers: &'static [Trigger],
     external: External,
-    invariants: Invariants<N>,
+    invariants: Invariants,
     /// What the nodes have asserted.
     assertions: Assertions,
     /// The nodes that elect a leader.
@@ -119,18 +122,28 @@ pub(crate) struct World<'a, N: Node> {
     stop_reason: Option<String>,
 }
 
-impl<'a, N: Node> World<'a, N> {
-    pub(crate) fn new(settings: &'a SimSettings, workload: &'a dyn Workload, watch: Watch) -> Self {
+impl<'a> World<'a> {
+    pub(crate) fn new(
+        program: &'a dyn Program,
+        settings: &'a SimSettings,
+        workload: &'a dyn Workload,
+        watch: Watch,
+    ) -> Self {
         let (seed, environment) = (settings.seed, &settings.environment);
         let rng = |purpose| Rng::new(seed, purpose);
         let mut processes = rng(Purpose::Process);
         let all = NodeId::all(settings.nodes);
-        let groups = N::groups(settings.nodes, &settings.target.options);
-        let external = External::new::<N>(settings);
+        let topology = program.topology();
+        let groups = (topology.groups)(settings.nodes, &settings.target.options);
+        let external = External::new(&topology, settings);
         let api_url = external.has_service().then_some(external::API_URL);
-        let node = |id: &NodeId| SimNode::new(config(*id, &all, settings, api_url), settings, &mut processes);
+        let node = |id: &NodeId| {
+            SimNode::new(config(*id, &all, settings, api_url), &topology, settings, &mut processes)
+        };
         let nodes = all.iter().map(node).collect();
         Self {
+            program,
+            topology,
             settings,
             workload,
             watch,
@@ -144,10 +157,10 @@ impl<'a, N: Node> World<'a, N> {
             processes,
             clients: Clients::new(settings, Group::for_clients(&groups), rng(Purpose::Clients)),
             injectors: Injectors::new(&settings.schedule),
-            triggers: N::fault_model(&settings.target.options).triggers,
+            triggers: (topology.fault_model)(&settings.target.options).triggers,
             external,
-            invariants: Invariants::new(settings),
-            assertions: Assertions::declared(N::POINTS),
+            invariants: Invariants::new(program, settings),
+            assertions: Assertions::declared(program.points()),
             electing: Group::electing(&groups),
             history: Vec::new(),
             faults: Vec::new(),
@@ -187,7 +200,7 @@ impl<'a, N: Node> World<'a, N> {
         self.events > MAX_EVENTS
     }
 
-    fn handle(&mut self, event: WorldEvent<N>) {
+    fn handle(&mut self, event: WorldEvent) {
         match event {
             WorldEvent::Message { to, incarnation, from, number, message } => {
                 self.digest.add([1, self.now_ns, u64::from(to.number()), number]);
@@ -231,7 +244,7 @@ impl<'a, N: Node> World<'a, N> {
         self.now_ns.saturating_sub(self.load_start_ns)
     }
 
-    fn node(&mut self, id: NodeId) -> &mut SimNode<N> {
+    fn node(&mut self, id: NodeId) -> &mut SimNode {
         &mut self.nodes[id.index()]
     }
 
@@ -260,7 +273,7 @@ impl<'a, N: Node> World<'a, N> {
     }
 
     /// Delivers an input to a node, if it runs.
-    fn deliver_input(&mut self, node: NodeId, input: Input<N>) {
+    fn deliver_input(&mut self, node: NodeId, input: Input) {
         if let Some(running) = self.node(node).running() {
             running.inbox.push_back(Arrival::Input(input));
             self.run_batch(node);
@@ -268,7 +281,7 @@ impl<'a, N: Node> World<'a, N> {
     }
 
     /// Delivers a client's request to a node, if it runs. A request that the node cannot read is refused.
-    fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<N::Request, Refusal>) {
+    fn deliver_request(&mut self, node: NodeId, ticket: Ticket, request: Result<Request, Refusal>) {
         if let Some(running) = self.node(node).running() {
             running.unanswered.insert(ticket);
             running.inbox.push_back(match request {
@@ -279,14 +292,7 @@ impl<'a, N: Node> World<'a, N> {
         }
     }
 
-    fn receive_message(
-        &mut self,
-        to: NodeId,
-        incarnation: u32,
-        from: NodeId,
-        number: u64,
-        message: N::Message,
-    ) {
+    fn receive_message(&mut self, to: NodeId, incarnation: u32, from: NodeId, number: u64, message: Payload) {
         if self.node(to).runs_incarnation(incarnation) {
             self.messages += 1;
             self.cover_message(to, &message);

@@ -1,7 +1,8 @@
 //! Asks a node whether it accepts its options, before any test runs.
 
 use ordalia_nemesis::Schedule;
-use ordalia_node::{Effects, Env, Node, NodeId, Recovered, StartError};
+use ordalia_node::process::{Effects, Program, program};
+use ordalia_node::{Env, Node, NodeId, Recovered, StartError};
 use ordalia_store::record::TargetSettings;
 
 use super::external::API_URL;
@@ -13,11 +14,16 @@ use crate::panics::guarded;
 /// # Errors
 /// One refuses its configuration; the text says why. Other failures are left to the test, which records them.
 pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), String> {
+    check_program_options(program::<N>(), target, nodes)
+}
+
+fn check_program_options(program: &dyn Program, target: TargetSettings, nodes: u16) -> Result<(), String> {
     let settings = SimSettings { target, ..SimSettings::under(Schedule::empty(nodes)) };
     let all = NodeId::all(nodes);
     all.iter().try_for_each(|id| {
         let config = super::config(*id, &all, &settings, Some(API_URL));
-        match guarded(|| N::start(&config, Recovered::default(), &mut Env::new(0), &mut Effects::new())) {
+        match guarded(|| program.start(&config, &Recovered::default(), &mut Env::new(0), &mut Effects::new()))
+        {
             Ok(Err(StartError::Config(why))) => Err(why),
             _ => Ok(()),
         }

@@ -2,7 +2,7 @@
 
 use ordalia_generator::{Generator, Probe, SuspendedLoad, generators};
 use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
-use ordalia_node::{Node, NodeId};
+use ordalia_node::NodeId;
 use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
 
 use super::World;
@@ -23,7 +23,7 @@ const FINAL_LIMIT_NS: u64 = 20_000_000_000;
 /// How often the simulator checks whether the nodes agree.
 const CHECK_INTERVAL_NS: u64 = 10_000_000;
 
-impl<'a, N: Node> World<'a, N> {
+impl<'a> World<'a> {
     /// Runs the test.
     pub(crate) fn run(mut self) -> SimRun {
         let mut info = self.describe();
@@ -60,7 +60,7 @@ impl<'a, N: Node> World<'a, N> {
         if self.stop_reason.is_some() || self.clients.interpreter.got_no_answer() {
             return None;
         }
-        let groups = N::groups(self.settings.nodes, &self.settings.target.options);
+        let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
         let can_run = |node: NodeId| !self.nodes[node.index()].disk.is_damaged();
         let probe = Probe::new(self.workload, load, &groups, can_run, nanos(self.settings.liveness))?;
         self.run_probe(probe);
@@ -155,7 +155,7 @@ impl<'a, N: Node> World<'a, N> {
 
     /// Whether the nodes that elect agree on a leader, and all other nodes run.
     fn is_ready(&self) -> bool {
-        let runs = |node: &SimNode<N>| node.disk.is_damaged() || node.status().is_some();
+        let runs = |node: &SimNode| node.disk.is_damaged() || node.status().is_some();
         self.cluster_view().settled()
             && self.nodes.iter().filter(|node| !self.electing.contains(&node.id)).all(runs)
     }
@@ -173,7 +173,7 @@ impl<'a, N: Node> World<'a, N> {
 
     /// Why the nodes do not agree on a leader: the status of each node, and whether they still exchange messages.
     fn diagnosis(&self) -> String {
-        let describe = |node: &SimNode<N>| {
+        let describe = |node: &SimNode| {
             if node.disk.is_damaged() {
                 return format!("{} has a damaged disk", node.id);
             }
@@ -203,7 +203,7 @@ impl<'a, N: Node> World<'a, N> {
     fn describe(&self) -> RunInfo {
         let settings = self.settings;
         let milliseconds = |span: std::time::Duration| nanos(span) / 1_000_000;
-        let assumes = N::fault_model(&settings.target.options).assumes;
+        let assumes = (self.topology.fault_model)(&settings.target.options).assumes;
         let beyond = settings.schedule.beyond(&assumes);
         RunInfo {
             target: settings.target.clone(),
@@ -263,7 +263,7 @@ impl<'a, N: Node> World<'a, N> {
             !self.settings.is_large() && self.nodes[from.index()].reaches(*to)
         };
         let links = self.network.totals().filter(is_there).map(link).collect();
-        let disk = |node: &SimNode<N>| DiskTotals {
+        let disk = |node: &SimNode| DiskTotals {
             node: node.id.to_string(),
             fsyncs: node.disk.commits(),
             at_least: false,

@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_history::Name;
 use ordalia_node::byzantine::Liar;
-use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeId, Refusal, Status, Ticket, Time};
+use ordalia_node::process::{Effect, Effects, Input, Payload, Process};
+use ordalia_node::{Env, NodeConfig, NodeId, Refusal, Status, Ticket, Topology};
 use ordalia_store::record::{Ending, NodeDeath};
 
 use super::{World, WorldEvent};
@@ -16,14 +17,14 @@ use crate::rng::Rng;
 use crate::trace::Happened;
 
 /// One machine: the process, and everything that survives it.
-pub(super) struct SimNode<N: Node> {
+pub(super) struct SimNode {
     pub(super) id: NodeId,
     /// Its name in the history.
     pub(super) name: Name,
     pub(super) config: NodeConfig,
     /// Whether it has a link to each node, by index.
     neighbours: Vec<bool>,
-    pub(super) disk: Disk<N::Record>,
+    pub(super) disk: Disk<Payload>,
     pub(super) clock: Clock,
     /// The clock's own drift in parts per million, and the drift that each fault adds.
     pub(super) own_drift_ppm: i64,
@@ -41,52 +42,54 @@ pub(super) struct SimNode<N: Node> {
     /// The faults that keep it down.
     pub(super) killed_by: Vec<u64>,
     /// Present while a fault makes it lie.
-    pub(super) liar: Option<Liar<N::Message>>,
-    pub(super) state: State<N>,
+    pub(super) liar: Option<Liar>,
+    pub(super) state: State,
     /// After a crash: the node as it would start from its disk, for the invariants.
-    pub(super) after_crash: Option<Box<N>>,
+    pub(super) after_crash: Option<Box<dyn Process>>,
 }
 
 /// The state of a process.
-pub(super) enum State<N: Node> {
+pub(super) enum State {
     Down,
     Booting,
-    Up(Box<Running<N>>),
+    Up(Box<Running>),
 }
 
 /// A process that runs.
-pub(super) struct Running<N: Node> {
-    pub(super) node: N,
+pub(super) struct Running {
+    pub(super) process: Box<dyn Process>,
     pub(super) env: Env,
-    pub(super) effects: Effects<N>,
-    /// The deadline of each timer, and the order in which they were set. Of equal deadlines, the one that was set
-    /// first fires first.
-    pub(super) timers: BTreeMap<N::Timer, (Time, u64)>,
-    pub(super) timers_set: u64,
+    pub(super) effects: Effects,
+
     /// Requests that this incarnation has received and not answered.
     pub(super) unanswered: BTreeSet<Ticket>,
-    pub(super) inbox: VecDeque<Arrival<N>>,
+    pub(super) inbox: VecDeque<Arrival>,
     /// Effects that wait until the current write is durable.
-    pub(super) held: Vec<Effect<N>>,
+    pub(super) held: Vec<Effect>,
     /// Effects that were about to be executed when the process was paused.
-    pub(super) unsent: Vec<Effect<N>>,
+    pub(super) unsent: Vec<Effect>,
     pub(super) writing: bool,
     /// When the node checks its timers next, by the world's clock.
     pub(super) wake_ns: u64,
 }
 
 /// An input that waits until the node handles it.
-pub(super) enum Arrival<N: Node> {
-    Input(Input<N>),
+pub(super) enum Arrival {
+    Input(Input),
     /// A request that the node does not support or cannot parse. It is refused in its turn.
     Unreadable(Ticket, Refusal),
 }
 
-impl<N: Node> SimNode<N> {
-    pub(super) fn new(config: NodeConfig, settings: &SimSettings, rng: &mut Rng) -> Self {
+impl SimNode {
+    pub(super) fn new(
+        config: NodeConfig,
+        topology: &Topology,
+        settings: &SimSettings,
+        rng: &mut Rng,
+    ) -> Self {
         let id = config.id;
         let neighbours: BTreeSet<NodeId> =
-            N::neighbours(&config).into_iter().filter(|peer| *peer != id).collect();
+            (topology.neighbours)(&config).into_iter().filter(|peer| *peer != id).collect();
         let max_ppm = u64::from(settings.environment.drift_ppm);
         let drift_ppm = rng.up_to(2 * max_ppm) as i64 - max_ppm as i64;
         let clock = Clock::new(0, rng.up_to(1_000_000_000_000), drift_ppm);
@@ -117,7 +120,7 @@ impl<N: Node> SimNode<N> {
     }
 
     /// The process, if it runs or is paused.
-    pub(super) fn running(&mut self) -> Option<&mut Running<N>> {
+    pub(super) fn running(&mut self) -> Option<&mut Running> {
         self.state.running()
     }
 
@@ -137,14 +140,14 @@ impl<N: Node> SimNode<N> {
     /// The status that it reports, unless it is down or paused.
     pub(super) fn status(&self) -> Option<Status> {
         match &self.state {
-            State::Up(running) if !self.is_paused() => Some(running.node.status()),
+            State::Up(running) if !self.is_paused() => Some(running.process.status()),
             _ => None,
         }
     }
 }
 
-impl<N: Node> State<N> {
-    pub(super) fn running(&mut self) -> Option<&mut Running<N>> {
+impl State {
+    pub(super) fn running(&mut self) -> Option<&mut Running> {
         match self {
             State::Up(running) => Some(running),
             _ => None,
@@ -152,7 +155,7 @@ impl<N: Node> State<N> {
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// Starts a process. It runs after the boot time.
     pub(super) fn start(&mut self, id: NodeId) {
         let boot_ns = self.processes.latency(self.settings.environment.boot);
@@ -180,16 +183,15 @@ impl<N: Node> World<'_, N> {
         env.record_assertions();
         let mut effects = Effects::new();
         let config = &node.config;
-        let started = guarded(|| N::start(config, recovered, &mut env, &mut effects));
+        let started = guarded(|| self.program.start(config, recovered, &mut env, &mut effects));
         match started {
             Ok(Ok(process)) => {
                 node.incarnation += 1;
                 node.state = State::Up(Box::new(Running {
-                    node: process,
+                    process,
                     env,
                     effects,
-                    timers: BTreeMap::new(),
-                    timers_set: 0,
+
                     unanswered: BTreeSet::new(),
                     inbox: VecDeque::new(),
                     held: Vec::new(),

@@ -1,9 +1,12 @@
 //! Runs a node: batches of inputs, timers and durable writes. Effects are executed in the same order as by the real
 //! host.
 
+use std::fmt::Debug;
+
 use ordalia_nemesis::Link;
 use ordalia_node::byzantine::Liar;
-use ordalia_node::{Effect, Input, Node, NodeId, Purpose};
+use ordalia_node::process::{Effect, Input, Payload, Program};
+use ordalia_node::{NodeId, Purpose};
 use ordalia_store::record::Ending;
 
 use super::process::{Arrival, Running, SimNode};
@@ -13,7 +16,7 @@ use crate::network::Delivery;
 use crate::panics::guarded;
 use crate::trace::Happened;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// Runs a batch: handles all waiting inputs and then all timers that are due. Then it executes the effects. Those
     /// before the first record that must be durable are executed at once, the others when the write is durable.
     pub(super) fn run_batch(&mut self, id: NodeId) {
@@ -27,7 +30,7 @@ impl<N: Node> World<'_, N> {
         }
         let node = &mut self.nodes[id.index()];
         let mut ready = std::mem::take(&mut self.pending);
-        let outcome = node.work(now_ns, &mut ready, |timer| {
+        let outcome = node.work(self.program, now_ns, &mut ready, |timer| {
             self.digest.add([4, now_ns, u64::from(id.number())]);
             self.tracer.note(now_ns, || Happened::Timer { node: id, timer: format!("{timer:?}") });
         });
@@ -49,7 +52,7 @@ impl<N: Node> World<'_, N> {
     }
 
     /// Ends a batch: executes the effects that need not wait, and begins a write if one is needed.
-    fn end_batch(&mut self, id: NodeId, mut ready: Vec<Effect<N>>) {
+    fn end_batch(&mut self, id: NodeId, mut ready: Vec<Effect>) {
         self.take_asserted(id);
         self.check_invariants(id);
         let is_running = self.execute(id, &mut ready);
@@ -116,8 +119,8 @@ impl<N: Node> World<'_, N> {
         let (incarnation, clock) = (node.incarnation, node.clock);
         // No timer fires during a write. They are checked when it is durable.
         let Some(running) = node.running().filter(|running| !running.writing) else { return };
-        let Some((next, _)) = running.timers.values().min() else { return };
-        let at_ns = clock.when(*next).max(now_ns);
+        let Some((next, _)) = running.process.next_timer() else { return };
+        let at_ns = clock.when(next).max(now_ns);
         if at_ns < running.wake_ns || running.wake_ns < now_ns {
             running.wake_ns = at_ns;
             self.queue.put(at_ns, WorldEvent::Wake { node: id, incarnation });
@@ -150,7 +153,7 @@ impl<N: Node> World<'_, N> {
 
     /// Executes effects in order, and leaves the list empty. A fault may strike this node at any of them: if it is
     /// killed, the remaining effects are lost; if it is paused, they wait. Returns whether the process still runs.
-    fn execute(&mut self, id: NodeId, pending: &mut Vec<Effect<N>>) -> bool {
+    fn execute(&mut self, id: NodeId, pending: &mut Vec<Effect>) -> bool {
         let incarnation = self.nodes[id.index()].incarnation;
         let mut pending = pending.drain(..);
         while let Some(effect) = pending.next() {
@@ -167,11 +170,7 @@ impl<N: Node> World<'_, N> {
                 }
                 Effect::Trace { event, detail } => self.trace(id, event, detail),
                 // These were applied when the node returned them.
-                Effect::SetTimer { .. }
-                | Effect::CancelTimer(_)
-                | Effect::Persist(_)
-                | Effect::WriteBehind(_)
-                | Effect::Snapshot { .. } => {}
+                Effect::Persist(_) | Effect::WriteBehind(_) | Effect::Snapshot { .. } => {}
             }
             if !may_strike {
                 continue;
@@ -193,7 +192,7 @@ impl<N: Node> World<'_, N> {
         self.cover(Some((node, event)));
         let running = self.nodes[node.index()].running();
         self.tracer.note(self.now_ns, || {
-            let term = running.and_then(|running| running.node.status().term);
+            let term = running.and_then(|running| running.process.status().term);
             Happened::Traced { node, event: event.to_owned(), detail, term }
         });
         if self.injectors.may_strike_in_step() {
@@ -201,11 +200,11 @@ impl<N: Node> World<'_, N> {
         }
     }
 
-    fn send(&mut self, from: NodeId, to: NodeId, message: N::Message) {
+    fn send(&mut self, from: NodeId, to: NodeId, message: Payload) {
         if !self.nodes[from.index()].reaches(to) {
             return;
         }
-        match N::purpose(&message) {
+        match self.program.purpose(&message) {
             Purpose::Operation => self.sent.operation += 1,
             Purpose::Election => self.sent.election += 1,
             Purpose::Maintenance => self.sent.maintenance += 1,
@@ -229,8 +228,8 @@ impl<N: Node> World<'_, N> {
     }
 
     /// Sends a message on a link.
-    pub(super) fn put_on_link(&mut self, link: Link, number: u64, message: N::Message) {
-        let delivery = self.network.send(link, self.now_ns, number, message, json::<N>);
+    pub(super) fn put_on_link(&mut self, link: Link, number: u64, message: Payload) {
+        let delivery = self.network.send(link, self.now_ns, number, message, Payload::json);
         self.schedule_delivery(link, number, delivery);
     }
 
@@ -246,7 +245,7 @@ impl<N: Node> World<'_, N> {
         }
     }
 
-    fn schedule_delivery(&mut self, link: Link, number: u64, delivery: Delivery<N::Message>) {
+    fn schedule_delivery(&mut self, link: Link, number: u64, delivery: Delivery<Payload>) {
         let incarnation = self.nodes[link.to.index()].incarnation;
         let Link { from, to } = link;
         match delivery {
@@ -268,18 +267,14 @@ impl<N: Node> World<'_, N> {
     }
 }
 
-/// A message as on the wire, without its envelope.
-fn json<N: Node>(message: &N::Message) -> Vec<u8> {
-    serde_json::to_vec(message).unwrap_or_default()
-}
-
-impl<N: Node> SimNode<N> {
+impl SimNode {
     /// Handles all waiting inputs and due timers. The error is a panic.
     fn work(
         &mut self,
+        program: &dyn Program,
         now_ns: u64,
-        ready: &mut Vec<Effect<N>>,
-        mut on_timer: impl FnMut(N::Timer),
+        ready: &mut Vec<Effect>,
+        mut on_timer: impl FnMut(&dyn Debug),
     ) -> Result<(), Ending> {
         let now = self.clock.read(now_ns);
         let disk = &mut self.disk;
@@ -290,21 +285,18 @@ impl<N: Node> SimNode<N> {
         running.env.set_now(now);
         while let Some(arrival) = running.inbox.pop_front() {
             match arrival {
-                Arrival::Input(input) => running.step(input, self.liar.as_mut(), disk, ready)?,
+                Arrival::Input(input) => running.step(program, input, self.liar.as_mut(), disk, ready)?,
                 Arrival::Unreadable(ticket, refusal) => {
                     let refused = Effect::Reply { ticket, result: Err(refusal) };
-                    outgoing::<N>(disk, &mut running.held, ready).push(refused);
+                    outgoing(disk, &mut running.held, ready).push(refused);
                 }
             }
         }
         // The loop is bounded, because a timer may be set again with no delay.
-        for _ in 0..running.timers.len() {
-            let due = running.timers.iter().filter(|(_, (at, _))| *at <= now);
-            let Some((timer, _)) = due.min_by_key(|(_, deadline)| **deadline) else { break };
-            let timer = *timer;
-            running.timers.remove(&timer);
+        for _ in 0..running.process.timers() {
+            let Some((_, timer)) = running.process.next_timer().filter(|(at, _)| *at <= now) else { break };
             on_timer(timer);
-            running.step(Input::Timer(timer), self.liar.as_mut(), disk, ready)?;
+            running.step(program, Input::Timer, self.liar.as_mut(), disk, ready)?;
         }
         Ok(())
     }
@@ -312,47 +304,42 @@ impl<N: Node> SimNode<N> {
 
 /// The list for an effect that the node returns now. After a record that must be durable, effects are held until the
 /// write.
-fn outgoing<'a, N: Node>(
-    disk: &Disk<N::Record>,
-    held: &'a mut Vec<Effect<N>>,
-    ready: &'a mut Vec<Effect<N>>,
-) -> &'a mut Vec<Effect<N>> {
+fn outgoing<'a>(
+    disk: &Disk<Payload>,
+    held: &'a mut Vec<Effect>,
+    ready: &'a mut Vec<Effect>,
+) -> &'a mut Vec<Effect> {
     if disk.needs_sync() { held } else { ready }
 }
 
-impl<N: Node> Running<N> {
+impl Running {
     fn step(
         &mut self,
-        input: Input<N>,
-        liar: Option<&mut Liar<N::Message>>,
-        disk: &mut Disk<N::Record>,
-        ready: &mut Vec<Effect<N>>,
+        program: &dyn Program,
+        input: Input,
+        liar: Option<&mut Liar>,
+        disk: &mut Disk<Payload>,
+        ready: &mut Vec<Effect>,
     ) -> Result<(), Ending> {
-        let Self { node, env, effects, .. } = self;
+        let Self { process, env, effects, .. } = self;
         guarded(|| {
-            node.step(input, env, effects);
+            process.step(input, env, effects);
             if let Some(liar) = liar {
-                liar.corrupt(node, env, effects);
+                liar.corrupt(program, &**process, env, effects);
             }
         })?;
         self.apply_effects(disk, ready);
         Ok(())
     }
 
-    /// Applies timers and records at once, and puts the other effects on a list. So an input can still cancel a timer
-    /// that would fire later in the same batch.
-    fn apply_effects(&mut self, disk: &mut Disk<N::Record>, ready: &mut Vec<Effect<N>>) {
+    /// Hands the records to the disk, and puts the other effects on a list.
+    fn apply_effects(&mut self, disk: &mut Disk<Payload>, ready: &mut Vec<Effect>) {
         for effect in self.effects.drain() {
             match effect {
-                Effect::SetTimer { timer, after } => {
-                    self.timers_set += 1;
-                    self.timers.insert(timer, (self.env.now() + after, self.timers_set));
-                }
-                Effect::CancelTimer(timer) => drop(self.timers.remove(&timer)),
                 Effect::WriteBehind(record) => disk.write_behind(record),
                 Effect::Persist(record) => disk.persist(record),
                 Effect::Snapshot { state, records } => disk.replace(state, records),
-                other => outgoing::<N>(disk, &mut self.held, ready).push(other),
+                other => outgoing(disk, &mut self.held, ready).push(other),
             }
         }
     }

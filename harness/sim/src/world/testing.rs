@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::verdict::Checker;
-use ordalia_node::{Body, HttpCallError, Input, Node, NodeId, Recovered, Status, Ticket};
+use ordalia_node::process::{Input, Payload, program};
+use ordalia_node::{Body, HttpCallError, Node, NodeId, Recovered, Status, Ticket};
 
 use super::World;
 use super::clients::{nanos, ticket};
@@ -54,7 +55,7 @@ pub enum Event<R> {
 
 /// A cluster of simulated nodes that a test controls directly.
 pub struct SimulatedCluster<'a, N: Node> {
-    world: World<'a, N>,
+    world: World<'a>,
     /// The number of trace events that were read.
     read: usize,
     events: Vec<Vec<Event<N::Record>>>,
@@ -67,7 +68,12 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
     pub fn new(settings: &'a SimSettings) -> Self {
         let watch = Watch { trace: true, ..Watch::default() };
         let events = (0..settings.nodes).map(|_| Vec::new()).collect();
-        Self { world: World::new(settings, &Idle, watch), read: 0, events, failing_write: None }
+        Self {
+            world: World::new(program::<N>(), settings, &Idle, watch),
+            read: 0,
+            events,
+            failing_write: None,
+        }
     }
 
     /// Starts a process and waits until it has booted. Returns whether it runs.
@@ -94,14 +100,14 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
     pub fn request(&mut self, node: NodeId, number: u64, request: &Body) -> Option<Ticket> {
         let ticket = ticket(0, number);
         let is_up = self.is_up(node);
-        self.world.deliver_request(node, ticket, N::INFO.read(request));
+        self.world.deliver_request(node, ticket, self.world.program.read_request(request));
         self.read_trace();
         is_up.then_some(ticket)
     }
 
     /// Delivers a message of a peer.
     pub fn deliver(&mut self, from: NodeId, to: NodeId, message: N::Message) {
-        self.world.deliver_input(to, Input::Message { from, message });
+        self.world.deliver_input(to, Input::Message { from, message: Payload::new(message) });
         self.read_trace();
     }
 
@@ -182,7 +188,7 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
                 Happened::Synced { node } => {
                     wrote = Some(node);
                     let Some(recovered) = self.world.node(node).disk.recover() else { continue };
-                    (node, Event::Durable(recovered))
+                    (node, Event::Durable(recovered.typed()))
                 }
                 _ => continue,
             };

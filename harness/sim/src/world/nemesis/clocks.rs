@@ -1,11 +1,11 @@
 //! Clock faults: clocks jump ahead, and run fast or slow.
 
-use ordalia_node::{Node, NodeId};
+use ordalia_node::NodeId;
 
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     pub(super) fn begin_drift(
         &mut self,
         fault: u64,

@@ -1,12 +1,12 @@
 //! Disk faults: disks are slow, full or damaged.
 
 use ordalia_nemesis::{DiskFault, Outcome};
-use ordalia_node::{Node, NodeId};
+use ordalia_node::NodeId;
 use serde_json::json;
 
 use crate::world::World;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     pub(super) fn begin_disk_fault(&mut self, fault: u64, nodes: &[NodeId], what: DiskFault) -> Outcome {
         match what {
             DiskFault::Slow { delay_ms } => {

@@ -1,12 +1,12 @@
 //! Byzantine faults. Of two that overlap on a node, the later one replaces the earlier one.
 
+use ordalia_node::NodeId;
 use ordalia_node::byzantine::{Liar, Order};
-use ordalia_node::{Node, NodeId};
 
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     pub(super) fn begin_lies(&mut self, nodes: &[NodeId], order: Order) -> Outcome {
         for id in nodes {
             self.end_liar(*id, |_| true);

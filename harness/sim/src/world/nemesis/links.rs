@@ -3,12 +3,11 @@
 use std::collections::BTreeSet;
 
 use ordalia_nemesis::{Link, LinkChange, Outcome};
-use ordalia_node::Node;
 use serde_json::json;
 
 use crate::world::World;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     pub(super) fn begin_change(&mut self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
         links.iter().for_each(|link| self.network.change(*link, fault, change));
         // A cut is always effective. Every other fault must affect a message.

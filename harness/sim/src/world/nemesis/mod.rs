@@ -15,7 +15,7 @@ use ordalia_nemesis::{
     TimedFault,
 };
 use ordalia_node::byzantine::Order;
-use ordalia_node::{Node, NodeId, Trigger};
+use ordalia_node::{NodeId, Trigger};
 
 use super::{World, WorldEvent};
 use crate::trace::Happened;
@@ -49,7 +49,7 @@ impl Injectors {
     }
 }
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     /// Puts all faults of the schedule on the queue.
     pub(super) fn schedule_faults(&mut self) {
         self.injectors.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Start));

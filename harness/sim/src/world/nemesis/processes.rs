@@ -1,11 +1,11 @@
 //! Process faults: processes are killed and restarted, between steps or within one, or paused and continued.
 
-use ordalia_node::{Node, NodeId};
+use ordalia_node::NodeId;
 
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
-impl<N: Node> World<'_, N> {
+impl World<'_> {
     pub(super) fn begin_kill(&mut self, fault: u64, nodes: &[NodeId]) -> Outcome {
         let hit: Vec<NodeId> =
             nodes.iter().copied().filter(|node| self.kill_and_keep_down(*node, fault)).collect();

@@ -1,0 +1,161 @@
+//! Messages, records and replies whose types the driver does not know.
+
+use std::any::{Any, type_name};
+use std::fmt::{self, Debug};
+use std::mem::discriminant;
+
+use serde::Serialize;
+
+use crate::{Body, Recovered};
+
+/// A message or a record of any type. Its `Debug` text is that of the value.
+pub struct Payload(Box<dyn AnyPayload>);
+
+trait AnyPayload: Any + Debug + Send {
+    fn duplicate(&self) -> Payload;
+    fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()>;
+    fn has_variant_of(&self, other: &Payload) -> bool;
+}
+
+impl<T: Any + Clone + Debug + Send + Serialize> AnyPayload for T {
+    fn duplicate(&self) -> Payload {
+        Payload::new(self.clone())
+    }
+
+    fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()> {
+        serde_json::to_writer(bytes, self)
+    }
+
+    fn has_variant_of(&self, other: &Payload) -> bool {
+        discriminant(self) == discriminant(other.get())
+    }
+}
+
+impl Payload {
+    /// Boxes a message or a record.
+    pub fn new<T: Any + Clone + Debug + Send + Serialize>(value: T) -> Self {
+        Self(Box::new(value))
+    }
+
+    /// Borrows the value.
+    ///
+    /// # Panics
+    /// If the value is not a `T`.
+    pub fn get<T: Any>(&self) -> &T {
+        let any: &dyn Any = &*self.0;
+        any.downcast_ref().unwrap_or_else(|| wrong_type(type_name::<T>()))
+    }
+
+    /// Unboxes the value.
+    ///
+    /// # Panics
+    /// If the value is not a `T`.
+    pub fn take<T: Any>(self) -> T {
+        unbox(self.0)
+    }
+
+    /// Appends the value as JSON.
+    ///
+    /// # Errors
+    /// The value has no JSON form, such as a map whose keys are lists. A part of it may have been written.
+    pub fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()> {
+        self.0.write_json(bytes)
+    }
+
+    /// The value as JSON. Empty if it has no JSON form.
+    pub fn json(&self) -> Vec<u8> {
+        let mut bytes = Vec::with_capacity(128);
+        self.write_json(&mut bytes).map_or_else(|_| Vec::new(), |()| bytes)
+    }
+
+    /// Whether two values of one enum are the same variant.
+    pub(crate) fn has_variant_of(&self, other: &Self) -> bool {
+        self.0.has_variant_of(other)
+    }
+}
+
+impl Clone for Payload {
+    fn clone(&self) -> Self {
+        self.0.duplicate()
+    }
+}
+
+impl Debug for Payload {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+impl Recovered<Payload> {
+    /// A copy of the durable state with typed records.
+    ///
+    /// # Panics
+    /// If a record is not an `R`.
+    pub fn typed<R: Any + Clone>(&self) -> Recovered<R> {
+        let records = self.records.iter().map(|record| record.get::<R>().clone()).collect();
+        Recovered { snapshot: self.snapshot.clone(), records }
+    }
+}
+
+/// A reply of any type. Its `Debug` text is that of the value.
+pub struct Reply(Box<dyn AnyReply>);
+
+trait AnyReply: Debug {
+    fn body(&self) -> Body;
+}
+
+impl<T: Debug + Serialize> AnyReply for T {
+    fn body(&self) -> Body {
+        Body::of(self)
+    }
+}
+
+impl Reply {
+    /// Boxes a reply.
+    pub fn new(value: impl Debug + Serialize + 'static) -> Self {
+        Self(Box::new(value))
+    }
+
+    /// The reply as the client gets it.
+    ///
+    /// # Panics
+    /// If its JSON form is not an object with a `type`.
+    pub fn body(&self) -> Body {
+        self.0.body()
+    }
+}
+
+impl Debug for Reply {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+pub(super) fn unbox<T: Any>(value: Box<dyn Any>) -> T {
+    *value.downcast().unwrap_or_else(|_| wrong_type(type_name::<T>()))
+}
+
+#[cold]
+fn wrong_type(expected: &str) -> ! {
+    panic!("expected a {expected}, found a value of another program")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_payload_behaves_like_its_value() {
+        let payload = Payload::new(Some(7_u8));
+        assert_eq!((format!("{payload:?}"), payload.json()), ("Some(7)".to_owned(), b"7".to_vec()));
+        assert!(payload.has_variant_of(&Payload::new(Some(8_u8))));
+        assert!(!payload.has_variant_of(&Payload::new(None::<u8>)));
+        assert_eq!(payload.clone().take::<Option<u8>>(), *payload.get::<Option<u8>>());
+    }
+
+    #[test]
+    #[should_panic(expected = "expected a u16, found a value of another program")]
+    fn a_payload_of_another_type_is_a_mistake_of_the_driver() {
+        Payload::new(7_u8).take::<u16>();
+    }
+}

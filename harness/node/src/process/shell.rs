@@ -1,0 +1,142 @@
+//! A [`Node`] as a [`Program`]. This is the only code of the drivers that is compiled for each type of node.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::marker::PhantomData;
+
+use super::payload::unbox;
+use super::timers::Timers;
+use super::{Effects, Input, Payload, Process, Program, Reply, Request};
+use crate::byzantine::Lie;
+use crate::{
+    Body, Effect, Env, Invariant, Node, NodeConfig, Purpose, Recovered, Refusal, StartError, Status, Time,
+    Topology,
+};
+
+/// The program whose processes are nodes of type `N`.
+pub const fn program<N: Node>() -> &'static dyn Program {
+    &NodeProgram::<N>(PhantomData)
+}
+
+struct NodeProgram<N>(PhantomData<fn() -> N>);
+
+impl<N: Node> Program for NodeProgram<N> {
+    fn topology(&self) -> Topology {
+        Topology::of::<N>()
+    }
+
+    fn points(&self) -> &'static [&'static str] {
+        N::POINTS
+    }
+
+    fn invariants(&self) -> Vec<Invariant<dyn Process>> {
+        N::invariants().into_iter().map(|invariant| invariant.over(node_of::<N>)).collect()
+    }
+
+    fn start(
+        &self,
+        config: &NodeConfig,
+        disk: &Recovered<Payload>,
+        env: &mut Env,
+        out: &mut Effects,
+    ) -> Result<Box<dyn Process>, StartError> {
+        let mut effects = crate::Effects::new();
+        let node = N::start(config, disk.typed(), env, &mut effects)?;
+        let mut shell = Box::new(Shell { node, effects, timers: Timers::new() });
+        shell.erase_effects(env.now(), out);
+        Ok(shell)
+    }
+
+    fn read_request(&self, body: &Body) -> Result<Request, Refusal> {
+        Ok(Box::new(N::INFO.read::<N::Request>(body)?))
+    }
+
+    fn read_message(&self, json: &str) -> serde_json::Result<Payload> {
+        serde_json::from_str::<N::Message>(json).map(Payload::new)
+    }
+
+    fn read_record(&self, json: &str) -> serde_json::Result<Payload> {
+        serde_json::from_str::<N::Record>(json).map(Payload::new)
+    }
+
+    fn purpose(&self, message: &Payload) -> Purpose {
+        N::purpose(message.get())
+    }
+}
+
+/// A running node with its timers.
+struct Shell<N: Node> {
+    node: N,
+    /// Empty between steps.
+    effects: crate::Effects<N>,
+    timers: Timers<N::Timer>,
+}
+
+fn node_of<'a, N: Node>(process: &'a (dyn Process + 'static)) -> Option<&'a N> {
+    let any: &dyn Any = process;
+    any.downcast_ref::<Shell<N>>().map(|shell| &shell.node)
+}
+
+impl<N: Node> Shell<N> {
+    /// Moves the effects of the node to `out`. Timers are set and cancelled at once, so that an input can still cancel a
+    /// timer that would fire later in the same batch.
+    fn erase_effects(&mut self, now: Time, out: &mut Effects) {
+        for effect in self.effects.drain() {
+            out.push(match effect {
+                Effect::SetTimer { timer, after } => {
+                    self.timers.set(timer, now + after);
+                    continue;
+                }
+                Effect::CancelTimer(timer) => {
+                    self.timers.cancel(timer);
+                    continue;
+                }
+                Effect::Send { to, message } => Effect::Send { to, message: Payload::new(message) },
+                Effect::Reply { ticket, result } => Effect::Reply { ticket, result: result.map(Reply::new) },
+                Effect::Persist(record) => Effect::Persist(Payload::new(record)),
+                Effect::WriteBehind(record) => Effect::WriteBehind(Payload::new(record)),
+                Effect::Snapshot { state, records } => {
+                    Effect::Snapshot { state, records: records.into_iter().map(Payload::new).collect() }
+                }
+                Effect::Trace { event, detail } => Effect::Trace { event, detail },
+                Effect::NodeEvent(event) => Effect::NodeEvent(event),
+                Effect::HttpCall { call, url, body, timeout } => {
+                    Effect::HttpCall { call, url, body, timeout }
+                }
+            });
+        }
+    }
+}
+
+impl<N: Node> Process for Shell<N> {
+    fn step(&mut self, input: Input, env: &mut Env, out: &mut Effects) {
+        let input = match input {
+            Input::Message { from, message } => crate::Input::Message { from, message: message.take() },
+            Input::Request { ticket, request } => crate::Input::Request { ticket, request: unbox(request) },
+            Input::HttpReply { call, outcome } => crate::Input::HttpReply { call, outcome },
+            Input::Timer => {
+                let Some(timer) = self.timers.pop() else { return };
+                crate::Input::Timer(timer)
+            }
+        };
+        self.node.step(input, env, &mut self.effects);
+        self.erase_effects(env.now(), out);
+    }
+
+    fn timers(&self) -> usize {
+        self.timers.len()
+    }
+
+    fn next_timer(&self) -> Option<(Time, &dyn Debug)> {
+        let (deadline, name) = self.timers.first()?;
+        Some((deadline, name))
+    }
+
+    fn status(&self) -> Status {
+        self.node.status()
+    }
+
+    fn lie(&self, lie: Lie, message: &Payload) -> Option<Vec<Payload>> {
+        Some(self.node.lie(lie, message.get())?.into_iter().map(Payload::new).collect())
+    }
+}
