@@ -104,7 +104,6 @@ pub enum NodeEventLine {
         /// When it was written, which is before any later effect of the node was carried out.
         time: u64,
         /// The slot.
-        #[serde(alias = "lane")]
         slot: u16,
         /// The type of the event.
         #[serde(rename = "type")]
@@ -125,7 +124,6 @@ pub enum NodeEventLine {
         /// When it started.
         time: u64,
         /// Its process id.
-        #[serde(alias = "life")]
         incarnation: u32,
     },
 }

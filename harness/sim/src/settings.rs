@@ -113,7 +113,6 @@ pub struct SimSettings {
     /// The faults.
     pub schedule: Schedule,
     /// Latencies and clock drift.
-    #[serde(alias = "nature")]
     pub environment: Environment,
     /// The time limit for the cluster to elect a leader and reply again after all faults were healed, in virtual
     /// time.

@@ -84,7 +84,6 @@ pub enum Happened {
         node: NodeId,
     },
     /// The node wrote a trace event.
-    #[serde(alias = "told")]
     Traced {
         /// The node that wrote the trace event.
         node: NodeId,
@@ -97,18 +96,15 @@ pub enum Happened {
         term: Option<u64>,
     },
     /// The node added an event to the history.
-    #[serde(alias = "acted")]
     NodeEvent {
         /// The node that performed the operation.
         node: NodeId,
         /// The slot of the operation: a logical thread of the node.
-        #[serde(alias = "lane")]
         slot: u16,
         /// The type of the event, and the operation: `invoke post`.
         text: String,
     },
     /// The node sent an HTTP call to the external service.
-    #[serde(alias = "posted")]
     HttpCall {
         /// The node that made the HTTP call.
         node: NodeId,
