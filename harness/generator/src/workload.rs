@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Checker, CheckerInfo};
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_node::{Body, ErrorCode, Refusal};
+use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal};
 use serde::de::DeserializeOwned;
 
 use crate::{Generator, LoadShape, Op, generators};
@@ -65,7 +65,7 @@ pub struct WorkloadInfo {
 
 /// A type of request that a workload requires and a target does not support, if there is one.
 pub fn unsupported(requires: &[&'static str], supports: &[&str]) -> Option<&'static str> {
-    requires.iter().copied().find(|request| !supports.contains(request))
+    requires.iter().copied().find(|request| !NodeInfo::includes(supports, request))
 }
 
 /// The result of a request, as the client sees it.

@@ -37,7 +37,7 @@ pub struct NodeInfo {
     pub name: &'static str,
     /// A description in one line.
     pub about: &'static str,
-    /// The types of request that it supports.
+    /// The types of request that it supports, or [`ANY_REQUEST`](Self::ANY_REQUEST).
     pub supports: &'static [&'static str],
     /// Its own options.
     pub options: &'static [OptionInfo],
@@ -46,13 +46,31 @@ pub struct NodeInfo {
 }
 
 impl NodeInfo {
+    /// Stands in [`supports`](Self::supports) for all types. Then no workload is refused before the test, and the node
+    /// refuses the requests that it cannot parse.
+    pub const ANY_REQUEST: &str = "*";
+
+    /// The description of a node that declares nothing: it has no options and no bugs, and gets every request that it
+    /// can parse.
+    pub const UNDECLARED: Self = Self {
+        name: "node",
+        about: "a node without a description",
+        supports: &[Self::ANY_REQUEST],
+        options: &[],
+        bugs: &[],
+    };
+
+    /// Whether a list such as [`supports`](Self::supports) includes a type of request.
+    pub fn includes(supports: &[&str], kind: &str) -> bool {
+        supports.iter().any(|supported| *supported == kind || *supported == Self::ANY_REQUEST)
+    }
     /// Parses the request of a client.
     ///
     /// # Errors
     /// The target does not support this type of request, or the request is malformed. The client gets this refusal.
     pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, Refusal> {
         let kind = body.kind();
-        if !self.supports.contains(&kind) {
+        if !Self::includes(self.supports, kind) {
             let text = format!("{} supports no requests of type {kind:?}", self.name);
             return Err(Refusal::new(ErrorCode::NotSupported, text));
         }

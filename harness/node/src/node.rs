@@ -17,6 +17,9 @@ use crate::{
 ///
 /// The behaviour of a node depends on its arguments only, so collections that it iterates over must be ordered.
 /// Invalid input is rejected; it never causes a panic.
+///
+/// A node needs its five types, [`start`](Self::start) and [`step`](Self::step). Everything else has a default. Use `()`
+/// for messages, records or timers that it does not have.
 pub trait Node: Sized + Debug + 'static {
     /// A message between nodes. Serialized as a JSON object with a `type`.
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
@@ -30,8 +33,8 @@ pub trait Node: Sized + Debug + 'static {
     /// A reply to a request. Converted into a [`Body`](crate::Body), so tagged by `type` as well.
     type Reply: Clone + Debug + Send + Serialize + 'static;
 
-    /// The name, options and bugs of the target.
-    const INFO: NodeInfo;
+    /// The name, requests, options and bugs of the target. A target on the command line needs a name of its own.
+    const INFO: NodeInfo = NodeInfo::UNDECLARED;
 
     /// The workloads that test it. The first is the default; the seeds of a sweep take turns with all of them.
     const WORKLOADS: &'static [&'static str] = &[];
@@ -63,8 +66,11 @@ pub trait Node: Sized + Debug + 'static {
     /// Handles one input.
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>);
 
-    /// The status that the node reports.
-    fn status(&self) -> Status;
+    /// The role, term and leader that the node reports. Faults that aim at the leader need them. It is read several times
+    /// per second, so it should be small. By default the role is `node`, and there is no leader.
+    fn status(&self) -> Status {
+        Status::of("node")
+    }
 
     /// What it sends instead of a message while it is [Byzantine](crate::byzantine). With `None` the harness makes up a
     /// lie, but it knows neither keys nor which lie does the most harm.

@@ -8,4 +8,5 @@ mod invariants;
 mod judging;
 mod node_events;
 mod search;
+mod smallest;
 mod toy;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_node::{
-    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Value,
+    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Value,
 };
 use serde::{Deserialize, Serialize};
 
@@ -70,9 +70,5 @@ impl Node for Echo {
 
     fn neighbours(_: &NodeConfig) -> Vec<NodeId> {
         Vec::new()
-    }
-
-    fn status(&self) -> Status {
-        Status { role: "node".to_owned(), ..Status::default() }
     }
 }
