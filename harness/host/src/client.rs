@@ -7,8 +7,8 @@ use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use ordalia_node::wire::{ReplyBody, StatusBody};
-use ordalia_node::{Body, NodeId, Refusal};
+use ordalia_node::wire::{InspectBody, ReplyBody, StatusBody};
+use ordalia_node::{Body, Inspection, NodeId, Refusal};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use thiserror::Error;
@@ -123,6 +123,11 @@ impl WireClient {
         Self::open(address, head, within).await
     }
 
+    async fn to_any_node(address: SocketAddr, within: Duration) -> Result<WireClient, ClientError> {
+        // Without a `dest`, any node answers.
+        Self::open(address, r#"{"src":"c0","body":"#.to_owned(), within).await
+    }
+
     async fn open(address: SocketAddr, head: String, within: Duration) -> Result<WireClient, ClientError> {
         let stream = connect(address, within).await.map_err(ClientError::ConnectFailed)?;
         let (reading, stream) = stream.into_split();
@@ -193,14 +198,24 @@ pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody,
         kind: &'static str,
         msg_id: u64,
     }
-    // Without a `dest`, any node answers.
-    let head = r#"{"src":"c0","body":"#.to_owned();
-    let mut client = WireClient::open(address, head, within).await?;
+    let mut client = WireClient::to_any_node(address, within).await?;
     let body = client.exchange(&StatusRequest { kind: "status", msg_id: 1 }, 1, within).await?;
     if let Err(refusal) = read_reply(&body)? {
         return Err(ClientError::Refused(refusal));
     }
     serde_json::from_str(body.get()).map_err(|_| ClientError::Malformed(excerpt(body.get().as_bytes())))
+}
+
+/// Requests the state machine and the length of the log of the node that listens at an address. `None` if the node does
+/// not show them.
+///
+/// # Errors
+/// There is no reply, or it is malformed.
+pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Inspection>, ClientError> {
+    let request = Body::of(&serde_json::json!({"type": "inspect"}));
+    let reply = WireClient::to_any_node(address, within).await?.call(&request, within).await?;
+    let body = reply.read::<InspectBody>().map_err(|error| ClientError::Malformed(error.to_string()))?;
+    Ok(body.inspection)
 }
 
 /// Parses a reply: a result or a refusal.

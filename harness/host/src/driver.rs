@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use ordalia_node::byzantine::Liar;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process, Program};
+use ordalia_node::wire::InspectBody;
 use ordalia_node::{
     Body, Env, HttpCallError, NodeConfig, NodeEvent, NodeId, Refusal, Status, Ticket, Time, Value,
 };
@@ -38,6 +39,8 @@ pub(crate) enum Inbound {
     Request { ticket: Ticket, request: Body },
     /// A request for the node's status.
     Status { ticket: Ticket },
+    /// A request for the node's state machine and the length of its log.
+    Inspect { ticket: Ticket },
     /// The outcome of an HTTP call of the node.
     HttpReply { call: u64, outcome: Result<u16, HttpCallError> },
 }
@@ -184,6 +187,11 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
                 }
             },
             Inbound::HttpReply { call, outcome } => self.step(Input::HttpReply { call, outcome }),
+            Inbound::Inspect { ticket } => {
+                let result = Ok(Body::of(&InspectBody { inspection: self.process.inspect() }));
+                self.queue(Pending::Out(Outbound::Reply { ticket, result }));
+                Ok(())
+            }
             Inbound::Status { ticket } => {
                 let (status, fsyncs) = (self.process.status(), self.storage.fsyncs());
                 self.queue(Pending::Out(Outbound::Status { ticket, status, fsyncs }));

@@ -59,4 +59,4 @@ pub use key::Key;
 pub use message_types::MessageTypes;
 pub use node::{Input, Node, NodeConfig, Recovered, StartError, Ticket, at_least};
 pub use serde_json::Value;
-pub use status::Status;
+pub use status::{Inspection, Status};

@@ -9,8 +9,8 @@ use thiserror::Error;
 
 use crate::byzantine::Lie;
 use crate::{
-    Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Invariant, NodeId, NodeInfo,
-    Purpose, Status, Theory,
+    Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Inspection, Invariant, NodeId,
+    NodeInfo, Purpose, Status, Theory,
 };
 
 /// A program under test, as a state machine.
@@ -70,6 +70,12 @@ pub trait Node: Sized + Debug + 'static {
     /// per second, so it should be small. By default the role is `node`, and there is no leader.
     fn status(&self) -> Status {
         Status::of("node")
+    }
+
+    /// Its state machine and the length of its log, for `GET /status` of `ordalia up --http`. Tests never ask for it.
+    /// `None` if the node does not show them.
+    fn inspect(&self) -> Option<Inspection> {
+        None
     }
 
     /// What it sends instead of a message while it is [Byzantine](crate::byzantine). With `None` the harness makes up a

@@ -24,6 +24,15 @@ pub struct Status {
     pub fields: BTreeMap<String, Value>,
 }
 
+/// The data of a replica, for a person who checks replication by hand. It can be large, so it is read only on demand.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Inspection {
+    /// The state that results from all entries that this node has applied, such as a map from keys to values.
+    pub state_machine: Value,
+    /// The number of entries that were appended to its log, including uncommitted ones and those that a snapshot replaced.
+    pub log_length: u64,
+}
+
 impl Status {
     /// A status with a role only.
     pub fn of(role: &str) -> Self {

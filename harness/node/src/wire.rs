@@ -7,12 +7,12 @@
 //! Each message of a peer also has the `token` of the run, so that no other process can speak as a node. It is not sent
 //! once for each connection, because the links may drop, repeat or reorder any line.
 //!
-//! The driver itself answers two requests, for every node: `status` with a [`StatusBody`], and `ping`. Peers
-//! also send each other pings that get no reply, so that there is traffic on idle links.
+//! The driver itself answers three requests, for every node: `status` with a [`StatusBody`], `inspect` with an
+//! [`InspectBody`], and `ping`. Peers also send each other pings that get no reply, so that there is traffic on idle links.
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Body, BodyError, Key, NodeEvent, NodeEventKind, NodeId, Refusal, Status, Value};
+use crate::{Body, BodyError, Inspection, Key, NodeEvent, NodeEventKind, NodeId, Refusal, Status, Value};
 
 /// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,6 +93,14 @@ pub struct StatusBody {
     /// The status of the node.
     #[serde(flatten)]
     pub status: Status,
+}
+
+/// The reply to `{"type": "inspect", "msg_id": …}`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename = "inspect_ok")]
+pub struct InspectBody {
+    /// The data of the node; `None` if it does not show any.
+    pub inspection: Option<Inspection>,
 }
 
 /// A line of a node's `events.jsonl`. Times are those of the system's monotonic clock, in nanoseconds.

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, FaultModel, Input, Invariant, Node, NodeConfig, NodeInfo, Purpose,
-    Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
+    Claim, Effects, Env, ErrorCode, FaultModel, Input, Inspection, Invariant, Node, NodeConfig, NodeInfo,
+    Purpose, Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -129,6 +129,11 @@ impl Node for RaftKv {
 
     fn status(&self) -> Status {
         self.raft.status()
+    }
+
+    fn inspect(&self) -> Option<Inspection> {
+        let values = self.raft.machine().values.iter().map(|(key, value)| (key.to_string(), value.clone()));
+        Some(Inspection { state_machine: values.collect(), log_length: self.raft.log().last_index() })
     }
 
     fn invariants() -> Vec<Invariant<Self>> {

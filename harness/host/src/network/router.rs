@@ -98,6 +98,7 @@ impl Router {
         };
         match request.kind() {
             "status" => self.ask_core(connection, client, msg_id, |ticket| Inbound::Status { ticket }),
+            "inspect" => self.ask_core(connection, client, msg_id, |ticket| Inbound::Inspect { ticket }),
             "ping" => {
                 self.write(connection, client, PingBody { kind: "ping_ok", in_reply_to: msg_id });
                 connection.outbox.wake();

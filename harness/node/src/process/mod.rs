@@ -18,8 +18,8 @@ pub use shell::program;
 
 use crate::byzantine::Lie;
 use crate::{
-    Body, Emits, Env, HttpCallError, Invariant, NodeConfig, NodeId, Purpose, Recovered, Refusal, StartError,
-    Status, Ticket, Time, Topology,
+    Body, Emits, Env, HttpCallError, Inspection, Invariant, NodeConfig, NodeId, Purpose, Recovered, Refusal,
+    StartError, Status, Ticket, Time, Topology,
 };
 
 /// The code that all nodes of a cluster run.
@@ -83,6 +83,9 @@ pub trait Process: Any {
 
     /// The status that it reports.
     fn status(&self) -> Status;
+
+    /// Its state machine and the length of its log, if it shows them; see [`Node::inspect`](crate::Node::inspect).
+    fn inspect(&self) -> Option<Inspection>;
 
     /// What it sends instead of a message while it is Byzantine; see [`Node::lie`](crate::Node::lie).
     fn lie(&self, lie: Lie, message: &Payload) -> Option<Vec<Payload>>;

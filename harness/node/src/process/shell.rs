@@ -9,8 +9,8 @@ use super::timers::Timers;
 use super::{Effects, Input, Payload, Process, Program, Reply, Request};
 use crate::byzantine::Lie;
 use crate::{
-    Body, Effect, Env, Invariant, Node, NodeConfig, Purpose, Recovered, Refusal, StartError, Status, Time,
-    Topology,
+    Body, Effect, Env, Inspection, Invariant, Node, NodeConfig, Purpose, Recovered, Refusal, StartError,
+    Status, Time, Topology,
 };
 
 /// The program whose processes are nodes of type `N`.
@@ -134,6 +134,10 @@ impl<N: Node> Process for Shell<N> {
 
     fn status(&self) -> Status {
         self.node.status()
+    }
+
+    fn inspect(&self) -> Option<Inspection> {
+        self.node.inspect()
     }
 
     fn lie(&self, lie: Lie, message: &Payload) -> Option<Vec<Payload>> {
