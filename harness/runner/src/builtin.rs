@@ -190,6 +190,10 @@ impl Caller {
 }
 
 impl Client for Caller {
+    fn inspect(&self, timeout: Duration) -> Async<'static, Result<Option<ordalia_node::Inspection>, String>> {
+        let address = self.address;
+        Box::pin(async move { client::inspect(address, timeout).await.map_err(|error| error.to_string()) })
+    }
     fn call<'a>(&'a mut self, request: &'a Body, timeout: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
             match self.try_call(request, timeout).await {

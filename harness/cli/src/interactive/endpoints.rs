@@ -12,7 +12,7 @@ use axum::{Router, middleware};
 use ordalia_generator::Op;
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
-use ordalia_runner::Done;
+use ordalia_runner::{Done, Order};
 use serde_json::{Value, json};
 
 use super::operator::{Operator, typed};
@@ -54,10 +54,18 @@ async fn status(State((operator, node)): Node) -> Response {
     let Some(status) = state.and_then(|state| state.status) else {
         return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} does not answer"));
     };
-    answer(
-        StatusCode::OK,
-        &json!({"node_id": node, "state": status.role, "term": status.term, "leader": status.leader, "fields": status.fields}),
-    )
+    let mut body = json!({"node_id": node, "state": status.role, "term": status.term, "leader": status.leader, "fields": status.fields});
+    match operator.remote.ask(Order::Inspect(node)).await {
+        Ok(Done::Inspected(Some(inspection))) => {
+            body["state_machine"] = inspection.state_machine;
+            body["log_length"] = inspection.log_length.into();
+        }
+        Ok(_) => {}
+        Err(why) => {
+            return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} does not show its data: {why}"));
+        }
+    }
+    answer(StatusCode::OK, &body)
 }
 
 async fn client_request(State((operator, node)): Node, headers: HeaderMap, body: Bytes) -> Response {

@@ -92,6 +92,7 @@ impl Operator {
         Ok(match self.remote.ask(order).await? {
             Done::Text(text) => Reply::Text(text),
             Done::Completed(event) => Reply::Completed(event),
+            Done::Inspected(inspection) => Reply::Text(serde_json::json!(inspection).to_string()),
             Done::Status(nodes, faults) => {
                 Reply::Status(nodes.iter().map(NodeState::cells).collect(), faults)
             }

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_generator::{Completion, Op, Workload};
 use ordalia_history::{Event, EventType, Process};
-use ordalia_node::NodeId;
+use ordalia_node::{Inspection, NodeId};
 
 use crate::Recorder;
 use crate::world::World;
@@ -21,6 +21,13 @@ pub(crate) struct Calls<'a> {
 }
 
 impl Calls<'_> {
+    /// Asks a node for its state machine and the length of its log. This is not an operation, so it is not recorded.
+    pub async fn inspect(&self, node: NodeId) -> Result<Option<Inspection>, String> {
+        let address =
+            self.world.addresses.get(&node).ok_or_else(|| format!("the cluster has no node {node}"))?;
+        let inspection = self.world.target.client(node, *address, "inspect").inspect(self.timeout);
+        inspection.await
+    }
     /// Returns the completion.
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, String> {
         let (World { target, addresses, for_clients, .. }, request) = (self.world, self.workload.request(op));

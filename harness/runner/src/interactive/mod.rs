@@ -9,7 +9,7 @@ use futures_util::{StreamExt, stream};
 use ordalia_generator::Op;
 use ordalia_history::Event;
 use ordalia_nemesis::{Fault, FaultKind};
-use ordalia_node::NodeId;
+use ordalia_node::{Inspection, NodeId};
 use tokio::sync::{Mutex, mpsc, oneshot, watch};
 
 use crate::NodeState;
@@ -24,6 +24,8 @@ pub enum Order {
     Heal(Option<(FaultKind, NodeId)>),
     /// Runs an operation of the workload on a node, and records it. The workload must have no load of its own.
     Call(NodeId, Op),
+    /// Asks one node for its state machine and the length of its log.
+    Inspect(NodeId),
     /// Asks all nodes for their status.
     Status,
     /// Ends the load as if its time were over, so the test gets a verdict.
@@ -37,6 +39,8 @@ pub enum Done {
     Text(String),
     /// The completion of an operation.
     Completed(Event),
+    /// The data of one node; `None` if it does not show any.
+    Inspected(Option<Inspection>),
     /// The nodes, and the labels of the current faults.
     Status(Vec<NodeState>, Vec<String>),
 }
@@ -89,6 +93,7 @@ impl Orders {
             Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),
             Order::Heal(which) => faults.lock().await.heal(which).await.map(Done::Text),
             Order::Call(node, op) => calls.call(node, &op).await.map(Done::Completed),
+            Order::Inspect(node) => calls.inspect(node).await.map(Done::Inspected),
             Order::Status => {
                 let reports = ask_all(driver.world.target, &driver.world.addresses, STATUS_TIMEOUT).await;
                 let statuses =

@@ -252,4 +252,11 @@ pub trait Client: Send {
     fn redirected_to(&self) -> Option<NodeId> {
         None
     }
+
+    /// Requests the state machine and the log length of the node. `None` if it does not show them. The error is a text
+    /// for the user.
+    fn inspect(&self, timeout: Duration) -> Async<'static, Result<Option<ordalia_node::Inspection>, String>> {
+        let _ = timeout;
+        Box::pin(async { Ok(None) })
+    }
 }

@@ -49,6 +49,25 @@ fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
 }
 
 #[test]
+fn the_http_status_shows_the_state_machine_and_the_log_length_of_the_node() {
+    let directory = results();
+    let mut command = ordalia();
+    command
+        .current_dir(&directory)
+        .args("up raft-kv -n 1 --http --http-port 0".split(' '))
+        .stdout(Stdio::piped());
+    let mut up = Background(command.spawn().unwrap());
+    let mut lines = BufReader::new(up.0.stdout.as_mut().unwrap()).lines().map(Result::unwrap);
+    let url = lines.find(|line| line.contains("/status")).unwrap();
+    let expect = |text| crate::looking::serve::expect(&url, "/status", "Host: localhost\r\n", 200, text);
+    expect(r#""state_machine":{}"#);
+    expect_in(directory.path(), "ctl put x 7", 0, "ok");
+    expect(r#""state_machine":{"x":7}"#);
+    // The first entry is the one that a new leader appends.
+    expect(r#""log_length":2,"#);
+}
+
+#[test]
 fn a_fault_that_the_target_does_not_support_is_refused() {
     if has(&["redis-server"]) {
         let directory = results();
