@@ -1,6 +1,7 @@
 // A key-value store on one node, with one file for each key. Usage: PORT DATA
 const fs = require("node:fs/promises");
 const { json } = require("node:stream/consumers");
+const { setTimeout: sleep } = require("node:timers/promises");
 
 const [port, data] = process.argv.slice(2);
 let writes = 0;
@@ -10,6 +11,7 @@ async function serve({ op, key, from, to }) {
   const value = await fs.readFile(file).then(JSON.parse, () => null);
   if (op === "get") return { value };
   if (op === "cas" && value !== from) return { ok: false };
+  if (op === "cas") await sleep(30); // The longer a cas takes, the sooner a test sees other requests overtake it.
   const fresh = `${data}/${writes++}.new`;
   await fs.writeFile(fresh, JSON.stringify(to));
   await fs.rename(fresh, file);

@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::own_system::expect;
-use crate::support::{ROOT, command_in, expect_in, has, json, results};
+use crate::support::{ROOT,  expect_in, has, json, results};
 
 /// n2 cannot reach n1 for a while.
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
@@ -69,11 +69,8 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
     if has(&["node"]) {
         let command =
-            "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r max -c 8 -t 3s --client-timeout 10s";
-        // One run may miss the race.
-        let mut runs = (0..8).map(|_| command_in(results().path(), command));
-        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all runs are valid");
-        assert!(status == 1 && said.contains("linearizable (invalid)"), "{said}");
+            "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
+expect(command, 1, "linearizable (invalid)");
         expect(&format!("{command} --server fixed.js"), 0, "VALID");
     }
 }

@@ -57,10 +57,9 @@ impl Home {
         (status(&output), String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output))
     }
 
-    /// Expects an invalid run with this reason. Real processes may miss a race, so it is searched for.
-    fn find(&self, args: &str, reason: &str) {
-        let mut runs = (1..=5).map(|seed| self.run(&format!("{args} --seed {seed}")));
-        let (status, said) = runs.find(|(status, _)| *status != 0).expect("all five runs are valid");
+    /// Expects an invalid run with this reason. There is no second try, so the arguments must force the race.
+fn find(&self, args: &str, reason: &str) {
+let (status, said) = self.run(&format!("{args} --seed 1"));
         assert!(status == 1 && said.contains(reason), "{said}");
     }
 
@@ -96,7 +95,7 @@ impl Home {
 fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     let Some(home) = Home::with(system) else { return };
     home.find(&format!("run {system} {weak} {test}"), reason);
-    // The safe setting gets no second try.
+    
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
     assert_eq!(status, 0, "{said}");
     let faults = home.faults();
@@ -107,7 +106,10 @@ fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     );
 }
 
-const CUT_LEADER: &str = "--schedule schedules/cut-leader.json -t 8s -r 200 --keys 2";
+/// Of many slow clients, some read at a node that is cut off before they get stuck in a write there.
+const CUT_LEADER: &str = "--schedule schedules/cut-leader.json -t 8s -r 200 -c 30 --keys 2";
+/// At least one of the two nodes is a follower, so the others go on writing while it serves reads.
+const CUT_IN_TURN: &str = "-w plain-register --schedule schedules/cut-in-turn.json -t 6s -r 300 -c 30 --keys 1";
 
 #[test]
 fn serializable_reads_of_etcd_are_stale() {
@@ -118,20 +120,17 @@ fn serializable_reads_of_etcd_are_stale() {
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
     let Some(home) = Home::with("zookeeper") else { return };
-    let test = "run zookeeper -w plain-register --faults none -t 4s -r max --keys 1";
-    home.find(&format!("{test} --reads local"), "linearizable (invalid)");
-    let (status, said) = home.run(&format!("{test} --reads sync --seed 1"));
+    home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "linearizable (invalid)");
+let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
     assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
 }
 
 #[test]
 fn direct_gets_of_nats_are_stale() {
-    finding(
-        "nats",
-        ["--reads direct", "--reads leader"],
-        "-w plain-register --faults none -t 3s -r max --keys 1",
-        "linearizable (invalid)",
-    );
+    let Some(home) = Home::with("nats") else { return };
+home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "linearizable (invalid)");
+let (status, said) = home.run("run nats --reads leader -w plain-register --faults none -t 3s -r max --keys 1 --seed 1");
+assert_eq!(status, 0, "{said}");
 }
 
 #[test]
