@@ -1,9 +1,9 @@
 //! Small histories as text files in `histories/`, with the expected results of the workloads' checkers.
 
 #[path = "../../../harness/checker/tests/integration/histories/mod.rs"]
-mod histories;
+mod files;
 
-use histories::{Golden, assert_judged};
+use files::{Golden, assert_judged};
 use ordalia_checker::Checker;
 use ordalia_workloads::ALL;
 use serde_json::Value;

@@ -68,11 +68,14 @@ impl<'a> Accesses<'a> {
     }
 }
 
+/// A key, and the node that was asked for it.
+type Replica<'a> = (&'a Value, Option<&'a str>);
+
 /// What the reads say about the writes.
 struct Observations<'a> {
     seen: HashSet<(&'a Value, &'a Value)>,
     /// For each key and node, the invocation of each read, and when the write that it shows ended at the latest.
-    reads: HashMap<(&'a Value, Option<&'a str>), Vec<(u64, u64)>>,
+    reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
 }
 
 impl<'a> Observations<'a> {

@@ -18,6 +18,7 @@ mod judgement;
 mod key_evidence;
 mod kind;
 mod late_evidence;
+mod lattice;
 mod linearizability;
 mod metric;
 mod probed;
@@ -28,7 +29,6 @@ mod shape_evidence;
 mod stats;
 pub mod text;
 mod unit;
-mod verdict;
 mod visualization;
 pub mod wording;
 
@@ -41,6 +41,7 @@ pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Pa
 pub use history::{History, Scope, View, clients};
 pub use judgement::Judgement;
 pub use kind::{READ_ONLY_TXN, WRITING_TXN, objects_read, operation_kind};
+pub use lattice::Verdict;
 pub use linearizability::LinearizabilityChecker;
 pub use metric::{Better, Measured, MessageCounts, Metric};
 pub use probed::{Attempts, Probed, ProbedNode};
@@ -49,7 +50,6 @@ pub use quantile::quantile;
 pub use recovery::{Answers, FaultRecovery, Recovery, recoveries};
 pub use stats::{Stats, WriteCounts};
 pub use unit::Unit;
-pub use verdict::Verdict;
 pub use visualization::{KeyVisualization, Visualization};
 
 pub use self::core::{Core, Shrunk};

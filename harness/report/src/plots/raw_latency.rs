@@ -60,7 +60,7 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
     }))
 }
 
-/// Draws a line at the time of the finding, and a ring around each of its operations. The ring of the wrong operation is thicker.
+/// Draws a line at the time of the finding, and a circle around each of its operations. The circle of the wrong operation is thicker.
 fn mark(finding: &Explanation<'_>, frame: &Frame, y: &LogSpan) -> Markup {
     let wrong = finding.failing();
     let x = frame.x(wrong.and_then(|one| one.completed_ns).unwrap_or(finding.end_ns) as f64);

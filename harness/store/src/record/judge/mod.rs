@@ -20,7 +20,7 @@ pub use directory::{JudgeError, judge_directory};
 use names::ANSWERS;
 pub use names::{ASSERTIONS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY};
 use ordalia_history::fault_windows;
-use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Metric, TestVerdict, Verdict};
+use ordalia_history::verdict::{Budget, Checker, Judgement, Measured, Metric, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
 
@@ -136,6 +136,8 @@ fn add_findings(info: &RunInfo, verdict: &mut TestVerdict) {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::verdict::History;
+
     use super::*;
 
     #[test]
