@@ -62,7 +62,10 @@ async fn status(State((operator, node)): Node) -> Response {
         }
         Ok(_) => {}
         Err(why) => {
-            return refusal(StatusCode::SERVICE_UNAVAILABLE, &format!("{node} does not show its data: {why}"));
+            return refusal(
+                StatusCode::SERVICE_UNAVAILABLE,
+                &format!("{node} does not show its data: {why}"),
+            );
         }
     }
     answer(StatusCode::OK, &body)

@@ -1,6 +1,6 @@
 //! The textbook algorithms through the program: planted bugs, claims, curves, and the examples of their documents.
 //!
-//! These tests use few seeds. `.ci/run` tests all bugs and claims with an optimised build.
+//! These tests use few seeds. `.ci/nightly` tests all bugs and claims with an optimised build.
 
 use std::fs;
 use std::path::Path;
@@ -46,7 +46,9 @@ fn each_target_is_valid_and_a_planted_bug_is_found() {
 
 #[test]
 fn the_failures_in_the_documents_happen() {
-    let directories = fs::read_dir(Path::new(ROOT).join("targets")).unwrap();
+    let directories = ["targets", "targets/algorithms/src"]
+        .into_iter()
+        .flat_map(|name| fs::read_dir(Path::new(ROOT).join(name)).unwrap());
     let text: String = directories
         .filter_map(|directory| fs::read_to_string(directory.unwrap().path().join("README.md")).ok())
         .collect();

@@ -15,6 +15,8 @@ use ordalia_checker::linearizable::{ALGORITHMS, LinearizabilityChecker};
 use ordalia_checker::{Budget, Certificate, History, Verdict, initial_value, linearizability_checker};
 use ordalia_history::{Format, Value, read, read_auto};
 
+use ordalia_needs::needs;
+
 use crate::support;
 use crate::support::{ordalia_with, results, status, stderr_of};
 
@@ -106,6 +108,7 @@ fn for_each_row(test: &str, mut judge: impl FnMut(&Path, &Row<'_>)) -> bool {
     true
 }
 
+#[needs("$ORDALIA_CORPUS")]
 #[test]
 fn the_format_of_recorded_histories_is_detected() {
     for_each_row("the_format_of_recorded_histories_is_detected", |path, row| {
@@ -117,6 +120,7 @@ fn the_format_of_recorded_histories_is_detected() {
     });
 }
 
+#[needs("$ORDALIA_CORPUS")]
 #[test]
 fn recorded_histories_have_the_expected_verdicts() {
     let mut checked = Vec::new();
@@ -149,6 +153,7 @@ fn recorded_histories_have_the_expected_verdicts() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
+#[needs("$ORDALIA_CORPUS")]
 #[test]
 fn the_certificates_of_recorded_histories_are_correct() {
     let mut summary = String::new();
@@ -232,6 +237,7 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("19_", &["--model", "register"], 2, "nothing was observed"),
 ];
 
+#[needs("$ORDALIA_CORPUS")]
 #[test]
 fn histories_of_bug_reports_have_the_expected_verdicts() {
     let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
@@ -251,6 +257,7 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
     }
 }
 
+#[needs("$ORDALIA_CORPUS")]
 #[test]
 fn the_histories_of_elle_get_a_full_answer() {
     let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {

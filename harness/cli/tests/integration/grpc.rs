@@ -3,10 +3,13 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
+use ordalia_needs::needs;
+
 use crate::support::{Background, eventually, ordalia, results, skip, stderr_of};
 
 const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../targets/gateway-grpc/examples/client.py");
 
+#[needs("/usr/lib/python3/dist-packages/grpc_tools")]
 #[test]
 fn a_generated_client_is_served_and_bad_input_is_refused() {
     let has_grpc = |python: &&str| {

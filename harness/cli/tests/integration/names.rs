@@ -15,7 +15,13 @@ const SPECIFIC_TERMS: [&str; 9] =
     ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
 
 /// Exceptions: a term, the path where it may occur, and the reason.
-const ALLOWED: [(&str, &str, &str); 10] = [
+const ALLOWED: [(&str, &str, &str); 16] = [
+    ("etcd", "external/", "target files can name its protocol"),
+    ("zookeeper", "external/", "target files can name its protocol"),
+    ("redis", "external/", "target files can name its protocol"),
+    ("nats", "external/", "target files can name its protocol"),
+    ("postgres", "external/", "target files can name its protocol"),
+    ("mariadb", "external/", "target files can name its protocol"),
     ("gateway", "cli/src/interactive/endpoints.rs", "a status of HTTP"),
     ("maelstrom", "", "its protocol is that of all nodes, and its flags are understood"),
     ("chain", "", "iterators and errors have chains"),
@@ -70,7 +76,11 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
         names.iter().map(String::as_str).chain(SPECIFIC_TERMS).map(|name| (name, spaced(name))).collect();
     let mut files = Vec::new();
     sources(&harness, &mut files);
-    files.retain(|file| !file.ends_with("cli/src/catalog.rs") && !file.ends_with("cli/Cargo.toml"));
+    files.retain(|file| {
+        !file.ends_with("cli/src/catalog.rs")
+            && !file.ends_with("Cargo.toml")
+            && !file.ends_with("external/src/system.rs")
+    });
     assert!(files.len() > 200, "{}", files.len());
     let mut found = Vec::new();
     for file in &files {

@@ -4,6 +4,8 @@
 use std::fs;
 use std::sync::{Mutex, PoisonError};
 
+use ordalia_needs::needs;
+
 use crate::support;
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
@@ -40,17 +42,20 @@ fn test_kills_and_pauses(system: &str) {
     assert!(faults.contains("\"effective\":true"), "{faults}");
 }
 
+#[needs("java /usr/share/java/zookeeper.jar")]
 #[test]
 fn zookeeper_survives_kills_and_pauses() {
     test_kills_and_pauses("zookeeper");
 }
 
+#[needs("etcd")]
 #[test]
 fn etcd_survives_kills_and_pauses() {
     test_kills_and_pauses("etcd");
 }
 
 /// The sensors with ZooKeeper as their ensemble continue under kills, pauses and partitions.
+#[needs("java /usr/share/java/zookeeper.jar")]
 #[test]
 fn sensors_work_with_zookeeper() {
     let results = results();
@@ -68,6 +73,7 @@ fn sensors_work_with_zookeeper() {
     }
 }
 
+#[needs("etcd java /usr/share/java/zookeeper.jar")]
 #[test]
 fn installed_systems_are_compared_with_a_target() {
     for (system, reads) in [("zookeeper", ["sync", "local"]), ("etcd", ["linearizable", "serializable"])] {

@@ -96,8 +96,8 @@ fn a_node_runs_as_a_real_process() {
     assert_has_report(&message);
 }
 
+#[ordalia_needs::needs("python3")]
 #[test]
-#[ignore = "needs python3"]
 fn a_target_file_runs() {
     let results = tempfile::tempdir().unwrap();
     let test = ordalia::system("../examples/python-kv/python-kv.toml").option("server", "fixed.py").nodes(2);

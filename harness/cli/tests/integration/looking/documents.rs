@@ -9,7 +9,9 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use crate::support::{ROOT, expect_in, has, results};
+use ordalia_needs::needs;
+
+use crate::support::{ROOT, expect_in, results};
 
 const PRELUDE: &str = r#"set -ex
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
@@ -61,28 +63,26 @@ pub fn run_page(page: &str) -> TempDir {
     directory
 }
 
+#[needs("python3 curl")]
 #[test]
 fn the_commands_of_the_guide_do_what_it_says() {
-    if has(&["python3", "curl"]) {
-        fs::read_dir(format!("{ROOT}/harness/docs/guide"))
-            .unwrap()
-            .for_each(|page| drop(run_page(page.unwrap().path().to_str().unwrap())));
-    }
+    fs::read_dir(format!("{ROOT}/harness/docs/guide"))
+        .unwrap()
+        .for_each(|page| drop(run_page(page.unwrap().path().to_str().unwrap())));
 }
 
+#[needs("curl fc-list")]
 #[test]
 fn so_do_those_of_the_readme_and_the_other_introductions() {
     // PNG needs a font.
-    if has(&["curl", "fc-list"]) {
-        for page in [
-            "README.md",
-            "harness/docs/interactive.md",
-            "harness/docs/how-to.md",
-            "harness/docs/migration.md",
-            "harness/docs/verdicts.md",
-        ] {
-            run_page(page);
-        }
+    for page in [
+        "README.md",
+        "harness/docs/interactive.md",
+        "harness/docs/how-to.md",
+        "harness/docs/migration.md",
+        "harness/docs/verdicts.md",
+    ] {
+        run_page(page);
     }
 }
 
@@ -91,7 +91,9 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
 fn the_flags_on_all_other_pages_exist() {
     let entries =
         |directory| fs::read_dir(Path::new(ROOT).join(directory)).unwrap().map(|entry| entry.unwrap().path());
-    let pages = entries("harness/docs").chain(entries("targets").map(|target| target.join("README.md")));
+    let pages = entries("harness/docs").chain(
+        entries("targets").chain(entries("targets/algorithms/src")).map(|target| target.join("README.md")),
+    );
     for text in pages.filter_map(|page| fs::read_to_string(page).ok()).map(|text| text.replace("\\\n", "")) {
         for command in commands(&text)
             .filter_map(|line| line.strip_prefix("ordalia ")?.split(['#', '>', '|', '&']).next())

@@ -3,8 +3,10 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
+use ordalia_needs::needs;
+
 use crate::looking::start;
-use crate::support::{Background, assert_same_verdict_again, expect_in, has, ordalia, processes_of, results};
+use crate::support::{Background, assert_same_verdict_again, expect_in, ordalia, processes_of, results};
 
 #[test]
 fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
@@ -67,23 +69,21 @@ fn the_http_status_shows_the_state_machine_and_the_log_length_of_the_node() {
     expect(r#""log_length":2,"#);
 }
 
+#[needs("redis-server")]
 #[test]
 fn a_fault_that_the_target_does_not_support_is_refused() {
-    if has(&["redis-server"]) {
-        let directory = results();
-        let _up = start(directory.path(), "up redis");
-        expect_in(directory.path(), "ctl delay n1", 254, "does not support");
-    }
+    let directory = results();
+    let _up = start(directory.path(), "up redis");
+    expect_in(directory.path(), "ctl delay n1", 254, "does not support");
 }
 
+#[needs("redis-server")]
 #[test]
 fn a_store_of_texts_is_not_blamed_for_what_a_text_cannot_say() {
-    if has(&["redis-server"]) {
-        let directory = results();
-        let _up = start(directory.path(), "up redis");
-        for (command, status) in [("put a '\"1\"'", 0), ("get a", 0), ("cas g null 1", 254), ("check", 0)] {
-            expect_in(directory.path(), &format!("ctl {command}"), status, "");
-        }
+    let directory = results();
+    let _up = start(directory.path(), "up redis");
+    for (command, status) in [("put a '\"1\"'", 0), ("get a", 0), ("cas g null 1", 254), ("check", 0)] {
+        expect_in(directory.path(), &format!("ctl {command}"), status, "");
     }
 }
 

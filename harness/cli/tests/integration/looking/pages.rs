@@ -3,17 +3,17 @@
 use std::fs;
 use std::process::Command;
 
+use ordalia_needs::needs;
+
 use crate::looking::documents::run_page;
 use crate::looking::start;
-use crate::support::{ROOT, expect_in, has};
+use crate::support::{ROOT, expect_in};
 
 const HOSTILE: &str = "</script></pre><script>window.hacked=1</script><img src=x onerror=window.hacked=1>";
 
+#[needs("chromium node redis-server")]
 #[test]
 fn the_pages_work_in_a_browser() {
-    if !has(&["chromium", "node", "redis-server"]) {
-        return;
-    }
     let directory = run_page("harness/docs/gallery/README.md");
     let expect = |command: &str, status| expect_in(directory.path(), command, status, "");
     let (mut up, _) = start(directory.path(), "up raft-kv -n 3 --reads local");

@@ -5,8 +5,10 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use ordalia_needs::needs;
+
 use crate::looking::{serve, start};
-use crate::support::{ROOT, command_in, expect_in, has, json, results, sources};
+use crate::support::{ROOT, command_in, expect_in, json, results, sources};
 
 const SECRET: &str = "top secret\n";
 const SIM: &str = "sim raft-kv -w register --seed 1 -n 3 -t 300ms -r 100 --faults none";
@@ -192,11 +194,9 @@ fn a_run_of_an_older_version_is_named_as_such() {
     }
 }
 
+#[needs("redis-server")]
 #[test]
 fn a_flooded_log_keeps_its_start_and_its_end() {
-    if !has(&["redis-server"]) {
-        return;
-    }
     let directory = results();
     let flood = "echo first; yes noise | head -c 60000000; exec redis-server --port {port} --bind {host} --dir {data}";
     let target = format!(

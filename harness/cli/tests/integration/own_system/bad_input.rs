@@ -3,7 +3,9 @@
 use std::fs;
 use std::net::TcpListener;
 
-use crate::support::{ROOT, expect_in, has, results};
+use ordalia_needs::needs;
+
+use crate::support::{ROOT, expect_in, results};
 
 const FILE: &str = r#"
 [node]
@@ -61,10 +63,9 @@ fn a_node_that_does_not_come_up_is_explained() {
     refused(("", &format!("port = {}", taken.local_addr().unwrap().port())), 255, "is taken");
 }
 
+#[needs("python3")]
 #[test]
 fn an_answer_that_does_not_fit_is_no_violation() {
-    if has(&["python3"]) {
-        refused(("\"/value", "\"/data"), 254, "it has nothing at \"/data\"");
-        refused((", value = \"/value\"", ""), 254, "the value is an object");
-    }
+    refused(("\"/value", "\"/data"), 254, "it has nothing at \"/data\"");
+    refused((", value = \"/value\"", ""), 254, "the value is an object");
 }

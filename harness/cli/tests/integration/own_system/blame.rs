@@ -5,6 +5,8 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
+use ordalia_needs::needs;
+
 use crate::support::{Background, assert_same_verdict_again, eventually, expect_in, has, ordalia, results};
 
 const HTTP: &str = r#"
@@ -41,6 +43,7 @@ fn expect(directory: Option<&TempDir>, command: &str, status: i32, texts: &[&str
     said
 }
 
+#[needs("python3")]
 #[test]
 fn a_malformed_answer_after_good_ones_is_a_finding() {
     let Some(directory) = system("server truncates", HTTP) else { return };
@@ -50,6 +53,7 @@ fn a_malformed_answer_after_good_ones_is_a_finding() {
     expect(Some(&directory), command, 1, &["answers (invalid)"]);
 }
 
+#[needs("python3")]
 #[test]
 fn a_number_is_the_same_as_a_float_and_as_a_text() {
     for client in [HTTP, &exec("none")] {
@@ -57,6 +61,7 @@ fn a_number_is_the_same_as_a_float_and_as_a_text() {
     }
 }
 
+#[needs("python3")]
 #[test]
 fn a_broken_client_is_shown_with_its_standard_error() {
     expect(
@@ -73,6 +78,7 @@ fn a_broken_client_is_shown_with_its_standard_error() {
     );
 }
 
+#[needs("python3")]
 #[test]
 fn a_slow_server_is_not_invalid() {
     let command = "run kv.toml -n 1 --faults none -t 1s --client-timeout 300ms --liveness 3s";
@@ -81,6 +87,7 @@ fn a_slow_server_is_not_invalid() {
 }
 
 /// Its queue of abandoned requests grows so long that a request at the end gets no answer either.
+#[needs("python3")]
 #[test]
 fn a_server_with_one_thread_that_becomes_slow_is_not_invalid() {
     let command =
@@ -89,6 +96,7 @@ fn a_server_with_one_thread_that_becomes_slow_is_not_invalid() {
     assert!(!said.contains("never answer"), "{said}");
 }
 
+#[needs("python3")]
 #[test]
 fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_the_node() {
     let Some(directory) = system("stdio none", "") else { return };
@@ -109,6 +117,7 @@ fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_
     );
 }
 
+#[needs("python3")]
 #[test]
 fn nodes_that_hang_at_their_start_get_a_report_with_their_tracebacks() {
     let rest = format!("start_timeout = '4s'\nnode.ready.http = '/ready'\n{HTTP}");
@@ -133,6 +142,7 @@ fn expect_of_wrapper(command: &str, status: i32, texts: &[&str]) -> String {
     expect(Some(&directory), command, status, texts)
 }
 
+#[needs("python3")]
 #[test]
 fn faults_of_a_wrapper_have_no_effect() {
     let command = "run kv.toml --schedule faults.json -t 3s -r 100 --client-timeout 10s";
@@ -141,6 +151,7 @@ fn faults_of_a_wrapper_have_no_effect() {
     assert!(!said.contains("is down"), "{said}");
 }
 
+#[needs("python3")]
 #[test]
 fn the_check_tells_a_timeout_a_password_and_a_stale_read_apart() {
     expect(system("server hangs", HTTP).as_ref(), CHECK, 2, &["hangs or is slow"]);

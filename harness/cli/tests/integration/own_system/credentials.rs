@@ -5,6 +5,8 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
+use ordalia_needs::needs;
+
 use crate::support::{has, ordalia, results, status, stderr_of};
 
 const RIGHT: &str = "right-5f0c9e";
@@ -178,6 +180,7 @@ const SAME: (&str, &str) = ("", "");
 const DENIED: &str = "check the user, password or token in [client]";
 const OF_SERVER: &str = "the certificate of the server is not accepted";
 
+#[needs("openssl python3")]
 #[test]
 fn http_with_a_password() {
     let Some(system) = System::new(&["python3"], HTTP) else { return };
@@ -188,6 +191,7 @@ fn http_with_a_password() {
     system.expect(RUN, RIGHT, ("{id}.test", "n2.test"), 254, OF_SERVER);
 }
 
+#[needs("openssl python3")]
 #[test]
 fn http_with_a_token_and_a_probe() {
     let file = HTTP
@@ -197,6 +201,7 @@ fn http_with_a_token_and_a_probe() {
     system.tells_right_from_wrong();
 }
 
+#[needs("openssl redis-server")]
 #[test]
 fn redis_with_a_password() {
     let Some(system) = System::new(&["redis-server"], REDIS) else { return };
@@ -205,6 +210,7 @@ fn redis_with_a_password() {
     system.expect(RUN, RIGHT, ("user = \"alice\"\npassword", "#"), 254, "NOAUTH");
 }
 
+#[needs("openssl etcd")]
 #[test]
 fn etcd_with_a_password() {
     let Some(system) = System::new(&["etcd", "curl"], ETCD) else { return };
@@ -213,6 +219,7 @@ fn etcd_with_a_password() {
     system.expect(CHECK, RIGHT, SAME, 0, "is ready again");
 }
 
+#[needs("openssl pg_ctlcluster")]
 #[test]
 fn postgres_with_a_password() {
     let Some(system) = System::new(&["pg_ctlcluster"], POSTGRES) else { return };
@@ -220,6 +227,7 @@ fn postgres_with_a_password() {
     system.refuses_a_stranger();
 }
 
+#[needs("openssl mariadbd")]
 #[test]
 fn mariadb_with_a_password() {
     let Some(system) = System::new(&["mariadbd", "mariadb-install-db"], MARIADB) else { return };
@@ -227,6 +235,7 @@ fn mariadb_with_a_password() {
     system.refuses_a_stranger();
 }
 
+#[needs("openssl python3")]
 #[test]
 fn credentials_that_cannot_be_loaded_are_named() {
     let Some(system) = System::new(&[], HTTP) else { return };

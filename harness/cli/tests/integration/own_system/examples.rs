@@ -2,18 +2,18 @@
 
 use std::fs;
 
+use ordalia_needs::needs;
+
 use crate::own_system::expect;
-use crate::support::{ROOT,  expect_in, has, json, results};
+use crate::support::{ROOT, expect_in, has, json, results};
 
 /// n2 cannot reach n1 for a while.
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
     {"id":0,"at_ms":1500,"for_ms":2500,"kind":"partition","shape":"one-way","links":[["n2","n1"]]}]}"#;
 
+#[needs("python3")]
 #[test]
 fn from_a_new_file_to_a_violation_and_its_repair() {
-    if !has(&["python3"]) {
-        return;
-    }
     let directory = results();
     let (here, expect) =
         (directory.path(), |command, status, text| expect_in(directory.path(), command, status, text));
@@ -37,11 +37,9 @@ fn from_a_new_file_to_a_violation_and_its_repair() {
     );
 }
 
+#[needs("python3")]
 #[test]
 fn a_file_is_a_target_of_every_command() {
-    if !has(&["python3"]) {
-        return;
-    }
     let (directory, file) = (results(), format!("{ROOT}/harness/examples/python-kv/python-kv.toml"));
     let campaign = format!(
         "[matrix]\nmode = 'real'\nseeds = '0..1'\ntarget = '\"{file}\" --server fixed.py'\nfaults = 'none'\ntime-limit = '1s'\n"
@@ -56,25 +54,25 @@ fn a_file_is_a_target_of_every_command() {
     expect(&format!("bench '{file}' -n 2 --clients 2 --rounds 1 -t 500ms"), 0, "of direct");
 }
 
+#[needs("go")]
 #[test]
 fn the_go_server_loses_writes_and_its_twin_does_not() {
-    if has(&["go"]) {
-        let command = "run ROOT/harness/examples/go-kv/go-kv.toml -w set -r 200 -t 4s --seed 1";
-        expect(command, 1, "kill n1");
-        expect(&format!("{command} --server fixed.go"), 0, "VALID");
-    }
+    let command = "run ROOT/harness/examples/go-kv/go-kv.toml -w set -r 200 -t 4s --seed 1";
+    expect(command, 1, "kill n1");
+    expect(&format!("{command} --server fixed.go"), 0, "VALID");
 }
 
+#[needs("node")]
 #[test]
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
     if has(&["node"]) {
-        let command =
-            "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
-expect(command, 1, "linearizable (invalid)");
+        let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
+        expect(command, 1, "linearizable (invalid)");
         expect(&format!("{command} --server fixed.js"), 0, "VALID");
     }
 }
 
+#[needs("python3 node go")]
 #[test]
 fn the_clients_in_all_languages_pass_the_check() {
     for (language, program) in
@@ -92,11 +90,9 @@ fn the_clients_in_all_languages_pass_the_check() {
     }
 }
 
+#[needs("python3")]
 #[test]
 fn a_client_that_takes_every_error_for_a_failure_does_not() {
-    if !has(&["python3"]) {
-        return;
-    }
     let (directory, examples) = (results(), format!("{ROOT}/harness/examples"));
     let copy = |from: &str, to: &str, (old, new): (&str, &str)| {
         fs::write(

@@ -5,7 +5,9 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use crate::support::{ROOT, expect_in, has, json, results};
+use ordalia_needs::needs;
+
+use crate::support::{ROOT, expect_in, json, results};
 
 const EXAMPLES: &str = "harness/examples/gossip-glomers";
 
@@ -55,36 +57,33 @@ fn pass<const N: usize>(challenges: [&str; N]) -> [Passed; N] {
     })
 }
 
+#[needs("python3")]
 #[test]
 fn broadcasts_have_the_costs_and_latencies_of_a_star() {
-    if has(&["python3"]) {
-        let [alone, _, _, eager, batched] = pass(["3a", "3b", "3c", "3d", "3e"]);
-        assert_eq!((alone.messages(), alone.metric("stable_max_ms")), (0.0, 0.0));
-        let share = eager.ok("broadcast") / (eager.ok("broadcast") + eager.ok("read"));
-        assert!((0.35..0.65).contains(&share), "{share}");
-        // Half the operations cost 8 messages. On a busy machine nodes are slower, and may combine some messages.
-        assert!(eager.messages() > 2.0 && eager.metric("stable_p50_ms") > 50.0, "{}", eager.0);
-        assert!(
-            batched.messages() < eager.messages() && batched.metric("stable_p50_ms") > 250.0,
-            "{}",
-            batched.0
-        );
-    }
+    let [alone, _, _, eager, batched] = pass(["3a", "3b", "3c", "3d", "3e"]);
+    assert_eq!((alone.messages(), alone.metric("stable_max_ms")), (0.0, 0.0));
+    let share = eager.ok("broadcast") / (eager.ok("broadcast") + eager.ok("read"));
+    assert!((0.35..0.65).contains(&share), "{share}");
+    // Half the operations cost 8 messages. On a busy machine nodes are slower, and may combine some messages.
+    assert!(eager.messages() > 2.0 && eager.metric("stable_p50_ms") > 50.0, "{}", eager.0);
+    assert!(
+        batched.messages() < eager.messages() && batched.metric("stable_p50_ms") > 250.0,
+        "{}",
+        batched.0
+    );
 }
 
+#[needs("python3")]
 #[test]
 fn counters_and_logs_pass_and_their_messages_to_services_count() {
-    if has(&["python3"]) {
-        let [counter, _, in_service, sharded] = pass(["4", "5a", "5b", "5c"]);
-        // An addition needs at least two requests, and a read four.
-        assert!(counter.messages() > 4.0, "{}", counter.0);
-        assert!(sharded.messages() < in_service.messages());
-    }
+    let [counter, _, in_service, sharded] = pass(["4", "5a", "5b", "5c"]);
+    // An addition needs at least two requests, and a read four.
+    assert!(counter.messages() > 4.0, "{}", counter.0);
+    assert!(sharded.messages() < in_service.messages());
 }
 
+#[needs("python3")]
 #[test]
 fn echoes_identifiers_and_transactions_pass() {
-    if has(&["python3"]) {
-        pass(["1", "2", "6a", "6b", "6c"]);
-    }
+    pass(["1", "2", "6a", "6b", "6c"]);
 }

@@ -5,7 +5,9 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use crate::support::{expect_in, has, results};
+use ordalia_needs::needs;
+
+use crate::support::{expect_in, results};
 
 const PROGRAM: &str = include_str!("impostor.py");
 const FLAGS: &str = "-n 3 -t 2s --rate 100 --liveness 3s --seed 1";
@@ -32,83 +34,76 @@ fn run(directory: &TempDir, defect: &str, flags: &str, status: i32, text: &str) 
     expect_in(directory.path(), &command, status, text)
 }
 
+#[needs("python3")]
 #[test]
 fn the_program_is_valid_without_a_defect() {
-    if has(&["python3"]) {
-        let said = run(&directory(ALL), "none", "-w txn-list-append --schedule kill.json", 0, "commits ");
-        assert!(said.contains("after 1 of 1 fault"), "{said}");
-    }
+    let said = run(&directory(ALL), "none", "-w txn-list-append --schedule kill.json", 0, "commits ");
+    assert!(said.contains("after 1 of 1 fault"), "{said}");
 }
 
+#[needs("python3")]
 #[test]
 fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
-    if has(&["python3"]) {
-        for (defect, flags, text) in [
-            ("aborts", "-w txn-list-append", "commits     0 of "),
-            ("forgets", "-w txn-rw-register --level read-committed", "no read saw any of them"),
-        ] {
-            let directory = directory(ALL);
-            assert!(run(&directory, defect, flags, 2, text).contains("holds: no level"));
-            let check = "check results/latest/history.jsonl --level read-committed";
-            expect_in(directory.path(), check, 2, "no other transaction read their writes");
-        }
+    for (defect, flags, text) in [
+        ("aborts", "-w txn-list-append", "commits     0 of "),
+        ("forgets", "-w txn-rw-register --level read-committed", "no read saw any of them"),
+    ] {
+        let directory = directory(ALL);
+        assert!(run(&directory, defect, flags, 2, text).contains("holds: no level"));
+        let check = "check results/latest/history.jsonl --level read-committed";
+        expect_in(directory.path(), check, 2, "no other transaction read their writes");
     }
 }
 
+#[needs("python3")]
 #[test]
 fn early_or_simple_transactions_prove_nothing_about_the_others() {
-    if has(&["python3"]) {
-        let flags = "-w txn-rw-register --level read-committed --schedule kill.json -t 3s";
-        run(&directory(ALL), "forgets-after-restart", flags, 2, "no read showed any write that committed");
-        run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
-    }
+    let flags = "-w txn-rw-register --level read-committed --schedule kill.json";
+    run(&directory(ALL), "forgets-after-restart", flags, 2, "no read showed any write that committed");
+    run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
 }
 
+#[needs("python3")]
 #[test]
 fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
-    if has(&["python3"]) {
-        let (flags, text) =
-            ("-w txn-list-append --schedule kill.json", "No writing txn operation succeeds any more");
-        let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
-        assert!(said.contains("after 0 of 1 fault"), "{said}");
-    }
+    let (flags, text) =
+        ("-w txn-list-append --schedule kill.json", "No writing txn operation succeeds any more");
+    let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
+    assert!(said.contains("after 0 of 1 fault"), "{said}");
 }
 
+#[needs("python3")]
 #[test]
 fn nodes_that_never_serve_again_are_named() {
-    if has(&["python3"]) {
-        for (defect, status) in [("hangs-after-restart", 1), ("refuses-after-restart", 2)] {
-            let flags = "-w txn-list-append --schedule kill.json --client-timeout 1s";
-            run(&directory(r#"["n2", "n3"]"#), defect, flags, status, "n2, n3 served no operation");
-        }
+    for (defect, status) in [("hangs-after-restart", 1), ("refuses-after-restart", 2)] {
+        let flags = "-w txn-list-append --schedule kill.json --client-timeout 1s";
+        run(&directory(r#"["n2", "n3"]"#), defect, flags, status, "n2, n3 served no operation");
     }
 }
 
 /// The only client stays at n1 for the whole load.
+#[needs("python3")]
 #[test]
 fn a_node_that_no_client_prefers_is_asked_too() {
-    if has(&["python3"]) {
-        let flags = "-w txn-list-append --concurrency 1 --client-timeout 1s";
-        run(&directory(ALL), "n2-hangs", flags, 2, "n2 served no operation");
-    }
+    let flags = "-w txn-list-append --concurrency 1 --client-timeout 1s";
+    run(&directory(ALL), "n2-hangs", flags, 2, "n2 served no operation");
 }
 
+#[needs("python3")]
 #[test]
 fn a_target_may_declare_nodes_that_do_not_serve() {
-    if has(&["python3"]) {
-        run(&directory(ALL), "only-n1-serves", "-w txn-list-append --followers refuse", 0, "VALID");
-        let directory = directory(ALL);
-        let file = "node = { command = 'python3 impostor.py only-n1-serves', env = { ORDALIA_DATA = '{data}' } }\n\
+    run(&directory(ALL), "only-n1-serves", "-w txn-list-append --followers refuse", 0, "VALID");
+    let directory = directory(ALL);
+    let file = "node = { command = 'python3 impostor.py only-n1-serves', env = { ORDALIA_DATA = '{data}' } }\n\
             roles = [{ name = 'server', count = 1 }, { name = 'witness', clients = false }]\n\
             client = { protocol = 'maelstrom', stdio = true, operations = ['txn'] }";
-        fs::write(directory.path().join("witnesses.toml"), file).unwrap();
-        expect_in(
-            directory.path(),
-            &format!("run witnesses.toml -w list-append --faults none {FLAGS}"),
-            0,
-            "VALID",
-        );
-    }
+    fs::write(directory.path().join("witnesses.toml"), file).unwrap();
+    expect_in(
+        directory.path(),
+        &format!("run witnesses.toml -w list-append --faults none {FLAGS}"),
+        0,
+        "VALID",
+    );
 }
 
 #[test]

@@ -2,12 +2,15 @@
 
 use std::fs;
 
+use ordalia_needs::needs;
+
 use crate::own_system::expect;
 use crate::support::{expect_in, has, json, results};
 
 const NODE: &str = "ROOT/harness/examples/maelstrom/node.py";
 const PROGRAM: &str = env!("CARGO_BIN_EXE_ordalia");
 
+#[needs("python3")]
 #[test]
 fn the_example_passes_its_workloads() {
     for workload in ["echo", "unique-ids", "lin-kv", "kafka"].into_iter().filter(|_| has(&["python3"])) {
@@ -17,48 +20,44 @@ fn the_example_passes_its_workloads() {
     }
 }
 
+#[needs("python3")]
 #[test]
 fn weak_services_and_lost_messages_are_found() {
-    if has(&["python3"]) {
-        expect(
-            &format!("run --bin {NODE} seq-kv -w lin-kv -c 3n -n 3 -t 2 --keys 1"),
-            1,
-            "linearizable (invalid)",
-        );
-        expect(
-            &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -c 3n -n 2 -t 2 --keys 1"),
-            1,
-            "inconsistent-offsets",
-        );
-        let flags =
-            "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
-        expect(&format!("run --maelstrom {NODE} {flags}"), 1, "set-full (invalid)");
-    }
+    expect(
+        &format!("run --bin {NODE} seq-kv -w lin-kv -c 3n -n 3 -t 2 --keys 1"),
+        1,
+        "linearizable (invalid)",
+    );
+    expect(
+        &format!("run --maelstrom '\"{NODE}\" lww-kv' -w kafka -c 3n -n 2 -t 2 --keys 1"),
+        1,
+        "inconsistent-offsets",
+    );
+    let flags =
+        "-w broadcast -n 3 -t 3 --topology line --nemesis partition:one --nemesis-interval 1 --seed 1";
+    expect(&format!("run --maelstrom {NODE} {flags}"), 1, "set-full (invalid)");
 }
 
+#[needs("python3")]
 #[test]
 fn committed_offsets_that_are_too_high_are_found() {
-    if has(&["python3"]) {
-        let directory = results();
-        let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
-        let wrong =
-            correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
-        fs::write(directory.path().join("high.py"), wrong).unwrap();
-        let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
-        expect_in(directory.path(), command, 1, "committed-offsets (invalid)");
-    }
+    let directory = results();
+    let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
+    let wrong = correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
+    fs::write(directory.path().join("high.py"), wrong).unwrap();
+    let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
+    expect_in(directory.path(), command, 1, "committed-offsets (invalid)");
 }
 
+#[needs("python3")]
 #[test]
 fn tests_are_repeated_until_one_is_not_valid() {
-    if has(&["python3"]) {
-        let command = format!("run --bin {NODE} -n 1 -t 1 --test-count 2 --seed 7");
-        let said = expect(&format!("{command} -w echo --client-timeout 20s"), 0, "seed 8;");
-        assert_eq!(said.matches("VALID").count(), 2, "{said}");
-        // Without load, nothing is shown.
-        let said = expect(&format!("{command} -w lin-kv --rate 0"), 2, "UNKNOWN");
-        assert!(!said.contains("seed 8;"), "{said}");
-    }
+    let command = format!("run --bin {NODE} -n 1 -t 1 --test-count 2 --seed 7");
+    let said = expect(&format!("{command} -w echo --client-timeout 20s"), 0, "seed 8;");
+    assert_eq!(said.matches("VALID").count(), 2, "{said}");
+    // Without load, nothing is shown.
+    let said = expect(&format!("{command} -w lin-kv --rate 0"), 2, "UNKNOWN");
+    assert!(!said.contains("seed 8;"), "{said}");
 }
 
 #[test]
@@ -98,6 +97,7 @@ fn the_same_requests_can_go_over_tcp() {
     expect_in(directory.path(), "run kv.toml -t 4s -r 100 --faults delay --seed 1", 0, "VALID");
 }
 
+#[needs("python3")]
 #[test]
 fn a_program_that_breaks_the_protocol_is_told_where() {
     const START: &str = r#"import json, sys

@@ -9,6 +9,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde_json::Value;
 use tempfile::TempDir;
 
+use ordalia_needs::needs;
+
 use crate::own_system::expect;
 use crate::support::{Background, ROOT, eventually, has, results, skip, status, stderr_of};
 
@@ -58,8 +60,8 @@ impl Home {
     }
 
     /// Expects an invalid run with this reason. There is no second try, so the arguments must force the race.
-fn find(&self, args: &str, reason: &str) {
-let (status, said) = self.run(&format!("{args} --seed 1"));
+    fn find(&self, args: &str, reason: &str) {
+        let (status, said) = self.run(&format!("{args} --seed 1"));
         assert!(status == 1 && said.contains(reason), "{said}");
     }
 
@@ -95,7 +97,7 @@ let (status, said) = self.run(&format!("{args} --seed 1"));
 fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
     let Some(home) = Home::with(system) else { return };
     home.find(&format!("run {system} {weak} {test}"), reason);
-    
+
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
     assert_eq!(status, 0, "{said}");
     let faults = home.faults();
@@ -109,30 +111,36 @@ fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
 /// Of many slow clients, some read at a node that is cut off before they get stuck in a write there.
 const CUT_LEADER: &str = "--schedule schedules/cut-leader.json -t 8s -r 200 -c 30 --keys 2";
 /// At least one of the two nodes is a follower, so the others go on writing while it serves reads.
-const CUT_IN_TURN: &str = "-w plain-register --schedule schedules/cut-in-turn.json -t 6s -r 300 -c 30 --keys 1";
+const CUT_IN_TURN: &str =
+    "-w plain-register --schedule schedules/cut-in-turn.json -t 6s -r 300 -c 30 --keys 1";
 
+#[needs("namespaces etcd")]
 #[test]
 fn serializable_reads_of_etcd_are_stale() {
     finding("etcd", ["--reads serializable", "--reads linearizable"], CUT_LEADER, "linearizable (invalid)");
 }
 
 /// The leader's own reads can be stale despite a sync; `targets/systems/README.md` has that finding.
+#[needs("namespaces java /usr/share/java/zookeeper.jar")]
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
     let Some(home) = Home::with("zookeeper") else { return };
     home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "linearizable (invalid)");
-let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
+    let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
     assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
 }
 
+#[needs("namespaces nats-server")]
 #[test]
 fn direct_gets_of_nats_are_stale() {
     let Some(home) = Home::with("nats") else { return };
-home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "linearizable (invalid)");
-let (status, said) = home.run("run nats --reads leader -w plain-register --faults none -t 3s -r max --keys 1 --seed 1");
-assert_eq!(status, 0, "{said}");
+    home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "linearizable (invalid)");
+    let (status, said) =
+        home.run("run nats --reads leader -w plain-register --faults none -t 3s -r max --keys 1 --seed 1");
+    assert_eq!(status, 0, "{said}");
 }
 
+#[needs("namespaces redis-server")]
 #[test]
 fn a_primary_of_redis_that_is_cut_off_loses_writes() {
     let test = "--schedule schedules/cut-primary.json -t 12s -r 200";
@@ -144,24 +152,28 @@ fn a_primary_of_redis_that_is_cut_off_loses_writes() {
     );
 }
 
+#[needs("namespaces mariadbd")]
 #[test]
 fn repeatable_read_of_mariadb_loses_updates() {
     let test = "-w mini-transactions --faults none -t 2s -r max -c 10 --keys 3";
     finding("mariadb", ["--snapshot-isolation off", "--snapshot-isolation on"], test, "lost-update");
 }
 
+#[needs("namespaces pg_ctlcluster")]
 #[test]
 fn repeatable_read_of_postgres_has_write_skew() {
     let test = "-w write-skew --level serializable --faults none -t 2s -r max -c 10 --keys 2";
     finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
 }
 
+#[needs("namespaces pg_ctlcluster")]
 #[test]
 fn an_asynchronous_standby_of_postgres_loses_commits() {
     let test = "-n 2 --failover on -w set --schedule schedules/lose-primary.json -t 9s -r 200";
     finding("postgres", ["--replication async", "--replication sync"], test, "acknowledged writes lost");
 }
 
+#[needs("namespaces redis-server")]
 #[test]
 fn clients_of_redis_cluster_follow_their_keys() {
     let Some(home) = Home::with("redis-cluster") else { return };
@@ -171,6 +183,7 @@ fn clients_of_redis_cluster_follow_their_keys() {
     assert_eq!(status, 0, "{said}");
 }
 
+#[needs("namespaces redis-server")]
 #[test]
 fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
     finding(
@@ -185,6 +198,7 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
     expect("sim sensor-barrier --sink redis", 254, "needs real processes");
 }
 
+#[needs("namespaces etcd")]
 #[test]
 fn nothing_outlives_a_killed_controller() {
     let Some(home) = Home::with("etcd") else { return };
@@ -201,6 +215,7 @@ fn nothing_outlives_a_killed_controller() {
     eventually("the end of all processes", || (home.processes() == 0).then_some(()));
 }
 
+#[needs("namespaces etcd")]
 #[test]
 fn forbidden_namespaces_are_explained() {
     let Some(home) = Home::with("etcd") else { return };

@@ -4,8 +4,10 @@ use std::fs;
 
 use tempfile::TempDir;
 
+use ordalia_needs::needs;
+
 use crate::own_system::expect;
-use crate::support::{ROOT, expect_in, has, results};
+use crate::support::{ROOT, expect_in, results};
 
 const RUN: &str = "run kv.toml --faults none -t 2s --keys 1 --seed 1";
 
@@ -21,22 +23,20 @@ fn store(modes: &str, changes: &[(&str, &str)]) -> TempDir {
     directory
 }
 
+#[needs("python3")]
 #[test]
 fn a_pointer_can_contain_the_key() {
-    if has(&["python3"]) {
-        let directory = store("", &[("?consistent", "?keyed"), ("/0/", "/{key}/")]);
-        expect_in(directory.path(), "target check kv.toml", 0, "cas_ok");
-    }
+    let directory = store("", &[("?consistent", "?keyed"), ("/0/", "/{key}/")]);
+    expect_in(directory.path(), "target check kv.toml", 0, "cas_ok");
 }
 
+#[needs("python3")]
 #[test]
 fn a_new_version_with_the_same_value_is_a_conflict_and_no_failed_precondition() {
-    if has(&["python3"]) {
-        let directory = store("rewrites", &[]);
-        expect_in(directory.path(), RUN, 0, "VALID");
-        let history = fs::read_to_string(directory.path().join("results/latest/history.jsonl")).unwrap();
-        assert!(history.contains("txn-conflict") && history.contains("precondition-failed"));
-    }
+    let directory = store("rewrites", &[]);
+    expect_in(directory.path(), RUN, 0, "VALID");
+    let history = fs::read_to_string(directory.path().join("results/latest/history.jsonl")).unwrap();
+    assert!(history.contains("txn-conflict") && history.contains("precondition-failed"));
 }
 
 #[test]
