@@ -30,7 +30,8 @@ pub fn needs(words: TokenStream, test: TokenStream) -> TokenStream {
     let missing = Vec::from_iter(words.clone().filter(|word| !is_demanded(word) && !exists(word)));
     // Cargo compiles a crate again if a variable that it reads has changed.
     let variables = words.filter_map(|word| word.strip_prefix('$')).chain([DEMAND]);
-    let mut code: String = variables.map(|name| format!("const _: Option<&str> = option_env!({name:?});")).collect();
+    let mut code: String =
+        variables.map(|name| format!("const _: Option<&str> = option_env!({name:?});")).collect();
     if !missing.is_empty() {
         code += &format!("#[ignore = {:?}]", format!("needs {}", missing.join(", ")));
     }
