@@ -49,6 +49,8 @@ struct Log<'a> {
     commits: BTreeMap<i64, &'a Operation>,
     /// The event at which the first commit of an offset above 0 was acknowledged. Many programs list 0 for an unknown log.
     acknowledged: Option<u64>,
+    /// The offset of each acknowledged commit with the event of its invocation, in that order.
+    in_order: Vec<(i64, u64)>,
 }
 
 pub(super) struct CommittedOffsets;
@@ -85,10 +87,18 @@ impl Checker for CommittedOffsets {
             }
         }
         let stuck = logs.iter().filter(|(key, log)| log.is_stuck(listed.get(*key))).count();
-        if shown > 0 && stuck >= ENOUGH_LOGS && 2 * stuck > logs.values().filter(|log| log.is_busy()).count()
-        {
+        let is_stuck = stuck >= ENOUGH_LOGS && 2 * stuck > logs.values().filter(|log| log.is_busy()).count();
+        if shown > 0 && is_stuck {
             findings.unknown("never-advanced", || {
                 format!("the listed offsets of {stuck} logs never followed their later commits, so commits may be lost")
+            });
+        }
+        let behind = logs.iter().filter(|(key, log)| log.is_behind(listed.get(*key))).count();
+        if shown > 0 && !is_stuck && behind >= ENOUGH_LOGS {
+            findings.unknown("stopped-advancing", || {
+                format!(
+                    "no listing of {behind} logs reached any of their last commits, so commits may be lost"
+                )
             });
         }
         if shown == 0 && asked >= ENOUGH_LISTINGS {
@@ -139,6 +149,7 @@ impl<'a> Log<'a> {
 
     fn note_commit(&mut self, commit: &'a Operation, offset: i64) {
         self.commits.entry(offset).or_insert(commit);
+        self.in_order.extend((commit.outcome == Outcome::Ok).then_some((offset, commit.invoke_index)));
         if commit.outcome == Outcome::Ok && offset > 0 {
             self.acknowledged = self.acknowledged.into_iter().chain(commit.complete_index).min();
         }
@@ -159,6 +170,14 @@ impl<'a> Log<'a> {
         let Some(listed) = listed else { return false };
         let before: Vec<_> = self.acknowledged_commits().filter(|(_, at)| *at < listed.last).collect();
         before.len() >= ENOUGH_COMMITS && listed.highest <= before[0].0.saturating_add(1)
+    }
+
+    /// Whether the log was listed after its last commit, and all listings are below each of its last commits.
+    fn is_behind(&self, listed: Option<&Listed>) -> bool {
+        let last = self.in_order.last_chunk::<ENOUGH_COMMITS>();
+        last.zip(listed).is_some_and(|(last, listed)| {
+            last.iter().all(|(offset, at)| listed.highest < *offset && *at < listed.last)
+        })
     }
 
     /// The highest commit up to an offset that began before the listing ended.
