@@ -62,7 +62,8 @@ impl Reads {
 
     fn complete(&mut self, event: &Event, thread: Thread) {
         let Some((keys, op)) = self.open.remove(&thread) else { return };
-        if event.is_answer() {
+        // An aborted transaction shows nothing.
+        if event.is_answer() && (op.f != "txn" || event.kind == EventType::Ok) {
             self.failed.retain(|(other, _)| *other != keys);
             self.answered.insert(keys);
         } else if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {

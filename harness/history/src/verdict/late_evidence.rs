@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use crate::verdict::wording::{at, describe, node};
-use crate::verdict::{Judgement, Message, message};
+use crate::verdict::{Judgement, WRITING_TXN, message, operation_kind};
 use crate::{Operation, Outcome, Value};
 
 /// Fewer writes in a row can be missed because replication lags.
@@ -50,6 +50,17 @@ impl<'a> Accesses<'a> {
         all
     }
 
+    /// The writes that began after another write of their key had committed.
+    fn overwrites(&self) -> Vec<&Access<'a>> {
+        let mut first_ends = HashMap::new();
+        let is_overwrite = |write: &&Access<'a>| {
+            let first_end = first_ends.entry(write.key).or_insert(u64::MAX);
+            *first_end = write.end().min(*first_end);
+            *first_end < write.operation.invoke_index
+        };
+        self.writes.iter().filter(is_overwrite).collect()
+    }
+
     /// Adds the last write of each key, and the reads that cannot show a write of the same transaction.
     fn add_transaction(&mut self, operation: &'a Operation) {
         let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
@@ -79,14 +90,15 @@ struct Observations<'a> {
 }
 
 impl<'a> Observations<'a> {
-    fn of(accesses: &Accesses<'a>) -> Self {
+    /// Uses only the reads of the operations that `counts` accepts.
+    fn of(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
         let mut ends = HashMap::new();
         for write in &accesses.writes {
             let end = ends.entry((write.key, write.value)).or_insert(0);
             *end = write.end().max(*end);
         }
         let mut all = Self { seen: HashSet::new(), reads: HashMap::new() };
-        for Access { operation, key, value } in &accesses.reads {
+        for Access { operation, key, value } in accesses.reads.iter().filter(|read| counts(read.operation)) {
             let shown = value.as_array().map_or(std::slice::from_ref(*value), Vec::as_slice);
             all.seen.extend(shown.iter().map(|element| (*key, element)));
             // A list has no single write: it keeps each element, whatever is appended later.
@@ -122,24 +134,37 @@ impl<'a> Observations<'a> {
 /// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
 pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::of(operations);
-    let observations = Observations::of(&accesses);
+    let observations = Observations::of(&accesses, |_| true);
     // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
     if !accesses.writes.iter().any(|write| observations.shows(write)) {
         return;
     }
-    let mut groups = BTreeMap::from([(None, Vec::from_iter(&accesses.writes))]);
+    let all = Vec::from_iter(&accesses.writes);
+    let mut by_node: BTreeMap<&str, Vec<_>> = BTreeMap::new();
     for write in &accesses.writes {
         if let Some(name) = write.operation.node.as_deref() {
-            groups.entry(Some(name)).or_default().push(write);
+            by_node.entry(name).or_default().push(write);
         }
     }
-    let tail = groups.iter().find_map(|(name, writes)| Some((*name, observations.missed_tail(writes)?)));
-    if let Some((name, (first, count))) = tail {
-        let place = name.map_or_else(Message::default, |name| message!(" at {}", node(name)));
+    let read_only = Observations::of(&accesses, |one| operation_kind(&one.f, &one.input) != WRITING_TXN);
+    let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
+    cases.extend(by_node.into_iter().map(|(name, writes)| {
+        (message!("no read showed any write that committed at {}", node(name)), &observations, writes)
+    }));
+    cases.push((
+        message!("no read showed any write to a key that had a value already"),
+        &observations,
+        accesses.overwrites(),
+    ));
+    cases.push((message!("no read-only transaction showed any write"), &read_only, all));
+    let tail = cases
+        .into_iter()
+        .find_map(|(what, observations, writes)| Some((what, observations.missed_tail(&writes)?)));
+    if let Some((what, (first, count))) = tail {
         let why = message!(
-            "from {} on, no read showed any write that committed{}, although {count} of them were read back; the first is {}",
+            "from {} on, {}, although {count} of them were read back; the first is {}",
             at(first.invoked_ns),
-            place,
+            what,
             describe(first)
         );
         judgement.unknown("late-writes-not-observed", why);

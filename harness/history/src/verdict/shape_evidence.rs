@@ -7,6 +7,9 @@ use crate::{Operation, Outcome, Value};
 /// The number of expected commits from which it is no accident that there was none. The other transactions give the expectation.
 const ENOUGH_EXPECTED_COMMITS: u64 = 10;
 
+/// The same number for the time after the last commit of a shape. It is higher, because contention makes long transactions fail in rows.
+const ENOUGH_EXPECTED_LATE_COMMITS: u64 = 40;
+
 /// What some transactions do, and how to recognize them by their steps.
 type Shape = (&'static str, fn(&[Value]) -> bool);
 
@@ -34,21 +37,30 @@ struct Tally {
     committed: u64,
 }
 
-/// Makes the verdict unknown if all transactions of one shape failed, while others committed.
+/// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
 pub(crate) fn judge_shapes(operations: &[Operation], judgement: &mut Judgement) {
     for (what, has_shape) in SHAPES {
-        let (mut shaped, mut others) = (Tally::default(), Tally::default());
+        let (mut shaped, mut others, mut has_committed) = (Tally::default(), Tally::default(), false);
         for one in operations.iter().filter(|one| one.is_client() && one.f == "txn") {
             let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
             let tally = if is_shaped { &mut shaped } else { &mut others };
             tally.invoked += 1;
             tally.committed += u64::from(one.outcome == Outcome::Ok);
+            if shaped.committed > 0 {
+                (shaped, others, has_committed) = (Tally::default(), Tally::default(), true);
+            }
         }
         let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
-        if shaped.committed == 0 && expected >= ENOUGH_EXPECTED_COMMITS {
+        let (enough, last) = if has_committed {
+            (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
+        } else {
+            (ENOUGH_EXPECTED_COMMITS, "")
+        };
+        if expected >= enough {
             let (tried, committed) = (count(shaped.invoked), count(others.committed));
-            let why =
-                format!("none of the {tried} transactions that {what} committed, but {committed} others did");
+            let why = format!(
+                "none of the {last}{tried} transactions that {what} committed, but {committed} others did"
+            );
             return judgement.unknown("shape-not-committed", why);
         }
     }
@@ -99,6 +111,11 @@ mod tests {
         assert!(reasons(10, |at| at % 4 != 2)[0].contains("both read and write"));
         assert!(reasons(10, |at| at % 4 != 3)[0].contains("write several keys"));
         assert!(reasons(10, |at| at % 4 != 0)[0].contains("read several keys"));
+    }
+
+    #[test]
+    fn early_commits_are_no_evidence_for_the_rest_of_the_run() {
+        assert!(reasons(40, |at| at % 4 < 2 || at < 20)[0].starts_with("none of the last 70 transactions"));
     }
 
     #[test]

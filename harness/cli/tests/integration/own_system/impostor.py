@@ -22,8 +22,8 @@ def transact(steps):
         row = db.execute("select v from kv where k = ?", [key]).fetchone()
         old = row and json.loads(row[0])
         if verb == "r":
-            step[2] = old
-        else:
+            step[2] = None if defect == "blind-readers" and all(step[0] == "r" for step in steps) else old
+        elif old is None or defect != "keeps-first":
             db.execute("replace into kv values (?, ?)", [key, json.dumps((old or []) + [value] if verb == "append" else value)])
     db.execute("rollback" if defect == "forgets" or defect == "forgets-after-restart" and restarted else "commit")
     return {"type": "txn_ok", "txn": steps}

@@ -60,6 +60,9 @@ fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
 fn early_or_simple_transactions_prove_nothing_about_the_others() {
     let flags = "-w txn-rw-register --level read-committed --schedule kill.json";
     run(&directory(ALL), "forgets-after-restart", flags, 2, "no read showed any write that committed");
+    let flags = "-w txn-rw-register --level read-committed --faults none";
+    run(&directory(ALL), "keeps-first", flags, 2, "no read showed any write");
+    run(&directory(ALL), "blind-readers", flags, 2, "no read-only transaction showed any write");
     run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
 }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{describe, listed, of_key, span};
 use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Operation, Outcome, Value};
 
 use super::names::LIVENESS;
 use super::probe::judge_probe;
@@ -72,7 +72,9 @@ fn judge_final_reads(info: &RunInfo, history: &History, judgement: &mut Judgemen
             attempts.entry(keys).or_default().push(one);
         }
     }
-    let failed = attempts.values().filter(|all| !all.iter().any(|one| one.is_answered()));
+    // A refusal says that a key is absent, but an aborted transaction shows nothing.
+    let shows_state = |one: &&Operation| one.is_answered() && (one.f != "txn" || one.outcome == Outcome::Ok);
+    let failed = attempts.values().filter(|all| !all.iter().any(shows_state));
     let Some((last, times)) =
         failed.filter_map(|all| Some((*all.last()?, all.len()))).min_by_key(|(last, _)| last.invoke_index)
     else {
