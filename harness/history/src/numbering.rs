@@ -25,6 +25,8 @@ pub struct Numbering {
     pub names: BTreeMap<u64, String>,
     /// The time of the file that became time 0, as a decimal number. `None` if the times were not shifted.
     pub time_zero: Option<String>,
+    /// Whether the file has no times, so that the position of each event stands for its time.
+    pub lacks_times: bool,
     numbers: Lines,
 }
 
@@ -40,8 +42,13 @@ impl Numbering {
         self.names.get(&number).map(String::as_str)
     }
 
-    /// A sentence that says how the times were shifted; `None` if they were not.
+    /// A sentence that says how the times differ from those of the file; `None` if they do not.
     pub fn describe_times(&self) -> Option<String> {
+        if self.lacks_times {
+            return Some(
+                "the file has no times, so each event is shown 1 ns after the one before it".to_owned(),
+            );
+        }
         self.time_zero.as_ref().map(|zero| format!("times count from the earliest time in the file, {zero}"))
     }
 
@@ -50,7 +57,7 @@ impl Numbering {
     pub fn reordered(&self, indices: impl IntoIterator<Item = u64>) -> Self {
         let mut numbers = Lines::default();
         (0..).zip(indices).for_each(|(new, old)| numbers.note(new, self.of(old)));
-        Self { by: self.by, names: self.names.clone(), time_zero: self.time_zero.clone(), numbers }
+        Self { names: self.names.clone(), time_zero: self.time_zero.clone(), numbers, ..*self }
     }
 }
 

@@ -51,6 +51,7 @@ impl Collector {
         let unit = if is_long || times().all(|time| time.0 % BILLION == 0) { BILLION } else { 1 };
         let zero = if times().all(|time| time.nanoseconds().is_some()) { 0 } else { first.0 };
         let nanoseconds = |span: i128| u64::try_from(span / unit).unwrap_or(u64::MAX);
+        recorded.numbering.lacks_times = !has_times;
         recorded.numbering.time_zero = (zero != 0).then(|| first.to_string());
         if recorded.has_whole_operations {
             recorded.numbering = recorded.numbering.reordered(self.sort());
