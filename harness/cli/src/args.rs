@@ -62,7 +62,7 @@ pub enum Command {
     Sim(SimArgs),
     /// Check a recorded history, for example for linearizability
     Check(CheckArgs),
-    /// Start a cluster and keep it running, to play with it by hand
+    /// Start a cluster and keep it running, to use it interactively
     Up(UpArgs),
     /// Read, write and inject faults in that cluster
     Ctl(CtlArgs),

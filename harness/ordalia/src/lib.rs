@@ -20,7 +20,7 @@
 //!
 //! | module | does |
 //! |---|---|
-//! | [`test`] | runs one test, with real processes or simulated |
+//! | [`test`](mod@test) | runs one test, with real processes or simulated |
 //! | [`sweep`] | runs the simulated tests of many seeds |
 //! | [`mutants`] | counts the seeds until planted bugs are found |
 //! | [`claims`] | tests the claims of targets within their assumptions and beyond them |

@@ -8,9 +8,9 @@
 //!
 //! [`draw_campaign`] draws the page of a campaign from its summary.
 //!
-//! The crate runs nothing. [`load`] reads the files; statistics (`quantiles`, `throughput`, `terms`, …) are pure
+//! The crate runs nothing. `load` reads the files; statistics (`quantiles`, `throughput`, `terms`, …) are pure
 //! functions of what was read; each plot and each section of the page has its own file. A workload can add a
-//! [`Section`], drawn with [`drawing`], [`palette`] and [`format`]. Text from nodes and histories reaches the page only
+//! [`Section`], drawn with [`drawing`], [`palette`] and [`format`](mod@format). Text from nodes and histories reaches the page only
 //! through maud, which escapes it.
 
 mod bands;

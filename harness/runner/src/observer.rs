@@ -50,7 +50,7 @@ pub trait Observer: Send + Sync {
     /// A message for the user.
     fn note(&self, text: &str);
 
-    /// The faults: when the load begins, and after each change by hand.
+    /// The faults: when the load begins, and after each interactive change.
     fn schedule(&self, _schedule: &Schedule) {}
 
     /// One of several tests is done.

@@ -20,7 +20,7 @@ pub struct Import {
     pub format: Option<Format>,
     /// How an EDN history writes the key of an operation.
     pub keys: Keys,
-    /// Pairs of one of our [`FIELDS`] and its name in the file. Several fields together can be the key.
+    /// Pairs of one of our `FIELDS` and its name in the file. Several fields together can be the key.
     pub fields: Vec<(String, String)>,
     /// The names of fields in the file that are not used, whatever they look like.
     pub ignored: Vec<String>,

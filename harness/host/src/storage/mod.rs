@@ -1,6 +1,6 @@
 //! Durable storage: an append-only log of records, and snapshots that replace it.
 //!
-//! The directory has one *generation* of files: `log-G`, a sequence of [frames](frame) with one JSON record each, and
+//! The directory has one *generation* of files: `log-G`, a sequence of frames with one JSON record each, and
 //! `snapshot-G`, one frame with the state of the node. Generation 0 has no snapshot.
 //!
 //! A snapshot begins the next generation: first `log-G` with the remaining records is written and synced, then

@@ -20,7 +20,7 @@ use crate::monitor::{STATUS_TIMEOUT, ask_all};
 pub enum Order {
     /// Begins a fault. It lasts until it is healed, and is recorded in the schedule.
     Inject(Fault),
-    /// Ends the faults that were injected by hand: all, or those of one kind on one node.
+    /// Ends the faults that were injected interactively: all, or those of one kind on one node.
     Heal(Option<(FaultKind, NodeId)>),
     /// Runs an operation of the workload on a node, and records it. The workload must have no load of its own.
     Call(NodeId, Op),

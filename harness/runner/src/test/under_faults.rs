@@ -1,4 +1,4 @@
-//! The main phase of a test: the load, the faults, and what is asked by hand, all at once.
+//! The main phase of a test: the load, the faults, and interactive orders, all at once.
 
 use std::cell::Cell;
 use std::collections::VecDeque;

@@ -10,7 +10,7 @@
 //!
 //! # Assumptions
 //!
-//! Nodes crash and restart without memory. Messages arrive in order, within [`HOP`]. So silence proves a crash.
+//! Nodes crash and restart without memory. Messages arrive in order, within `HOP`. So silence proves a crash.
 //!
 //! # Election
 //!

@@ -12,11 +12,11 @@
 //! ```
 //!
 //! - A session is a session of ZooKeeper with the same number. It moves with its client from server to server, with
-//!   its watches ([`session`], [`zk_session`], [`watches`]). The bridge forwards the heartbeats of clients, and sends
+//!   its watches (`session`, `zk_session`, `watches`). The bridge forwards the heartbeats of clients, and sends
 //!   none of its own.
-//! - A numbered write is carried out exactly once, with a [`marker`].
-//! - The bridge numbers the events, and keeps them until they are acknowledged ([`outbox`]).
-//! - Requests without a session use a [`shared_session`].
+//! - A numbered write is carried out exactly once, with a `marker`.
+//! - The bridge numbers the events, and keeps them until they are acknowledged (`outbox`).
+//! - Requests without a session use a `shared_session`.
 //!
 //! Not supported: long polls, the simple forms that write or wait, recipes, and values that are not JSON. The protocol
 //! of 3.8 does not send the number of the transaction with an event, so events have the last number that was known

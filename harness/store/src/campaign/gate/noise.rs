@@ -5,14 +5,14 @@
 //! - **Real runs** with the same seed have the same faults, but still differ. A baseline repeats each seed several
 //!   times. Each repetition is compared with the median of the others of its seed, as if it were a new run. The noise
 //!   is the largest median of these deviations over the seeds. New runs fail if they are worse by more than
-//!   [`MAX_DEVIATIONS`] times the noise. All runs of one round share the state of the machine, so a round is a single
+//!   `MAX_DEVIATIONS` times the noise. All runs of one round share the state of the machine, so a round is a single
 //!   sample, and the caller confirms a worsening with further rounds.
 //! - **Simulated runs** with the same seed and program are identical, so repetitions are useless. But any change of the
 //!   program changes the random numbers, and each seed becomes a new sample. So the seeds are the sample: the
 //!   difference of the medians is resampled with replacement from both sides. A run fails if less than one in
-//!   [`ONE_IN`] of these differences is not a worsening.
+//!   `ONE_IN` of these differences is not a worsening.
 //!
-//! In both cases small changes are ignored, even if they are significant ([`Metric::min_change`]).
+//! In both cases small changes are ignored, even if they are significant (`Metric::min_change`).
 
 use std::collections::BTreeMap;
 

@@ -11,7 +11,7 @@
 //! # Algorithm
 //!
 //! An entry takes three messages: request, grant, release. Clients of the coordinator itself need none. A grant is a
-//! *lease*: the holder gives it up after [`LEASE`], and the coordinator one message delay later. So a crashed holder
+//! *lease*: the holder gives it up after `LEASE`, and the coordinator one message delay later. So a crashed holder
 //! blocks nobody for long. A slow client may still believe that it has the lock. Its *token* shows that it has not.
 //!
 //! # Fail-over
