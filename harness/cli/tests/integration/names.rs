@@ -15,7 +15,12 @@ const SPECIFIC_TERMS: [&str; 9] =
     ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
 
 /// Exceptions: a term, the path where it may occur, and the reason.
-const ALLOWED: [(&str, &str, &str); 16] = [
+const ALLOWED: [(&str, &str, &str); 21] = [
+    ("echo", "external/", "target files can name the requests of Maelstrom"),
+    ("broadcast", "external/src/samples.rs", "the same"),
+    ("ring", "external/src/access/tls.rs", "a library of cryptography"),
+    ("gateway", "external/src/clients/etcd.rs", "the API of etcd has this name"),
+    ("raft", "external/src/clients/etcd.rs", "the same"),
     ("etcd", "external/", "target files can name its protocol"),
     ("zookeeper", "external/", "target files can name its protocol"),
     ("redis", "external/", "target files can name its protocol"),

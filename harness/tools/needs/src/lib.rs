@@ -16,8 +16,8 @@ const DEMAND: &str = "ORDALIA_DEMAND_REAL";
 ///
 /// | word | what must exist |
 /// |---|---|
-/// | `etcd` | a program in `PATH`, or in an `sbin` beside it |
-/// | `/usr/share/java/zookeeper.jar` | a file |
+/// | `python3` | a program in `PATH`, or in an `sbin` beside it |
+/// | `/usr/share/java/server.jar` | a file |
 /// | `$NAME` | an environment variable; this is never demanded |
 /// | `namespaces` | the permission to create user, network and PID namespaces |
 ///
