@@ -53,6 +53,9 @@ struct Ignored {
     operations: Vec<Name>,
     /// If its values are objects with a member that is named like a key: the first value of that member, and whether it varies.
     inner_key: Option<(Value, bool)>,
+    /// Its last value that was a number, and whether any number was less than the one before it.
+    last_number: Option<f64>,
+    goes_back: bool,
 }
 
 /// How it is known that an operation was ok.
@@ -158,7 +161,7 @@ impl<'a> Columns<'a> {
     /// values alone, and `has_objects` whether the operations are on objects, and not transactions with keys inside.
     ///
     /// # Errors
-    /// Fails if an ignored field looks like the outcome or the key.
+    /// Fails if an ignored field looks like the outcome, the key or the time.
     pub fn finish(
         &self,
         judges_values: bool,
@@ -172,6 +175,10 @@ impl<'a> Columns<'a> {
             return Err(column.value_error(self.with_values.is_empty()));
         }
         let is_used = |field| self.all.iter().any(|column| column.used_as == Some(field));
+        let has_times = is_used(Field::Time) || is_used(Field::Call);
+        if let Some(column) = self.all.iter().find(|column| !has_times && column.is_unsorted_time()) {
+            return Err(column.time_error());
+        }
         let has_groups = |column: &Column| judges_values && column.has_groups(self.completions);
         let is_key = |column: &&Column| match column.suggests {
             Suggests::KeySpace => column.varies(),
@@ -255,6 +262,9 @@ impl Column {
             ignored.first_line = line;
         }
         ignored.count += 1;
+        if let Some(number) = value.as_f64().or_else(|| value.as_str()?.parse().ok()) {
+            ignored.goes_back |= ignored.last_number.replace(number).is_some_and(|last| number < last);
+        }
         ignored.has_others |= !(value.is_string() || value.is_i64() || value.is_u64());
         if ignored.hashes.len() < MOST_VALUES {
             ignored.hashes.insert(FixedState::default().hash_one(value));
@@ -309,6 +319,22 @@ impl Column {
              use --map {ours}={name}, {result}or --ignore {name}"
         );
         ParseError::Ambiguous { line, why }
+    }
+
+    /// Whether the column is named like a time, and would put the events in another order than that of the file.
+    fn is_unsorted_time(&self) -> bool {
+        let name = folded(&self.name);
+        let is_time =
+            ["time", "clock", "stamp"].iter().any(|word| name.contains(word)) && !name.contains("timeout");
+        is_time && self.used_as.is_none() && self.ignored.goes_back
+    }
+
+    fn time_error(&self) -> ParseError {
+        let name = &self.name;
+        let why = format!(
+            "the unused field {name} looks like a time, and is not in the order of the file; use --map time={name}, or --ignore {name}"
+        );
+        ParseError::Ambiguous { line: self.ignored.first_line, why }
     }
 
     fn has_inner_keys(&self) -> bool {

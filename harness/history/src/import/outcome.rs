@@ -114,7 +114,7 @@ fn stated(
 
 fn unknown_type(word: Option<&Value>, line: u64) -> ParseError {
     let found = word.map_or_else(
-        || "no type; if it has another name, use --map type=NAME".to_owned(),
+        || "no type; if it has another name, use --map type=NAME; if a record is a whole operation, use --map call=NAME,return=NAME".to_owned(),
         |word| {
             format!(
                 "{}; --rename WORD=ok, WORD=fail or WORD=info says what it means",

@@ -36,7 +36,7 @@ fn with_column(name: &str, [first, second, third]: [&str; 3]) -> String {
 
 #[test]
 fn files_from_other_people_have_the_right_verdict() {
-    let directory = Path::new(ROOT).join("harness/cli/tests/check/files");
+    let directory = Path::new(ROOT).join("harness/cli/tests/integration/check/files");
     for (command, status, text) in [
         ("bank-total.edn --initial 100", 254, "use --total"),
         ("bank-total.edn --total 100", 1, "97"),
@@ -371,4 +371,14 @@ fn the_terminal_and_the_page_cite_the_lines_and_names_of_the_file() {
         assert!((0..3).all(|number| !text.contains(&format!("process {number}"))), "{text}");
     }
     assert!(page.contains(r#"<td>process alice</td><td>–</td><td class="number">4</td>"#), "{page}");
+}
+
+#[test]
+fn an_ignored_field_that_looks_like_the_time_is_refused_if_it_would_change_the_order() {
+    let (directory, header) = (results(), "process,type,f,value,wallclock");
+    let records = "0,invoke,write,1,30\n0,ok,write,1,40\n1,invoke,read,,10\n1,ok,read,,20";
+    std::fs::write(directory.path().join("f.csv"), format!("{header}\n{records}\n")).unwrap();
+    expect_in(directory.path(), "check f.csv", 254, "--map time=wallclock");
+    expect_in(directory.path(), "check f.csv --map time=wallclock", 0, "valid");
+    expect_in(directory.path(), "check f.csv --ignore wallclock", 1, "the file has no times");
 }
