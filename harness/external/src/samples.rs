@@ -10,7 +10,7 @@ const ABSENT: &str = "if this answer means that there is no such key, list it un
 const MISMATCH: &str =
     "if this answer means that the key has another value, list it under `mismatch` in [errors]";
 const REQUEST: &str = "compare the description of this request with what the server expects";
-const VALUE: &str = "check that the write sends {value}, and that `value` in [requests.read] points to it";
+const VALUE: &str = "check that the write sends {value}, that the read asks for the same key, and that `value` in [requests.read] points to it. If all that is right, the server has lost the write";
 const KEPT: &str = "the data did not survive the kill, and a test with kills will report that. Keep it in {data}, or leave kill out of `faults`";
 
 fn sample(request: &Value, expected: Result<Value, ErrorCode>, remedy: &'static str) -> Sample {

@@ -106,7 +106,7 @@ impl<'a> Audit<'a> {
     fn abort(&self, Suspect { job, error }: &Suspect) {
         let remedy = match error.kind.as_str() {
             ACCESS_DENIED => {
-                "start the server without authentication, or give the clients its credentials".to_owned()
+                "start the server without authentication, or set `user` and `password`, or `token`, in [client]".to_owned()
             }
             _ => self.world.target.client_kind(job.node).remedy(),
         };

@@ -58,7 +58,7 @@ impl Problem {
                 "the node refused or closed the connection. See its log for a crash".to_owned()
             }
             (Self::Denied, _) => {
-                "the server demands credentials. Start it without authentication, or give them to the clients"
+                "the server demands credentials. Start it without authentication, or set `user` and `password`, or `token`, in [client]"
                     .to_owned()
             }
             (Self::Stale, _) => format!(

@@ -2,13 +2,13 @@
 
 use std::collections::HashMap;
 
-use ordalia_history::verdict::text::many;
+use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{describe, listed, of_key, span};
 use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::names::LIVENESS;
-use super::probe::judge_probe;
+use super::probe::{ERROR_LENGTH, judge_probe};
 use crate::record::{HealInfo, RunInfo};
 
 /// The kind of finding for a cluster that was not ready after the heal.
@@ -117,10 +117,15 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &m
         None if waited_ns < limit_ns => judgement.unknown("too-short",
             format!("the final phase ended after {waited_ms} ms without an answer; the limit is {limit_ms} ms"),
         ),
-        None => judgement.broken(
-            "not-answered",
-            format!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms"),
-        ),
+        None => {
+let mut why = message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
+// The error of another program often has the cause, such as a status of HTTP.
+if let Some(last) = history.operations.iter().rfind(of_phase).filter(|_| !info.simulated) && let Some(error) = &last.error {
+let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
+why.push(message!("; the last was {} ({error})", describe(last)));
+}
+judgement.broken("not-answered", why);
+}
     }
 }
 

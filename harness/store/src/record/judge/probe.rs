@@ -13,7 +13,7 @@ use ordalia_history::verdict::{
 use ordalia_history::{Operation, Outcome};
 
 /// The most characters of an error that are quoted.
-const ERROR_LENGTH: usize = 120;
+pub(super) const ERROR_LENGTH: usize = 120;
 
 /// Adds the findings of the probe, and the detail `failing_kinds`: the kinds of operation that succeeded at no node.
 pub(super) fn judge_probe(probed: &Probed, history: &History, judgement: &mut Judgement) {
