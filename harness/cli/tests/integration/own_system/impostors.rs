@@ -58,10 +58,21 @@ fn transactions_that_are_aborted_or_never_seen_prove_nothing() {
 #[needs("python3")]
 #[test]
 fn early_or_simple_transactions_prove_nothing_about_the_others() {
-    let flags = "-w txn-rw-register --level read-committed --schedule kill.json";
-    run(&directory(ALL), "forgets-after-restart", flags, 2, "no read showed any write that committed");
+    // Most keys are written before the restart, and the load goes on after it, even if it takes seconds.
+    let late = directory(ALL);
+    let schedule = late.path().join("kill.json");
+    fs::write(&schedule, fs::read_to_string(&schedule).unwrap().replace("1200", "5000")).unwrap();
+    let command = "run --maelstrom 'python3 impostor.py forgets-after-restart' -w txn-rw-register --level read-committed \
+    -n 3 -t 9s --rate 100 --liveness 3s --schedule kill.json --seed 1";
+    expect_in(late.path(), command, 2, "no read showed any write that committed");
     let flags = "-w txn-rw-register --level read-committed --faults none";
-    run(&directory(ALL), "keeps-first", flags, 2, "no read showed any write");
+    run(
+        &directory(ALL),
+        "keeps-first",
+        &format!("{flags} --max-txn-length 1"),
+        2,
+        "no read showed any write",
+    );
     run(&directory(ALL), "blind-readers", flags, 2, "no read-only transaction showed any write");
     run(&directory(ALL), "aborts-long", "-w txn-list-append", 2, "that write and have several steps");
 }
