@@ -110,15 +110,14 @@ impl RunDirectory {
     }
 
     /// `node-events.json`: when the load began, and whether the events of the nodes were merged into the history.
-    /// `acts.json` in runs of earlier versions.
     pub fn node_events_json(&self) -> ConfinedPath {
-        renamed(self.file("node-events.json"), "acts.json")
+        self.file("node-events.json")
     }
 
     /// `nodes/nI/events.jsonl`: the events of a node of a real run, in lines of
-    /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine). `acts.jsonl` in runs of earlier versions.
+    /// [`NodeEventLine`](ordalia_node::wire::NodeEventLine).
     pub fn node_events(&self, node: NodeId) -> ConfinedPath {
-        renamed(self.node(node).join("events.jsonl"), "acts.jsonl")
+        self.node(node).join("events.jsonl")
     }
 
     /// The path of `verdict.json` in this directory.
@@ -198,12 +197,6 @@ pub fn inside(results: &Path, name: &str) -> Result<PathBuf, RecordError> {
         true => Ok(path),
         false => Err(RecordError::Outside { results: results.to_owned(), name: name.to_owned() }),
     }
-}
-
-/// The path of a file, or its path in a run of an earlier version if only that file exists.
-fn renamed(path: ConfinedPath, old_name: &str) -> ConfinedPath {
-    let old = path.with_file_name(old_name);
-    if !path.exists() && old.exists() { old } else { path }
 }
 
 /// Writes a value as indented JSON, atomically.

@@ -321,17 +321,6 @@ mod tests {
     }
 
     #[test]
-    fn files_of_earlier_versions_are_read() {
-        let (_results, directory) = run(&[]);
-        fs::rename(directory.node_events_json(), directory.root().join("acts.json")).unwrap();
-        let node = directory.node(NodeId::new(1));
-        fs::create_dir_all(&node).unwrap();
-        let text = N1.replace("\"slot\"", "\"lane\"").replace("\"incarnation\"", "\"life\"");
-        fs::write(node.join("acts.jsonl"), text).unwrap();
-        assert_eq!(merge_node_events(&directory, &[]).unwrap().unwrap().events, 5);
-    }
-
-    #[test]
     fn a_run_without_node_events_is_not_changed() {
         let (_results, directory) = run(&[]);
         let before = fs::read(directory.history()).unwrap();
