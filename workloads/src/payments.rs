@@ -132,7 +132,7 @@ fn confirmed(read: &Operation) -> impl Iterator<Item = (u64, u64)> {
 }
 
 /// Names the node and the time of an operation: `n2 at 1.200 s`.
-fn place(one: &Operation) -> Message {
+fn node_of(one: &Operation) -> Message {
     message!("{} at {}", one.node.as_deref().unwrap_or("a node"), at(one.invoked_ns)).with([describe(one)])
 }
 
@@ -155,7 +155,7 @@ impl Checker for NoDoubleSpend {
                 let (other, earlier) = *first.entry(coin).or_insert((to, read));
                 if other != to && reported.insert(coin) {
                     findings.broken("double-spend", || {
-                        message!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", place(earlier), place(read)).with([wrong(read)])
+                        message!("coin {coin} was spent twice: {} confirmed it for receiver {other}, and {} for receiver {to}", node_of(earlier), node_of(read)).with([wrong(read)])
                     });
                 }
             }
@@ -197,7 +197,7 @@ impl Checker for LedgerGrows {
                 .find(|pay| payment(&pay.input).is_some_and(|(coin, _)| !coins.contains_key(&coin)))
             {
                 findings.broken("never-confirmed", || {
-                    message!("{} accepted a payment with coin {}{}, but {} had not confirmed any{}; each must get into the ledger", place(lost), &lost.input[0], events(lost), place(read), events(read)).with([wrong(read)])
+                    message!("{} accepted a payment with coin {}{}, but {} had not confirmed any{}; each must get into the ledger", node_of(lost), &lost.input[0], events(lost), node_of(read), events(read)).with([wrong(read)])
                 });
             }
         }

@@ -36,7 +36,7 @@ impl Lines {
     }
 
     /// The file, and the line of the event with this index if there is one: `history.jsonl:12`.
-    pub fn place(&self, path: &Path, index: u64) -> String {
+    pub fn location(&self, path: &Path, index: u64) -> String {
         match self.of(index) {
             Some(line) => format!("{}:{line}", path.display()),
             None => path.display().to_string(),

@@ -11,7 +11,7 @@ use ordalia_node::assertion::{AssertionLine, LOCAL_OUTPUT};
 pub(crate) struct AssertionLog(Option<File>);
 
 impl AssertionLog {
-    /// Creates the file, and declares these places in it.
+    /// Creates the file, and declares these coverage points in it.
     pub(crate) fn open(points: &[&str]) -> Self {
         let Some(path) = std::env::var_os(LOCAL_OUTPUT) else { return Self(None) };
         let file = File::create(&path);

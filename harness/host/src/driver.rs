@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use ordalia_node::byzantine::Liar;
+use ordalia_node::byzantine::Filter;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process, Program};
 use ordalia_node::wire::InspectBody;
 use ordalia_node::{
@@ -78,7 +78,7 @@ pub(crate) struct Driver<D, O> {
     storage: Storage<D>,
     assertions: AssertionLog,
     orders: Orders,
-    liar: Option<Liar>,
+    byzantine: Option<Filter>,
     outlet: O,
     /// Effects before the first persisted record.
     immediate: Vec<Pending>,
@@ -121,7 +121,7 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
             storage,
             assertions,
             orders: Orders::open(),
-            liar: None,
+            byzantine: None,
             outlet,
             immediate,
             held,
@@ -203,19 +203,19 @@ impl<D: Disk, O: FnMut(Vec<Outbound>) -> Result<(), HostError>> Driver<D, O> {
     fn step(&mut self, input: Input) -> Result<(), HostError> {
         self.env.set_now(self.clock.now());
         self.process.step(input, &mut self.env, &mut self.effects);
-        self.lie_if_ordered();
+        self.falsify_if_ordered();
         self.accept_effects()
     }
 
-    fn lie_if_ordered(&mut self) {
+    fn falsify_if_ordered(&mut self) {
         let order = self.orders.current(self.env.now());
-        if order != self.liar.as_ref().map(|liar| liar.order) {
-            self.liar = order.map(Liar::new);
+        if order != self.byzantine.as_ref().map(|byzantine| byzantine.order) {
+            self.byzantine = order.map(Filter::new);
         }
-        let Some(liar) = &mut self.liar else { return };
-        liar.corrupt(self.program, &*self.process, &mut self.env, &mut self.effects);
-        if liar.messages > 0 {
-            self.orders.confirm(liar.order);
+        let Some(byzantine) = &mut self.byzantine else { return };
+        byzantine.corrupt(self.program, &*self.process, &mut self.env, &mut self.effects);
+        if byzantine.messages > 0 {
+            self.orders.confirm(byzantine.order);
         }
     }
 

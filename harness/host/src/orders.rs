@@ -1,4 +1,4 @@
-//! The orders to lie that the controller gives to a real node.
+//! The orders for Byzantine behaviour that the controller gives to a real node.
 //!
 //! An order is a file, so it holds after a restart, a paused node gets it too, and no client can give one.
 
@@ -39,7 +39,7 @@ impl Orders {
             && let Some(file) = &self.file
             && let Err(error) = fs::write(file.with_extension(order.fault.to_string()), "")
         {
-            tracing::warn!(%error, "cannot confirm an order to lie");
+            tracing::warn!(%error, "cannot confirm an order for Byzantine behaviour");
         }
     }
 }

@@ -21,7 +21,7 @@ pub struct HostSettings {
     /// with the first event.
     pub events: Option<PathBuf>,
     /// The token of the run, which its nodes send with each message. Messages of peers with another one are refused.
-    /// Empty if the nodes are started by hand.
+    /// Empty if the nodes are started without a controller.
     pub token: String,
     /// The seed of the node's random numbers.
     pub seed: u64,

@@ -83,8 +83,8 @@ impl Injection {
             Injection::Pause(nodes) => around.were(nodes, "paused"),
             Injection::CutClients(nodes) => around.were(nodes, "cut off from the clients"),
             Injection::Crash { nodes, .. } => around.were(nodes, "killed in the middle of a step"),
-            Injection::Lie { nodes, strategy } => {
-                format!("{} lied ({strategy:?})", named(nodes)).to_lowercase()
+            Injection::Byzantine { nodes, strategy } => {
+                format!("{} turned Byzantine ({})", named(nodes), format!("{strategy:?}").to_lowercase())
             }
             Injection::Clock { nodes, .. } => format!("{} had a wrong clock", named(nodes)),
             Injection::Disk { nodes, .. } => format!("{} had a faulty disk", named(nodes)),

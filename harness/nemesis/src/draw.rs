@@ -24,8 +24,8 @@ pub(crate) struct Draw<'a> {
     pub(crate) has_leader: bool,
     /// Whether partitions may divide the first of several groups alone.
     within_first: bool,
-    /// The number of liars, and who they are once that is drawn.
-    liars: (usize, Option<Vec<NodeId>>),
+    /// The number of Byzantine nodes, and which they are once that is drawn.
+    byzantine_nodes: (usize, Option<Vec<NodeId>>),
 }
 
 impl<'a> Draw<'a> {
@@ -39,7 +39,7 @@ impl<'a> Draw<'a> {
             groups,
             has_leader: subject.has_leader(),
             within_first: subject.within_first,
-            liars: (subject.liars.max(1).into(), None),
+            byzantine_nodes: (subject.byzantine_nodes.max(1).into(), None),
         }
     }
 
@@ -60,9 +60,9 @@ impl<'a> Draw<'a> {
         self.targets(selection)
     }
 
-    /// The liars, which are the same each time. Half of the seeds have the first node among them, which often leads first.
-    pub(crate) fn liars(&mut self) -> Vec<NodeId> {
-        let (count, drawn) = &mut self.liars;
+    /// The Byzantine nodes, the same each time. Half of the seeds include the first node, which is often the first leader.
+    pub(crate) fn byzantine_nodes(&mut self) -> Vec<NodeId> {
+        let (count, drawn) = &mut self.byzantine_nodes;
         let draw = || {
             let mut nodes = self.rng.shuffled(&self.nodes);
             if self.rng.one_in(2) {

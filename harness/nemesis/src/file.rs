@@ -56,25 +56,25 @@ impl Schedule {
     /// # Errors
     /// The text is not a valid schedule. The message names the file, the line and what was expected.
     pub fn from_json(text: &str, name: &str) -> Result<Self, ScheduleError> {
-        let place = Place { text, name };
+        let input = Input { text, name };
         let document: Document<'_> =
-            serde_json::from_str(text).map_err(|source| place.json(1, EXPECTED_SCHEDULE, source))?;
+            serde_json::from_str(text).map_err(|source| input.json(1, EXPECTED_SCHEDULE, source))?;
         let Document { version, nodes, seed, faults: raw } = document;
         let head = Schedule { version, nodes, seed, faults: Vec::new() };
-        head.check().map_err(|error| place.invalid(1, error))?;
+        head.check().map_err(|error| input.invalid(1, error))?;
         let mut faults: Vec<TimedFault> = Vec::with_capacity(raw.len());
         for raw in raw {
-            let line = place.line_of(raw);
+            let line = input.line_of(raw);
             let fault: TimedFault =
-                serde_json::from_str(raw.get()).map_err(|source| place.json(line, EXPECTED_FAULT, source))?;
+                serde_json::from_str(raw.get()).map_err(|source| input.json(line, EXPECTED_FAULT, source))?;
             let previous_ms = faults.last().map_or(0, |fault| fault.at_ms);
             fault
                 .check(faults.len() as u64, previous_ms, nodes)
-                .map_err(|error| place.invalid(line, error))?;
+                .map_err(|error| input.invalid(line, error))?;
             let is_lasting = fault.fault.is_lasting();
             faults.push(fault);
             if is_lasting {
-                check_damage(nodes, &faults).map_err(|error| place.invalid(line, error))?;
+                check_damage(nodes, &faults).map_err(|error| input.invalid(line, error))?;
             }
         }
         Ok(Schedule { faults, ..head })
@@ -105,12 +105,12 @@ fn fault_line(fault: &TimedFault) -> String {
 }
 
 /// A text and its file name, for messages.
-struct Place<'a> {
+struct Input<'a> {
     text: &'a str,
     name: &'a str,
 }
 
-impl Place<'_> {
+impl Input<'_> {
     /// The line on which a part of the text begins, from 1.
     fn line_of(&self, part: &RawValue) -> usize {
         let offset = (part.get().as_ptr() as usize).saturating_sub(self.text.as_ptr() as usize);

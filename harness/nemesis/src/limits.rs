@@ -1,4 +1,4 @@
-//! Keeps a schedule within the number of crashes and liars that a target tolerates.
+//! Keeps a schedule within the number of crashes and Byzantine nodes that a target tolerates.
 
 use std::collections::BTreeSet;
 
@@ -14,11 +14,11 @@ impl FaultKind {
 }
 
 impl Schedule {
-    /// A fault with which more nodes crash or lie than is assumed.
+    /// A fault with which more nodes crash or are Byzantine than is assumed.
     pub(crate) fn exceeds(&self, assumes: &Assumptions) -> Option<&TimedFault> {
-        let mut lies = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
-        let has_too_many = nodes_hit(lies.clone()) > usize::from(assumes.liars.of(self.nodes));
-        lies.next_back().filter(|_| has_too_many).or_else(|| self.first_over(assumes.crash_limit()?))
+        let mut byzantine = self.faults.iter().filter(|timed| timed.fault.kind() == FaultKind::Byzantine);
+        let has_too_many = nodes_hit(byzantine.clone()) > usize::from(assumes.byzantine_nodes.of(self.nodes));
+        byzantine.next_back().filter(|_| has_too_many).or_else(|| self.first_over(assumes.crash_limit()?))
     }
 
     /// The same schedule without the faults that take a node down for good.

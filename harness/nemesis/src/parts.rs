@@ -94,11 +94,11 @@ pub enum Injection {
         /// The number of effects that a node still carries out.
         after: u64,
     },
-    /// Make these nodes lie. After the end they are honest.
-    Lie {
+    /// Make these nodes Byzantine. After the end they are honest.
+    Byzantine {
         /// The nodes.
         nodes: Vec<NodeId>,
-        /// How they lie.
+        /// What they do to their messages.
         strategy: Strategy,
     },
     /// Change these links. The end takes the change back. Changes of several faults add up.
@@ -169,7 +169,7 @@ impl Injection {
             | Injection::Pause(nodes)
             | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
-            | Injection::Lie { nodes, .. }
+            | Injection::Byzantine { nodes, .. }
             | Injection::Clock { nodes, .. }
             | Injection::Disk { nodes, .. } => Some(nodes),
             Injection::Links { .. } => None,
@@ -194,7 +194,7 @@ impl Injection {
             | Injection::Pause(nodes)
             | Injection::CutClients(nodes)
             | Injection::Crash { nodes, .. }
-            | Injection::Lie { nodes, .. }
+            | Injection::Byzantine { nodes, .. }
             | Injection::Clock { nodes, .. }
             | Injection::Disk { nodes, .. } => Some(nodes),
             Injection::Links { .. } => None,

@@ -70,12 +70,12 @@ impl Profile {
     pub const DEFAULT_INTERVAL_MS: u64 = 1500;
 
     /// The default faults of a test, in the format of [`Profile::parse`]: those of [`Profile::default`] under which
-    /// the guarantees of the target hold. If there are none, pauses and delays. Lies are added for a target that expects them.
+    /// the guarantees of the target hold. If there are none, pauses and delays. Byzantine faults are added if it tolerates them.
     pub fn usual(scope: &Scope) -> String {
         let claimed =
             |kinds: [FaultKind; 2]| Self::of(kinds.into_iter().filter(|kind| scope.claimed.contains(kind)));
         let mut usual = claimed([FaultKind::Kill, FaultKind::Partition]);
-        usual.kinds.extend(scope.expects_liars().then(|| (FaultKind::Byzantine, BTreeSet::new())));
+        usual.kinds.extend(scope.tolerates_byzantine().then(|| (FaultKind::Byzantine, BTreeSet::new())));
         if usual.is_none() { claimed([FaultKind::Pause, FaultKind::Delay]) } else { usual }.to_string()
     }
 
@@ -240,7 +240,7 @@ mod tests {
         assert_eq!(
             Profile::parse("all").unwrap().kinds.len(),
             FaultKind::ALL.len() - 2,
-            "no liars or cuts of clients"
+            "no Byzantine faults or cuts of clients"
         );
         assert_eq!(Profile::default().to_string(), "kill,partition");
     }

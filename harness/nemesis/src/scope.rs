@@ -108,19 +108,19 @@ impl Scope {
         self
     }
 
-    /// The usual number of liars among so many nodes: as many as are tolerated, or one more beyond the assumptions.
-    pub fn liars(&self, nodes: u16) -> u16 {
-        self.assumes.liars.of(nodes) + u16::from(self.is_beyond)
+    /// The usual number of Byzantine nodes in a cluster: as many as are tolerated, or one more beyond the assumptions.
+    pub fn byzantine_nodes(&self, nodes: u16) -> u16 {
+        self.assumes.byzantine_nodes.of(nodes) + u16::from(self.is_beyond)
     }
 
-    /// Whether the target is made for nodes that lie.
-    pub(crate) fn expects_liars(&self) -> bool {
+    /// Whether the target tolerates any Byzantine nodes.
+    pub(crate) fn tolerates_byzantine(&self) -> bool {
         FaultKind::Byzantine.is_within(&self.assumes)
     }
 
     /// Whether `all` includes a kind. Without cuts of clients, a schedule of real processes can also be simulated.
     pub(crate) fn is_in_all(&self, kind: FaultKind) -> bool {
-        kind != FaultKind::ClientCut && (kind != FaultKind::Byzantine || self.expects_liars())
+        kind != FaultKind::ClientCut && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
     /// A drawn schedule with no more crashes at a time than may be used.

@@ -16,15 +16,15 @@ pub struct Subject {
     pub triggers: Vec<Trigger>,
     /// The minimum election timeout. Without it, there are no presets.
     pub election_timeout: Option<Duration>,
-    /// The number of nodes that lie in Byzantine faults.
-    pub liars: u16,
+    /// The number of nodes that a Byzantine fault affects.
+    pub byzantine_nodes: u16,
 }
 
 impl Subject {
     /// A cluster of one group with a leader, without triggers and election timeout.
     pub fn of(nodes: u16) -> Self {
         let groups = Group::of_all(nodes);
-        Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, liars: 1 }
+        Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
     /// The same, with three triggers and the election timeout for which the presets are written.

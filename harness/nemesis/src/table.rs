@@ -147,7 +147,7 @@ mod tests {
         assert_eq!(table("partition,loss", 1).kinds(), 0);
         assert_eq!(table("kill:minority", 2).kinds(), 0);
         assert_eq!(table("kill,pause,loss,clock,disk,partition", 1).kinds(), 4);
-        assert_eq!(table("all", 2).kinds(), FaultKind::ALL.len() - 2, "no liars or cuts of clients");
+        assert_eq!(table("all", 2).kinds(), FaultKind::ALL.len() - 2, "without byzantine and client-cut");
         assert_eq!(table("disk:flip", 2).kinds(), 0);
         assert!(table("all", 1).draw(&mut Rng::new(1, 0), |_| true).is_some());
         assert!(table("none", 5).draw(&mut Rng::new(1, 0), |_| true).is_none());

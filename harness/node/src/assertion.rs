@@ -1,4 +1,4 @@
-//! What the code of a node asserts, in the terms of Antithesis's SDK: places that must be reached, and conditions.
+//! What the code of a node asserts, in the terms of Antithesis's SDK: coverage points and conditions.
 //!
 //! Source: <https://antithesis.com/docs/properties_assertions/assertions/>. The SDK writes one JSON object a line to the
 //! file that [`LOCAL_OUTPUT`] names, and so do the drivers of this repository.
@@ -24,7 +24,7 @@ pub enum AssertType {
     Always,
     /// The condition holds at least once, over all runs.
     Sometimes,
-    /// The place is reached in some run, or in none.
+    /// A coverage point, which some run must reach, or code that no run may reach.
     Reachability,
 }
 
@@ -46,9 +46,9 @@ impl Assertion {
     pub const ALWAYS: Self = Self::new(AssertType::Always, true);
     /// The condition holds at least once.
     pub const SOMETIMES: Self = Self::new(AssertType::Sometimes, true);
-    /// The place is reached.
+    /// A coverage point: some run reaches it.
     pub const REACHABLE: Self = Self::new(AssertType::Reachability, true);
-    /// The place is never reached.
+    /// Code that no run may reach.
     pub const UNREACHABLE: Self = Self::new(AssertType::Reachability, false);
 
     const fn new(assert_type: AssertType, must_hit: bool) -> Self {
@@ -103,7 +103,7 @@ impl Assertion {
 pub struct Assertions(BTreeMap<String, Assertion>);
 
 impl Assertions {
-    /// These places, none of which was reached.
+    /// Declares these coverage points, none of which was reached yet.
     pub fn declared(points: &[&str]) -> Self {
         Self(points.iter().map(|point| ((*point).to_owned(), Assertion::REACHABLE)).collect())
     }
@@ -180,7 +180,7 @@ impl Asserted {
         }
     }
 
-    /// The declaration of a place that must be reached.
+    /// Declares a coverage point, which some run must reach.
     pub fn declare(point: &str) -> Self {
         Self::new(point, Assertion::REACHABLE, Value::Null)
     }
@@ -260,7 +260,7 @@ mod tests {
     use super::*;
     use crate::Env;
 
-    /// What is missing after a node passed these places.
+    /// What is missing after a node passed these coverage points.
     fn missing(pass: impl Fn(&mut Env)) -> Vec<(String, &'static str)> {
         let mut env = Env::new(1);
         env.record_assertions();
@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn places_that_are_not_reached_and_conditions_that_never_hold_are_missing() {
+    fn points_that_are_not_reached_and_conditions_that_never_hold_are_missing() {
         let found = missing(|env| {
             env.reachable("elected");
             env.sometimes("the log is long", false);

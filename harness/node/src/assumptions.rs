@@ -17,8 +17,8 @@ pub struct Assumptions {
     pub delays: Timing,
     /// How clocks run.
     pub clocks: Timing,
-    /// How many nodes may say what is not true.
-    pub liars: Liars,
+    /// How many nodes may be Byzantine.
+    pub byzantine_nodes: ByzantineNodes,
 }
 
 /// How nodes fail.
@@ -65,9 +65,9 @@ pub enum Timing {
     Any,
 }
 
-/// How many nodes may say what is not true (Byzantine nodes).
+/// How many nodes may be Byzantine, which means that they send false messages or none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Liars {
+pub enum ByzantineNodes {
     /// None.
     None,
     /// Fewer than one in so many: `FewerThanOneIn(3)` of 4 nodes is 1.
@@ -76,13 +76,13 @@ pub enum Liars {
     AtMost(u16),
 }
 
-impl Liars {
-    /// How many of so many nodes may lie.
+impl ByzantineNodes {
+    /// The number of Byzantine nodes that are tolerated in a cluster of `nodes`.
     pub fn of(self, nodes: u16) -> u16 {
         match self {
-            Liars::None => 0,
-            Liars::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),
-            Liars::AtMost(number) => number,
+            ByzantineNodes::None => 0,
+            ByzantineNodes::FewerThanOneIn(number) => nodes.saturating_sub(1) / number.max(1),
+            ByzantineNodes::AtMost(number) => number,
         }
     }
 }
@@ -104,8 +104,8 @@ pub enum Hazard {
     Delay,
     /// A clock jumps, or runs fast or slow.
     Clock,
-    /// A node says what is not true.
-    Lie,
+    /// A node sends false messages.
+    Byzantine,
 }
 
 impl Assumptions {
@@ -116,7 +116,7 @@ impl Assumptions {
         links: Links::Cuts,
         delays: Timing::Any,
         clocks: Timing::Any,
-        liars: Liars::None,
+        byzantine_nodes: ByzantineNodes::None,
     };
 
     /// The synchronous model with recovery: no message is lost or late, so a missing answer proves a crash.
@@ -142,7 +142,7 @@ impl Assumptions {
             Hazard::Reorder => self.links >= Links::Reliable,
             Hazard::Cut => self.links >= Links::Cuts,
             Hazard::Delay => self.delays == Timing::Any,
-            Hazard::Lie => self.liars != Liars::None,
+            Hazard::Byzantine => self.byzantine_nodes != ByzantineNodes::None,
             Hazard::Clock => self.clocks == Timing::Any,
         }
     }
@@ -167,10 +167,10 @@ impl fmt::Display for Assumptions {
         };
         let bound = |timing| if timing == Timing::Bounded { "bounded" } else { "any" };
         write!(f, "{crashes}, {links}, {} delays, {} clock drift", bound(self.delays), bound(self.clocks))?;
-        match self.liars {
-            Liars::None => Ok(()),
-            Liars::AtMost(number) => write!(f, ", at most {number} of the nodes lying"),
-            Liars::FewerThanOneIn(number) => write!(f, ", fewer than 1 lying node in {number}"),
+        match self.byzantine_nodes {
+            ByzantineNodes::None => Ok(()),
+            ByzantineNodes::AtMost(number) => write!(f, ", at most {number} of the nodes Byzantine"),
+            ByzantineNodes::FewerThanOneIn(number) => write!(f, ", fewer than 1 Byzantine node in {number}"),
         }
     }
 }
@@ -198,9 +198,9 @@ mod tests {
             links: Links::Reliable,
             delays: Timing::Bounded,
             clocks: Timing::Any,
-            liars: Liars::FewerThanOneIn(3),
+            byzantine_nodes: ByzantineNodes::FewerThanOneIn(3),
         };
-        let expected = "crashes without return, reliable links, bounded delays, any clock drift, fewer than 1 lying node in 3";
+        let expected = "crashes without return, reliable links, bounded delays, any clock drift, fewer than 1 Byzantine node in 3";
         assert_eq!(synchronous.to_string(), expected);
         assert!(!synchronous.allow(Hazard::Restart) && !synchronous.allow(Hazard::Delay));
         assert!(synchronous.allow(Hazard::Clock));

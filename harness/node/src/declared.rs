@@ -122,8 +122,8 @@ pub trait Bug: Copy + 'static {
     /// All of them, as they are declared.
     const INFO: &'static [BugInfo];
 
-    /// Its place among them.
-    fn place(self) -> usize;
+    /// The index of the bug in the list of all bugs of its type.
+    fn index(self) -> usize;
 }
 
 /// Which bugs of a target, or of a core that it embeds, are planted. There is room for 32.
@@ -155,17 +155,17 @@ impl<B: Bug> Bugs<B> {
     /// embeds, and [`NodeInfo::check`] refuses what is neither.
     pub fn among(names: &BTreeSet<String>) -> Self {
         let bits = B::INFO.iter().enumerate().filter(|(_, info)| names.contains(info.name));
-        Self(bits.fold(0, |bits, (place, _)| bits | 1 << place), PhantomData)
+        Self(bits.fold(0, |bits, (index, _)| bits | 1 << index), PhantomData)
     }
 
     /// Plants one more.
     pub fn plant(&mut self, bug: B) {
-        self.0 |= 1 << bug.place();
+        self.0 |= 1 << bug.index();
     }
 
     /// Whether that one is planted.
     pub fn has(self, bug: B) -> bool {
-        self.0 & (1 << bug.place()) != 0
+        self.0 & (1 << bug.index()) != 0
     }
 }
 
@@ -217,7 +217,7 @@ macro_rules! bugs {
         impl $crate::Bug for Bug {
             const INFO: &'static [$crate::BugInfo] = INFO;
 
-            fn place(self) -> usize {
+            fn index(self) -> usize {
                 self as usize
             }
         }
@@ -242,14 +242,14 @@ macro_rules! joined {
 /// constants, of which none is built otherwise.
 pub const fn concat<T: Copy, const N: usize>(first: &[T], others: &[&[T]]) -> [T; N] {
     let mut all = [first[0]; N];
-    let (mut list, mut next, mut place, mut from) = (first, 0, 0, 0);
-    while place < N {
+    let (mut list, mut next, mut index, mut from) = (first, 0, 0, 0);
+    while index < N {
         if from == list.len() {
             (list, next, from) = (others[next], next + 1, 0);
             continue;
         }
-        all[place] = list[from];
-        (place, from) = (place + 1, from + 1);
+        all[index] = list[from];
+        (index, from) = (index + 1, from + 1);
     }
     all
 }

@@ -83,7 +83,7 @@ impl Env {
         &mut self.rng
     }
 
-    /// Some run must reach this place. A sweep of the simulator says which it never reached, if they are declared in
+    /// Marks a coverage point. A sweep of the simulator says which it never reached, if they are declared in
     /// [`Node::POINTS`](crate::Node::POINTS).
     pub fn reachable(&mut self, point: &'static str) {
         self.assert(point, Assertion::REACHABLE, true, "");
@@ -99,7 +99,7 @@ impl Env {
         self.assert(point, Assertion::ALWAYS, condition, "");
     }
 
-    /// No run may reach this place. Otherwise the run is invalid, and these details say why.
+    /// Marks code that no run may reach. Otherwise the run is invalid, and these details say why.
     pub fn unreachable(&mut self, point: &'static str, details: &str) {
         self.assert(point, Assertion::UNREACHABLE, false, details);
     }

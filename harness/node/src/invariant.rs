@@ -125,7 +125,7 @@ enum Check<N: ?Sized> {
 ///         name: "election-safety",
 ///         source: "Raft §5.2",
 ///         about: "at most one leader is elected in a term",
-///         otherwise: "two leaders write different entries at one place of the log",
+///         otherwise: "two leaders write different entries at one index of the log",
 ///     };
 ///     let mut leaders = BTreeMap::new();
 ///     Invariant::new(info, move |cluster: &dyn Cluster<Candidate>, changed| {

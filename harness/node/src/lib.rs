@@ -40,7 +40,7 @@ mod status;
 pub mod wire;
 
 pub use assertion::{Asserted, Assertion, Assertions};
-pub use assumptions::{Assumptions, CrashLimit, Crashes, Hazard, Liars, Links, Timing};
+pub use assumptions::{Assumptions, ByzantineNodes, CrashLimit, Crashes, Hazard, Links, Timing};
 pub use body::{Body, BodyError};
 pub use claim::{Beyond, Claim, Purpose, Theory};
 pub use declared::{Bug, Bugs, concat};

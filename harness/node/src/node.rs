@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use thiserror::Error;
 
-use crate::byzantine::Lie;
+use crate::byzantine::Behaviour;
 use crate::{
     Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Inspection, Invariant, NodeId,
     NodeInfo, Purpose, Status, Theory,
@@ -42,7 +42,7 @@ pub trait Node: Sized + Debug + 'static {
     /// The bugs that only certain workloads can find, with these workloads.
     const SHOWN_BY: &'static [(&'static str, &'static [&'static str])] = &[];
 
-    /// The places in its code that some run must reach: the messages of [`Env::reachable`], [`Env::sometimes`] and
+    /// The coverage points, which some run must reach: the messages of [`Env::reachable`], [`Env::sometimes`] and
     /// [`Env::always`].
     const POINTS: &'static [&'static str] = &[];
 
@@ -79,9 +79,9 @@ pub trait Node: Sized + Debug + 'static {
     }
 
     /// What it sends instead of a message while it is [Byzantine](crate::byzantine). With `None` the harness makes up a
-    /// lie, but it knows neither keys nor which lie does the most harm.
-    fn lie(&self, lie: Lie, message: &Self::Message) -> Option<Vec<Self::Message>> {
-        let _ = (lie, message);
+    /// message, but it knows neither keys nor which change does the most harm.
+    fn falsify(&self, behaviour: Behaviour, message: &Self::Message) -> Option<Vec<Self::Message>> {
+        let _ = (behaviour, message);
         None
     }
 

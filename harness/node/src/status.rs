@@ -24,7 +24,7 @@ pub struct Status {
     pub fields: BTreeMap<String, Value>,
 }
 
-/// The data of a replica, for a person who checks replication by hand. It can be large, so it is read only on demand.
+/// The data of a replica, so that a person can compare replicas. It can be large, so it is read only on demand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Inspection {
     /// The state that results from all entries that this node has applied, such as a map from keys to values.

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use ordalia_checker::Verdict;
 use ordalia_node::Assertions;
 use ordalia_sim::{Effort, Go};
-use ordalia_store::campaign::{Complaint, complaints};
+use ordalia_store::campaign::{CheckerVerdict, not_valid};
 use serde::Serialize;
 
 use crate::Failure;
@@ -28,7 +28,7 @@ pub struct Sweep<'a> {
     pub fail_fast: bool,
     /// Whether to run each seed twice and compare the events.
     pub check_determinism: bool,
-    /// Whether the sweep is valid only if it reached every place that the nodes say must be reached.
+    /// Whether the sweep is valid only if it reached every coverage point of the nodes.
     pub demands_points: bool,
 }
 
@@ -63,7 +63,7 @@ pub struct Swept {
     pub unknowns: Vec<(u64, String, String)>,
     /// What the nodes asserted in all runs together.
     pub assertions: Assertions,
-    /// Whether all places must be reached.
+    /// Whether all coverage points must be reached.
     #[serde(skip)]
     pub demands_points: bool,
     /// In a search: the number of different states that were reached.
@@ -79,7 +79,7 @@ pub struct Swept {
 /// The result of one test.
 struct Checked {
     verdict: Verdict,
-    complaints: Vec<Complaint>,
+    not_valid: Vec<CheckerVerdict>,
     effort: Effort,
     assertions: Assertions,
 }
@@ -152,19 +152,19 @@ impl Sweep<'_> {
             && let Some(why) = self.tests.test(seed).difference()
         {
             let verdict = Verdict::Invalid;
-            let complaints = vec![Complaint { checker: DETERMINISM.to_owned(), verdict, why }];
+            let not_valid = vec![CheckerVerdict { checker: DETERMINISM.to_owned(), verdict, why }];
             let (effort, assertions) = Default::default();
-            return Ok(Checked { verdict, complaints, effort, assertions });
+            return Ok(Checked { verdict, not_valid, effort, assertions });
         }
         let (verdict, run) = self.tests.check(seed, &self.tests.plan().budget())?;
-        let (verdict, complaints) = (verdict.valid, complaints(&verdict));
-        Ok(Checked { verdict, complaints, effort: run.effort, assertions: run.info.assertions })
+        let (verdict, not_valid) = (verdict.valid, not_valid(&verdict));
+        Ok(Checked { verdict, not_valid, effort: run.effort, assertions: run.info.assertions })
     }
 }
 
 impl Swept {
     fn add(&mut self, seed: u64, checked: Checked) {
-        let Checked { verdict, complaints, effort, assertions } = checked;
+        let Checked { verdict, not_valid, effort, assertions } = checked;
         self.assertions.merge(&assertions);
         self.ran += 1;
         self.virtual_s += Duration::from_nanos(effort.virtual_ns).as_secs_f64();
@@ -175,10 +175,10 @@ impl Swept {
             Verdict::Invalid => (&mut self.failures, &mut self.invalid),
         };
         *count += 1;
-        for Complaint { checker, .. } in &complaints {
+        for CheckerVerdict { checker, .. } in &not_valid {
             *self.by_checker.entry(checker.clone()).or_default() += 1;
         }
-        list.extend(complaints.into_iter().next().map(|worst| (seed, worst.checker, worst.why)));
+        list.extend(not_valid.into_iter().next().map(|worst| (seed, worst.checker, worst.why)));
     }
 
     /// The worst verdict of all seeds; unknown if none was run.

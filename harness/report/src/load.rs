@@ -186,7 +186,7 @@ impl Loaded {
             Err(error) => {
                 self.missing
                     .push(format!("The history is drawn only up to an event that is not valid: {error}"));
-                let valid = recorded.events.iter().take_while(|event| event.index < place(&error));
+                let valid = recorded.events.iter().take_while(|event| event.index < event_index(&error));
                 pair(&valid.cloned().collect::<Vec<_>>()).unwrap_or_default()
             }
         };
@@ -216,7 +216,7 @@ fn ends_within_a_line(path: &ConfinedPath) -> bool {
 }
 
 /// The index of the event at which pairing failed.
-fn place(error: &PairError) -> u64 {
+fn event_index(error: &PairError) -> u64 {
     match error {
         PairError::AlreadyOpen { index, .. }
         | PairError::NothingOpen { index, .. }

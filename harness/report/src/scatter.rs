@@ -28,13 +28,13 @@ pub(crate) fn thin(dots: &[Dot], most: usize) -> Vec<Dot> {
 
 /// Thins out the points with cells of one size.
 fn in_cells(dots: &[Dot], cell: f64) -> Vec<Dot> {
-    let place = |at: f64| (at / cell).floor() as i64;
+    let cell_of = |at: f64| (at / cell).floor() as i64;
     let mut taken: HashSet<(usize, i64, i64)> = HashSet::new();
     let mut extremes: HashMap<(usize, i64), (usize, usize)> = HashMap::new();
     let mut keep = vec![false; dots.len()];
     for (at, dot) in dots.iter().enumerate() {
-        keep[at] = taken.insert((dot.series, place(dot.x), place(dot.y)));
-        let (top, bottom) = extremes.entry((dot.series, place(dot.x))).or_insert((at, at));
+        keep[at] = taken.insert((dot.series, cell_of(dot.x), cell_of(dot.y)));
+        let (top, bottom) = extremes.entry((dot.series, cell_of(dot.x))).or_insert((at, at));
         if dot.y < dots[*top].y {
             *top = at;
         }

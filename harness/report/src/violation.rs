@@ -56,7 +56,7 @@ impl<'a> Violation<'a> {
     }
 
     /// The operation's position in the longest linearization, from 1.
-    pub(crate) fn place(&self, operation: &Operation) -> Option<u64> {
+    pub(crate) fn position(&self, operation: &Operation) -> Option<u64> {
         let at = self.order.iter().position(|other| other.invoke_index == operation.invoke_index)? as u64;
         let length = self.order.len() as u64;
         Some(self.prefix_length.unwrap_or(length).max(length) - length + at + 1)

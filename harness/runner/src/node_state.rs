@@ -12,8 +12,8 @@ pub enum Health {
     Killed,
     /// A fault has stopped its process.
     Paused,
-    /// A fault makes it lie.
-    Lying,
+    /// A fault makes it Byzantine.
+    Byzantine,
     /// It does not answer, and no fault explains that.
     Silent,
 }
@@ -42,7 +42,7 @@ impl NodeState {
             let by_fault = hit.filter_map(|injection| match injection {
                 Injection::Kill(_) => Some(Health::Killed),
                 Injection::Pause(_) => Some(Health::Paused),
-                Injection::Lie { .. } => Some(Health::Lying),
+                Injection::Byzantine { .. } => Some(Health::Byzantine),
                 _ => None,
             });
             Self {

@@ -50,7 +50,7 @@ pub(crate) struct World<'t> {
     /// The first sign that the clients cannot work with this system. It ends the run.
     pub(crate) client_error: OnceLock<String>,
     pub(crate) disks: DiskCounts,
-    /// The file from which each node reads an order to lie.
+    /// The file from which each node reads an order for Byzantine behaviour.
     pub(crate) order_files: BTreeMap<NodeId, PathBuf>,
     pub(crate) cluster: RwLock<Cluster>,
     _companion: Option<Companion>,

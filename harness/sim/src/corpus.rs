@@ -53,7 +53,7 @@ pub struct Corpus {
     chosen: BTreeMap<u64, Variation>,
     states: Vec<State>,
     /// The position of each state in `states`.
-    places: HashMap<u64, usize>,
+    indexes: HashMap<u64, usize>,
     fresh: Yield,
     varied: Yield,
     events: u64,
@@ -85,7 +85,7 @@ impl Corpus {
             is_varied: true,
             chosen: BTreeMap::new(),
             states: Vec::new(),
-            places: HashMap::new(),
+            indexes: HashMap::new(),
             fresh: Yield::default(),
             varied: Yield::default(),
             events: 0,
@@ -115,11 +115,11 @@ impl Corpus {
         let before = self.states.len();
         for Reached { state, at_ns } in &run.reached {
             let (next, at_us) = (self.states.len(), at_ns / 1_000 + 1);
-            let place = *self.places.entry(*state).or_insert(next);
-            if place == next {
+            let index = *self.indexes.entry(*state).or_insert(next);
+            if index == next {
                 self.states.push(State { seed, at_us, tests: 0 });
             }
-            let known = &mut self.states[place];
+            let known = &mut self.states[index];
             known.tests += 1;
             if at_us < known.at_us {
                 (known.seed, known.at_us) = (seed, at_us);
@@ -149,8 +149,8 @@ impl Corpus {
     fn vary(&mut self, seed: u64, rng: &mut Rng) -> Option<Variation> {
         let last = (self.states.len() as u64).checked_sub(1)?;
         let drawn = (0..TOURNAMENT).map(|_| rng.up_to(last) as usize);
-        let place = drawn.max_by(|a, b| self.energy(*a).total_cmp(&self.energy(*b)))?;
-        let state = &mut self.states[place];
+        let index = drawn.max_by(|a, b| self.energy(*a).total_cmp(&self.energy(*b)))?;
+        let state = &mut self.states[index];
         state.tests += 1;
         if state.at_us >= self.load_us {
             return None;
@@ -163,8 +163,8 @@ impl Corpus {
     }
 
     /// How much a variation is worth: the load that is left after the state, divided by the tests that it already had.
-    fn energy(&self, place: usize) -> f64 {
-        let State { at_us, tests, .. } = self.states[place];
+    fn energy(&self, index: usize) -> f64 {
+        let State { at_us, tests, .. } = self.states[index];
         self.load_us.saturating_sub(at_us) as f64 / tests as f64
     }
 }

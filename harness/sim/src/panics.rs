@@ -10,7 +10,7 @@ thread_local! {
     /// Whether this thread executes code of a node.
     static GUARDED: Cell<bool> = const { Cell::new(false) };
     /// The location of the last panic of a node on this thread.
-    static PLACE: RefCell<Option<String>> = const { RefCell::new(None) };
+    static LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
 /// Calls a node. If it panics, the error says where.
@@ -24,7 +24,7 @@ pub(crate) fn guarded<T>(call: impl FnOnce() -> T) -> Result<T, Ending> {
     outcome.map_err(|payload| {
         let text = payload.downcast_ref::<String>().map(String::as_str);
         let text = text.or_else(|| payload.downcast_ref::<&str>().copied());
-        Ending::Panic { place: PLACE.take(), message: text.unwrap_or("without a message").to_owned() }
+        Ending::Panic { location: LOCATION.take(), message: text.unwrap_or("without a message").to_owned() }
     })
 }
 
@@ -33,7 +33,7 @@ fn install_hook() {
     let previous = take_hook();
     set_hook(Box::new(move |panic| {
         if GUARDED.get() {
-            PLACE.set(panic.location().map(ToString::to_string));
+            LOCATION.set(panic.location().map(ToString::to_string));
         } else {
             previous(panic);
         }

@@ -57,7 +57,7 @@ fn sidecar(settings: &mut HostSettings) -> io::Result<Runtime> {
     tracing::info!("gRPC at {address}");
     let listed = std::env::var(HostSettings::ADDRESSES).unwrap_or_default();
     for (peer, via) in &mut settings.peers {
-        // Nodes that were started by hand have no proxies.
+        // Nodes that were started without a controller have no proxies.
         let listen = listed.split(',').nth(peer.index()).and_then(|text| text.parse().ok()).unwrap_or(*via);
         let link = link::Link {
             from: settings.config.id,

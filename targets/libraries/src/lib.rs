@@ -101,8 +101,9 @@ impl<L: Library> Node for Embedded<L> {
         NodeInfo { name: L::NAME, about: L::ABOUT, supports: REQUESTS, options: L::OPTIONS, bugs: &[] };
     const WORKLOADS: &'static [&'static str] = &["register"];
     const CLAIMS: &'static [Claim] = &[
-        AGREEMENT.claim().fails_under("byzantine", "1 liar"),
-        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "1 liar"),
+        AGREEMENT.claim().fails_under("byzantine", "1 Byzantine node"),
+        Claim::new("linearizable", "reads and writes are linearizable")
+            .fails_under("byzantine", "1 Byzantine node"),
     ];
 
     fn start(

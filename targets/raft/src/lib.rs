@@ -281,8 +281,8 @@ impl<S: StateMachine> Raft<S> {
     /// The response to a command that this node applied, as long as its client may need it.
     pub fn response_to(&self, proposal: &Proposal<S::Command>) -> Option<&S::Response> {
         let responses = self.sessions.responses(proposal.session);
-        let place = responses.binary_search_by_key(&proposal.seq, |(seq, _)| *seq).ok()?;
-        responses.get(place).map(|(_, response)| response)
+        let position = responses.binary_search_by_key(&proposal.seq, |(seq, _)| *seq).ok()?;
+        responses.get(position).map(|(_, response)| response)
     }
 
     /// Takes the reads that this node served as the leader since the last call: a majority confirmed its leadership

@@ -50,8 +50,8 @@ impl<C> Log<C> {
 
     /// The entry at an index, if the log holds it.
     pub fn get(&self, index: u64) -> Option<&Arc<Entry<C>>> {
-        let place = index.checked_sub(self.base_index)?.checked_sub(1)?;
-        self.entries.get(usize::try_from(place).ok()?)
+        let position = index.checked_sub(self.base_index)?.checked_sub(1)?;
+        self.entries.get(usize::try_from(position).ok()?)
     }
 
     /// Appends an entry.

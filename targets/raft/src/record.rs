@@ -89,13 +89,13 @@ impl<S: StateMachine> Stored<S> {
     /// Fails if the storage is corrupt: it has a gap, a decreasing term, or an invalid snapshot.
     pub fn recover(disk: Recovered<Record<S::Command>>) -> Result<Self, StartError> {
         let mut stored = Self::from_snapshot(disk.snapshot)?;
-        for (place, record) in disk.records.into_iter().enumerate() {
+        for (position, record) in disk.records.into_iter().enumerate() {
             let done = match record {
                 Record::Hard { term, vote } => stored.hard(term, vote),
                 Record::Base { index, term } => stored.base(index, term),
                 Record::Entries { first, entries } => stored.entries(first, entries),
             };
-            done.map_err(|what| StartError::Corrupt(format!("record {}: {what}", place + 1)))?;
+            done.map_err(|what| StartError::Corrupt(format!("record {}: {what}", position + 1)))?;
         }
         if stored.log.last_index() < stored.snapshot.index {
             stored.log = Log::new(stored.snapshot.index, stored.snapshot.term);

@@ -53,10 +53,10 @@ impl<R: Clone> Sessions<R> {
             return None;
         }
         match session.responses.binary_search_by_key(&proposal.seq, |(seq, _)| *seq) {
-            Ok(place) => Some(session.responses[place].1.clone()),
-            Err(place) => {
+            Ok(position) => Some(session.responses[position].1.clone()),
+            Err(position) => {
                 let response = machine.apply(&proposal.command);
-                session.responses.insert(place, (proposal.seq, response.clone()));
+                session.responses.insert(position, (proposal.seq, response.clone()));
                 Some(response)
             }
         }

@@ -100,7 +100,8 @@ impl Log<'_> {
     /// Each offset must have one message, and each message one offset and a send.
     fn offsets(&self, report: Report<'_>) -> Known<'_> {
         let possible = self.sends.iter().filter(|send| send.outcome != Outcome::Fail);
-        let mut places: HashMap<&Value, Option<i64>> = possible.map(|send| (&send.input, None)).collect();
+        let mut first_offsets: HashMap<&Value, Option<i64>> =
+            possible.map(|send| (&send.input, None)).collect();
         let mut known = Known::new();
         for (offset, message, one) in self.acknowledged().chain(self.polled()) {
             let shows = || message!("has message {} at offset {offset}", show(message));
@@ -112,10 +113,10 @@ impl Log<'_> {
                     message!("{}, but {} has {} there", shows(), describe(witness), show(other)),
                 );
             }
-            match places.get_mut(message).map(|place| *place.get_or_insert(offset)) {
+            match first_offsets.get_mut(message).map(|first| *first.get_or_insert(offset)) {
                 None => report("G1a", one, message!("{}, whose send failed or never happened", shows())),
-                Some(place) if place != offset => {
-                    report("duplicate", one, message!("{}, but it is also at {place}", shows()))
+                Some(first) if first != offset => {
+                    report("duplicate", one, message!("{}, but it is also at {first}", shows()))
                 }
                 Some(_) => {}
             }

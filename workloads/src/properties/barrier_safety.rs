@@ -24,7 +24,7 @@ use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::attendance::Attendance;
-use super::node_events::{NodeEvents, Place, Step, begun, ended, name, seconds, sensor};
+use super::node_events::{Location, NodeEvents, Step, begun, ended, name, seconds, sensor};
 
 /// Checks the barrier.
 #[derive(Clone, Copy, Debug, Default)]
@@ -91,7 +91,7 @@ fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         if release.is_some_and(|release| release.invoked_ns <= passed) {
             continue;
         }
-        findings.broken_at("early-pass", &[step.place()], || {
+        findings.broken_at("early-pass", &[step.location()], || {
             let (round, who, when) = (step.round, step.sensor, ended(step.operation));
             let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
             let before = late.map_or(Message::default(), |other| {
@@ -120,7 +120,7 @@ fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         if release.is_some_and(|release| release.invoked_ns <= step.operation.invoked_ns) {
             continue;
         }
-        findings.broken_at("early-start", &[step.place()], || {
+        findings.broken_at("early-start", &[step.location()], || {
             let (round, who, when) = (step.round, step.sensor, begun(step.operation));
             let never = || "it was never released".into();
             let by =
@@ -150,7 +150,7 @@ fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
         if let Some(last) = bound.remove(step.sensor) {
             let kept = node_events.unbroken(step.sensor, last.operation.invoked_ns, operation.invoked_ns);
             if step.round > last.round && kept {
-                findings.broken_at("unpassed", &[last.place()], || {
+                findings.broken_at("unpassed", &[last.location()], || {
                     let (who, round, later) = (step.sensor, last.round, step.round);
                     let (now, then) = (begun(operation), ended(last.operation));
                     message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
@@ -173,10 +173,13 @@ fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
             for who in omitted {
                 let is_listed = expected(release).any(|name| name == who);
                 if attendance.had_to_be_awaited(*round, release, who, is_listed) {
-                    let (own, place) =
-                        (attendance.written(*round, who), Place { round: Some(*round), sensor: Some(who) });
-                    findings
-                        .broken_at("left-out", &[place], || left_out(node_events, *round, release, who, own));
+                    let (own, location) = (
+                        attendance.written(*round, who),
+                        Location { round: Some(*round), sensor: Some(who) },
+                    );
+                    findings.broken_at("left-out", &[location], || {
+                        left_out(node_events, *round, release, who, own)
+                    });
                 }
             }
         }

@@ -190,12 +190,12 @@ impl Configuration {
             // A sensor that refuses a later, malformed version keeps its old value.
             let refused = known.refusals.get(&(name, *who)).map_or(&[][..], Vec::as_slice);
             if !own.iter().chain(refused).any(reached) {
-                let place = node_events.place_at(who, due);
-                findings.broken_at("late", &[place], || {
+                let location = node_events.location_at(who, due);
+                findings.broken_at("late", &[location], || {
                     let (value, when, within) = (expected(&configure.input), ended(configure), seconds(bound));
                     let still = own.iter().rev().find(|one| one.invoked_ns <= due).and_then(|one| field(one, "value"));
                     let still = still.map_or("no value".into(), found);
-                    message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(place)).with([node(who)])
+                    message!("{name}: {} was configured {} as version {version}, but {who} still had {} in force at {}{}; expected it within {within} without a fault", value, when, still, at(due), in_round(location)).with([node(who)])
                 });
             }
         }
@@ -209,10 +209,10 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
         let mut before: Option<(u64, &Operation)> = None;
         for one in all {
             let (Some(value), version) = (field(one, "value"), number(one, "version")) else { continue };
-            let place = node_events.place_at(who, one.invoked_ns);
+            let location = node_events.location_at(who, one.invoked_ns);
             if known.is_malformed(name, value) {
-                findings.broken_at("malformed", &[place], || {
-                    let (value, when, round) = (found(value), begun(one), in_round(place));
+                findings.broken_at("malformed", &[location], || {
+                    let (value, when, round) = (found(value), begun(one), in_round(location));
                     message!("{name}: {who} had the malformed value {} in force from {}{round}", value, when)
                         .with([wrong(one)])
                 });
@@ -222,17 +222,17 @@ fn check_in_force(node_events: &NodeEvents<'_>, known: &Configurations<'_>, find
             let configure =
                 known.ok.get(&(*name, version)).filter(|one| !known.is_malformed(name, &one.input));
             if let Some(configure) = configure.filter(|configure| configure.input != *value) {
-                findings.broken_at("other-value", &[place], || {
+                findings.broken_at("other-value", &[location], || {
                     let (other, right, when) = (found(value), expected(&configure.input), ended(configure));
-                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(place), when, right).with([wrong(one)])
+                    message!("{name}: {who} had {} in force as version {version} {}{}, but that version was configured {} as {}", other, begun(one), in_round(location), when, right).with([wrong(one)])
                 });
             }
             let higher = before.filter(|(last, _)| version < *last);
             let higher =
                 higher.filter(|(_, earlier)| node_events.unbroken(who, earlier.invoked_ns, one.invoked_ns));
             if let Some((last, earlier)) = higher {
-                findings.broken_at("went-back", &[place], || {
-                    let (now, then, round) = (begun(one), begun(earlier), in_round(place));
+                findings.broken_at("went-back", &[location], || {
+                    let (now, then, round) = (begun(one), begun(earlier), in_round(location));
                     message!(
                         "{name}: {who} went back to version {version} {}{round}, after version {last} {}",
                         now,

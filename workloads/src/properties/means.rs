@@ -25,7 +25,7 @@ use ordalia_checker::wording::{events, expected, found, listed, show, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::node_events::{NodeEvents, Place, begun, field, name, number, place};
+use super::node_events::{Location, NodeEvents, begun, field, location, name, number};
 
 /// The relative difference of two means that counts as equal, because the order of a sum changes its last digits.
 const TOLERANCE: f64 = 1e-9;
@@ -114,7 +114,7 @@ fn check_post(post: &Operation, findings: &mut Findings) {
         });
     };
     if !near(reported, right) {
-        findings.broken_at("wrong-mean", &[place(post)], || {
+        findings.broken_at("wrong-mean", &[location(post)], || {
             let (who, when, all) = (name(post), begun(post).with([wrong(post)]), shown(post));
             message!(
                 "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
@@ -154,8 +154,8 @@ fn check_values(
             unknown += 1;
             continue;
         }
-        let places = [Place { round: Some(round), sensor: Some(who) }, place(of)];
-        findings.broken_at("wrong-value", &places, || {
+        let locations = [Location { round: Some(round), sensor: Some(who) }, location(of)];
+        findings.broken_at("wrong-value", &locations, || {
             let (leader, f, when, value) = (name(of), &of.f, begun(of).with([wrong(of)]), found(value));
             let what = match own.last() {
                 Some(one) => message!(
@@ -200,7 +200,7 @@ fn check_records<'a>(
             continue;
         };
         if let Some(first) = records.get(&round) {
-            findings.broken_at("recorded-twice", &[place(record), place(first)], || {
+            findings.broken_at("recorded-twice", &[location(record), location(first)], || {
                 let (who, earlier, now, then) = (name(record), name(first), begun(record).with([wrong(record)]), begun(first));
                 message!("round {round}: the mean that {} posted was recorded {}, but one by {} had already been recorded {}", who, now, earlier, then)
             });
@@ -214,11 +214,11 @@ fn check_records<'a>(
         }
         let Some(source) = sources.last() else {
             if round.checked_sub(1).is_none_or(|before| node_events.on_record(before)) {
-                findings.broken_at("unposted", &[place(record)], || message!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record).with([wrong(record)])));
+                findings.broken_at("unposted", &[location(record)], || message!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record).with([wrong(record)])));
             }
             continue;
         };
-        findings.broken_at("wrong-mean", &[place(record), place(source)], || {
+        findings.broken_at("wrong-mean", &[location(record), location(source)], || {
             let (f, leader, when, all) = (&source.f, name(source), begun(source), shown(source));
             let right = mean(source).unwrap_or(f64::NAN);
             message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
@@ -249,7 +249,7 @@ fn check_kept(
         };
         let mut posts = posts.iter().filter(|_| is_complete);
         if let Some(post) = posts.find(|post| post.outcome == Outcome::Ok && status(post)) {
-            findings.broken_at("unrecorded", &[place(post)], || {
+            findings.broken_at("unrecorded", &[location(post)], || {
                 message!(
                     "round {round}: the post of {} was accepted{}, but no mean of the round was recorded",
                     name(post),
@@ -280,7 +280,7 @@ fn check_posted<'a>(
             let is_complete = opening.iter().chain(takeovers.get(&epoch)).any(|start| start.invoked_ns > 0);
             let is_tried = |post: &&Operation| number(post, "epoch") == epoch || post.outcome == Outcome::Ok;
             if is_complete && !posts.get(round).into_iter().flatten().any(is_tried) {
-                findings.broken_at("post-skipped", &[place(release)], || {
+                findings.broken_at("post-skipped", &[location(release)], || {
                     skipped(*round, release, takeovers.get(&epoch).copied(), records.contains_key(round))
                 });
             }

@@ -14,7 +14,7 @@ use serde::Serialize;
 
 /// The round and the sensor of a finding, as far as they are known. The plot of the rounds marks them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-pub(super) struct Place<'a> {
+pub(super) struct Location<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) round: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,8 +31,8 @@ pub(super) struct Step<'a> {
 
 impl<'a> Step<'a> {
     /// The round and the sensor of the step.
-    pub(super) fn place(&self) -> Place<'a> {
-        Place { round: Some(self.round), sensor: Some(self.sensor) }
+    pub(super) fn location(&self) -> Location<'a> {
+        Location { round: Some(self.round), sensor: Some(self.sensor) }
     }
 
     pub(super) fn is(&self, f: &str, outcome: Outcome) -> bool {
@@ -123,8 +123,8 @@ impl<'a> NodeEvents<'a> {
     }
 
     /// The sensor with its round at a time.
-    pub(super) fn place_at(&self, sensor: &'a str, time_ns: u64) -> Place<'a> {
-        Place { round: self.round_at(sensor, time_ns), sensor: Some(sensor) }
+    pub(super) fn location_at(&self, sensor: &'a str, time_ns: u64) -> Location<'a> {
+        Location { round: self.round_at(sensor, time_ns), sensor: Some(sensor) }
     }
 
     /// Whether the sensor has no boundary after one time and up to another.
@@ -197,13 +197,13 @@ pub(super) fn name(operation: &Operation) -> Message {
 }
 
 /// The round and sensor of an event, as far as it has them.
-pub(super) fn place(operation: &Operation) -> Place<'_> {
-    Place { round: number(operation, "round"), sensor: sensor(operation) }
+pub(super) fn location(operation: &Operation) -> Location<'_> {
+    Location { round: number(operation, "round"), sensor: sensor(operation) }
 }
 
 /// `, in round 12`, or nothing if the round is not known.
-pub(super) fn in_round(place: Place<'_>) -> String {
-    place.round.map_or(String::new(), |round| format!(", in round {round}"))
+pub(super) fn in_round(location: Location<'_>) -> String {
+    location.round.map_or(String::new(), |round| format!(", in round {round}"))
 }
 
 /// When an operation ended, or else began, with its events: `at 3.204 s (events 7–9)`.

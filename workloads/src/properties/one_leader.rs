@@ -19,7 +19,7 @@ use ordalia_checker::wording::wrong;
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{FaultEffect, Operation, Outcome, fault_windows};
 
-use super::node_events::{NodeEvents, Place, begun, ended, in_round, name, number, place, sensor};
+use super::node_events::{Location, NodeEvents, begun, ended, in_round, location, name, number, sensor};
 
 /// Checks that there is one leader at a time.
 #[derive(Clone, Copy, Debug, Default)]
@@ -46,8 +46,8 @@ impl Checker for OneLeader {
             };
             let first = *leaders.entry(epoch).or_insert(operation);
             if sensor(first) != Some(who) {
-                let places = [first, operation].map(|one| placed(&node_events, one));
-                findings.broken_at("shared-epoch", &places, || {
+                let locations = [first, operation].map(|one| locate(&node_events, one));
+                findings.broken_at("shared-epoch", &locations, || {
                     let (one, other) = (describe(&node_events, first), describe(&node_events, operation));
                     message!(
                         "epoch {epoch}: {} ({}) and {who} ({}) both acted as its leader",
@@ -74,16 +74,16 @@ impl Checker for OneLeader {
 }
 
 /// The round and sensor of an event. If the event has no round, the sensor's round at that time.
-fn placed<'a>(node_events: &NodeEvents<'a>, event: &'a Operation) -> Place<'a> {
-    match (place(event), sensor(event)) {
-        (Place { round: None, .. }, Some(who)) => node_events.place_at(who, event.invoked_ns),
-        (place, _) => place,
+fn locate<'a>(node_events: &NodeEvents<'a>, event: &'a Operation) -> Location<'a> {
+    match (location(event), sensor(event)) {
+        (Location { round: None, .. }, Some(who)) => node_events.location_at(who, event.invoked_ns),
+        (location, _) => location,
     }
 }
 
 /// `release at 3.204 s (events 7–9), in round 12`
 fn describe(node_events: &NodeEvents<'_>, event: &Operation) -> Message {
-    message!("{} {}{}", &event.f, begun(event), in_round(placed(node_events, event)))
+    message!("{} {}{}", &event.f, begun(event), in_round(locate(node_events, event)))
 }
 
 /// The successful releases by completion time, each with the release of the highest epoch up to then.
@@ -116,8 +116,8 @@ impl<'a> ReleaseLog<'a> {
         for release in operations.iter().filter(|one| one.f == "release" && one.outcome == Outcome::Ok) {
             let Some(epoch) = number(release, "epoch") else { continue };
             if let Some(later) = self.over(epoch, release.invoked_ns) {
-                let places = [place(release), place(later)];
-                findings.broken_at("stale-release", &places, || stale("released", release, epoch, later));
+                let locations = [location(release), location(later)];
+                findings.broken_at("stale-release", &locations, || stale("released", release, epoch, later));
             }
         }
     }
@@ -147,9 +147,10 @@ impl<'a> ReleaseLog<'a> {
             let own = recorded.get(&at).filter(|_| posts[&at] == 1);
             let own = own.filter(|record| record.invoked_ns >= one.invoked_ns);
             if !is_excused && own.is_some() {
-                let places = [place(one), place(later)];
-                findings
-                    .broken_at("stale-post", &places, || stale("posted the recorded mean", one, at.0, later));
+                let locations = [location(one), location(later)];
+                findings.broken_at("stale-post", &locations, || {
+                    stale("posted the recorded mean", one, at.0, later)
+                });
             }
         }
     }

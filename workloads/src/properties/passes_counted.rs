@@ -23,7 +23,7 @@ use ordalia_checker::wording::wrong;
 use ordalia_checker::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome};
 
-use super::node_events::{NodeEvents, Place, Step, begun, ended, name, number, place, sensor};
+use super::node_events::{Location, NodeEvents, Step, begun, ended, location, name, number, sensor};
 
 /// Checks the counter.
 #[derive(Clone, Copy, Debug, Default)]
@@ -116,7 +116,7 @@ fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'
             pass.counted_by = Some(one);
             continue;
         };
-        findings.broken_at("counted-twice", &[step.place()], || {
+        findings.broken_at("counted-twice", &[step.location()], || {
             let (who, round, then, now) = (step.sensor, step.round, ended(first), ended(one));
             message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
                 .with([wrong(one)])
@@ -179,8 +179,9 @@ impl PassesCounted {
                 let by = if from > high { high_by } else { low_by };
                 let near = if by.is_none() { before(observations, observation) } else { None };
                 let named = [Some(observation), by, near].into_iter().flatten();
-                let places: Vec<Place<'_>> = named.map(|observation| place(observation.operation)).collect();
-                findings.broken_at("miscounted", &places, || {
+                let locations: Vec<Location<'_>> =
+                    named.map(|observation| location(observation.operation)).collect();
+                findings.broken_at("miscounted", &locations, || {
                     let text = miscounted(observation, (low, low_by), (high, high_by));
                     let last = |near: &Observation<'_>| {
                         message!("; the last observation before it: {}", what(near.operation))
@@ -268,7 +269,7 @@ fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
             continue;
         };
         if let Some(earlier) = first.insert(total, one) {
-            findings.broken_at("same-total", &[place(one), place(earlier)], || {
+            findings.broken_at("same-total", &[location(one), location(earlier)], || {
                 let (this, other) = (what(one), what(earlier));
                 message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
                     .with([wrong(one)])
@@ -305,7 +306,7 @@ fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
                 if node_events.restarted(step.sensor, pass.operation.invoked_ns, one.invoked_ns) {
                     continue;
                 }
-                findings.broken_at("uncounted", &[pass.place()], || {
+                findings.broken_at("uncounted", &[pass.location()], || {
                     let (who, round, next) = (pass.sensor, pass.round, step.round);
                     let (then, now) = (ended(pass.operation), begun(one));
                     let tried = failed.map_or(Message::default(), |failed| {

@@ -19,7 +19,7 @@ use ordalia_checker::wording::{at, listed, node};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
-use super::node_events::{NodeEvents, Place, Step, end_ns, number, seconds};
+use super::node_events::{Location, NodeEvents, Step, end_ns, number, seconds};
 
 /// Checks that new rounds are reached.
 #[derive(Clone, Copy, Debug)]
@@ -113,9 +113,10 @@ impl Progress {
             worst = worst.max(gap);
             if gap > bound {
                 let steps = last_steps(node_events, since.saturating_add(bound));
-                findings.broken_at("stuck", &places(&steps), || {
+                findings.broken_at("stuck", &locations(&steps), || {
                     let text = stuck(gap, bound, since, last, round, since == healed);
-                    let sensors = places(&steps).into_iter().filter_map(|place| place.sensor).map(node);
+                    let sensors =
+                        locations(&steps).into_iter().filter_map(|location| location.sensor).map(node);
                     message!("{}{}", text, describe_steps(&steps)).with(sensors)
                 });
             }
@@ -149,9 +150,9 @@ fn last_steps<'a>(node_events: &NodeEvents<'a>, time_ns: u64) -> BTreeMap<&'a st
 }
 
 /// The steps that were open, or if there are none, the last steps.
-fn places<'a>(steps: &BTreeMap<&'a str, LastStep<'a>>) -> Vec<Place<'a>> {
+fn locations<'a>(steps: &BTreeMap<&'a str, LastStep<'a>>) -> Vec<Location<'a>> {
     let any = steps.values().any(|one| one.is_open);
-    steps.values().filter(|one| one.is_open || !any).map(|one| one.step.place()).collect()
+    steps.values().filter(|one| one.is_open || !any).map(|one| one.step.location()).collect()
 }
 
 /// `; by then n4, n6 waited in round 8, and n5 did nothing more after round 7`

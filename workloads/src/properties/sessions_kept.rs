@@ -21,7 +21,7 @@ use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
 
 use super::node_events::{
-    NodeEvents, Place, begun, end_ns, in_round, number, quiet, quiet_until, seconds, sensor, text,
+    Location, NodeEvents, begun, end_ns, in_round, number, quiet, quiet_until, seconds, sensor, text,
 };
 
 /// Checks that sessions expire only because of faults.
@@ -63,14 +63,14 @@ impl Checker for SessionsKept {
         let expired: Vec<&Operation> = sessions().filter(|one| state(one, "expired")).collect();
         for one in &expired {
             let from = one.invoked_ns.saturating_sub(timeout.saturating_mul(2));
-            let place = sensor(one).map(|who| node_events.place_at(who, one.invoked_ns));
-            let place = place.unwrap_or(Place { round: None, sensor: None });
+            let location = sensor(one).map(|who| node_events.location_at(who, one.invoked_ns));
+            let location = location.unwrap_or(Location { round: None, sensor: None });
             if quiet(&faults, from, one.invoked_ns) {
-                findings.broken_at("lost", &[place], || lost(one, place, from, &faults));
+                findings.broken_at("lost", &[location], || lost(one, location, from, &faults));
             }
             let silent = number(one, "silent_ms").filter(|_| !clocks).map(|ms| ms.saturating_mul(1_000_000));
             if let Some(silent) = silent.filter(|silent| *silent < timeout - timeout / 10) {
-                findings.broken_at("early", &[place], || early(one, place, silent, timeout));
+                findings.broken_at("early", &[location], || early(one, location, silent, timeout));
             }
         }
         let opened = sessions().filter(|one| state(one, "opened")).map(|one| one.invoked_ns).min();
@@ -93,8 +93,8 @@ fn owner(one: &Operation) -> &str {
     text(one, "sensor").or_else(|| text(one, "owner")).or(one.node.as_deref()).unwrap_or("a client")
 }
 
-fn early(one: &Operation, place: Place<'_>, silent: u64, timeout: u64) -> Message {
-    let (who, when, round) = (owner(one), begun(one), in_round(place));
+fn early(one: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> Message {
+    let (who, when, round) = (owner(one), begun(one), in_round(location));
     let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
     let (silent, timeout) = (seconds(silent), seconds(timeout));
     message!(
@@ -103,7 +103,7 @@ fn early(one: &Operation, place: Place<'_>, silent: u64, timeout: u64) -> Messag
     )
 }
 
-fn lost(one: &Operation, place: Place<'_>, from: u64, faults: &[FaultWindow]) -> Message {
+fn lost(one: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindow]) -> Message {
     let who = owner(one);
     let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
     let last = faults
@@ -115,6 +115,6 @@ fn lost(one: &Operation, place: Place<'_>, from: u64, faults: &[FaultWindow]) ->
         let label = if fault.label.is_empty() { &fault.kind } else { &fault.label };
         format!("the last fault ({label}) was healed at {}", seconds(end))
     });
-    let (when, round) = (begun(one), in_round(place));
+    let (when, round) = (begun(one), in_round(location));
     message!("{who} learned {}{round} that its session{session} had expired, although {since}", when)
 }

@@ -34,10 +34,10 @@ impl Checker for CausalOrder {
         let mut findings = Findings::of(&["out-of-order", "cause-missing"]);
         check_causes(seen, &mut findings);
         for (node, list) in &lists {
-            let places: HashMap<&Value, usize> = list.iter().zip(0..).collect();
+            let positions: HashMap<&Value, usize> = list.iter().zip(0..).collect();
             for (sender, history) in &lists {
                 if let Some((cause, effect)) =
-                    inversion(history, &places, |message| senders.get(message) == Some(sender))
+                    inversion(history, &positions, |message| senders.get(message) == Some(sender))
                 {
                     findings.broken("out-of-order", || {
                         let cited = |one: Option<&Operation>| one.map(events).unwrap_or_default();
@@ -91,13 +91,13 @@ fn list(read: &Operation) -> Option<(&str, &Vec<Value>)> {
 /// A message in the list of a sender, and a later one of its own that another node has delivered first.
 fn inversion<'a>(
     history: &'a [Value],
-    places: &HashMap<&Value, usize>,
+    positions: &HashMap<&Value, usize>,
     is_own: impl Fn(&Value) -> bool,
 ) -> Option<(&'a Value, &'a Value)> {
-    let place = |message: &Value| places.get(message).copied().unwrap_or(usize::MAX);
+    let position = |message: &Value| positions.get(message).copied().unwrap_or(usize::MAX);
     let mut latest = history.first()?;
     for message in history {
-        if place(message) >= place(latest) {
+        if position(message) >= position(latest) {
             latest = message;
         } else if is_own(message) {
             return Some((latest, message));

@@ -111,14 +111,14 @@ fn expect_violation(name: &str, words: &[&str], violate: impl Fn(&mut Vec<Event>
         assert_eq!(judgement.valid, Verdict::Invalid, "{seed} {name} {words:?}");
         let reasons = judgement.reasons().join("\n");
         assert!(words.iter().all(|word| reasons.contains(word)), "{seed} {name} {words:?}: {reasons}");
-        let findings = judgement.details["places"].as_array().unwrap();
+        let findings = judgement.details["locations"].as_array().unwrap();
         let fits = |finding: &Value| finding["sensor"].is_string() || finding["round"].is_u64();
-        assert!(findings.iter().all(fits) && findings.iter().any(is_place), "{seed} {name}: {findings:?}");
+        assert!(findings.iter().all(fits) && findings.iter().any(is_location), "{seed} {name}: {findings:?}");
     }
 }
 
 /// Whether a finding has a round and a sensor.
-fn is_place(finding: &Value) -> bool {
+fn is_location(finding: &Value) -> bool {
     let sensor = finding["sensor"].as_str().and_then(|name| name.strip_prefix('n'));
     finding["round"].is_u64() && sensor.is_some_and(|number| number.parse::<u32>().is_ok())
 }

@@ -293,8 +293,8 @@ fn orderable<M: Model>(model: &M, init: M::State, uses: &mut [Used<M::Op>]) -> R
         let mut bytes = 0;
         let mut waiting: Vec<(Vec<usize>, M::State)> = reached.drain().collect();
         while let Some((mut done, state)) = waiting.pop() {
-            if let Ok(place) = done.binary_search(&at) {
-                done.remove(place);
+            if let Ok(position) = done.binary_search(&at) {
+                done.remove(position);
                 reached.insert((done, state));
                 continue;
             }

@@ -41,20 +41,20 @@ impl LeaseLock {
     fn translate(&self, operations: &[Operation]) -> Vec<Operation> {
         let mut translated: Vec<Operation> = Vec::new();
         let mut lapses: Vec<Operation> = Vec::new();
-        // The lapse of each process's present hold of a key, by its place among all.
+        // The lapse of each process's present hold of a key, by its index among all.
         let mut open: HashMap<(Process, Option<&Value>), usize> = HashMap::new();
         for one in operations {
-            let place = (one.process, one.key.as_ref());
+            let hold = (one.process, one.key.as_ref());
             if one.f == self.take {
                 let token = one.output.get(0).unwrap_or(&one.output).clone();
                 if one.outcome == Outcome::Ok {
-                    open.insert(place, lapses.len());
+                    open.insert(hold, lapses.len());
                     lapses.push(lapse(one, &token));
                 }
                 translated.push(Operation { f: "acquire".into(), output: token, ..one.clone() });
             } else if one.f == self.give {
                 if one.outcome == Outcome::Ok
-                    && let Some(held) = open.remove(&place)
+                    && let Some(held) = open.remove(&hold)
                 {
                     lapses[held].outcome = Outcome::Fail;
                 }

@@ -232,12 +232,12 @@ mod tests {
 
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
-        let complaint = part("leader", json!(null), json!([3]), Outcome::Ok).unwrap_err().to_string();
+        let error = part("leader", json!(null), json!([3]), Outcome::Ok).unwrap_err().to_string();
         let expected = "event 7: the model leader expected [term, leader] or {\"term\": …, \"leader\": …}, found leader with [3]";
-        assert_eq!(complaint, expected);
-        let complaint = part("read", json!(null), json!(null), Outcome::Ok).unwrap_err().to_string();
+        assert_eq!(error, expected);
+        let error = part("read", json!(null), json!(null), Outcome::Ok).unwrap_err().to_string();
         assert_eq!(
-            complaint,
+            error,
             "event 7: the model leader expected leader, elect, campaign, resign or leads, found \"read\""
         );
     }

@@ -383,20 +383,20 @@ mod tests {
     #[test]
     fn errors_name_the_event_and_the_expected_value() {
         let (model, mut values) = (MultiRegister::default(), Values::default());
-        let mut complaint = |f: &str, value: Value| {
+        let mut error = |f: &str, value: Value| {
             model
                 .parse(&operation(f, value.clone(), value, Outcome::Ok), &mut values)
                 .unwrap_err()
                 .to_string()
         };
         let begin = "event 7: the model multi-register expected";
-        assert_eq!(complaint("pop", json!([])), format!("{begin} read, write or txn, found \"pop\""));
+        assert_eq!(error("pop", json!([])), format!("{begin} read, write or txn, found \"pop\""));
         assert_eq!(
-            complaint("txn", json!(5)),
+            error("txn", json!(5)),
             format!("{begin} an object of registers and values, or a list of steps, found txn with 5")
         );
         assert_eq!(
-            complaint("txn", json!([["read", "x"]])),
+            error("txn", json!([["read", "x"]])),
             format!(
                 "{begin} steps of the form [\"read\" or \"write\", register, value], found txn with [[\"read\",\"x\"]]"
             )

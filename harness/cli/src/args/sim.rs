@@ -49,7 +49,7 @@ pub struct SimArgs {
     /// Repeat a stored simulated run exactly; give its directory or its sim.json
     #[arg(long, value_name = "RUN", help_heading = "Seeds")]
     pub repeat: Option<PathBuf>,
-    /// Count the sweep as unknown if its runs did not reach every place that the nodes say must be reached
+    /// Count the sweep as unknown if its runs did not reach every coverage point of the nodes
     #[arg(long, conflicts_with_all = ["seed", "repeat"], help_heading = "Seeds")]
     pub demand_points: bool,
     /// Run each seed twice and compare all events

@@ -110,9 +110,9 @@ pub struct FaultArgs {
     /// Allow faults that the target does not claim to tolerate; violations are then expected
     #[arg(long)]
     pub beyond_assumptions: bool,
-    /// Number of nodes that lie in byzantine faults [default: as many as are tolerated; one more beyond the assumptions]
+    /// Number of nodes that a byzantine fault affects [default: as many as are tolerated; one more beyond the assumptions]
     #[arg(long, value_name = "NUMBER", conflicts_with = "schedule", value_parser = clap::value_parser!(u16).range(1..))]
-    pub liars: Option<u16>,
+    pub byzantine_nodes: Option<u16>,
     /// Inject the faults of this schedule.json
     #[arg(long, value_name = "FILE", conflicts_with_all = ["faults", "fault_interval"])]
     pub schedule: Option<PathBuf>,
@@ -218,7 +218,7 @@ impl TestArgs {
             fault_interval: faults.fault_interval,
             schedule: faults.schedule,
             beyond_assumptions: faults.beyond_assumptions,
-            liars: faults.liars,
+            byzantine_nodes: faults.byzantine_nodes,
             liveness: checks.liveness,
             check_time: checks.budget.check_time,
             check_memory: checks.budget.check_memory,

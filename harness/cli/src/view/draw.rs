@@ -152,7 +152,7 @@ fn nodes(now: &Progress, width: usize) -> Table<'static> {
                 Style::new().green().bold()
             }
             Health::Up => Style::new(),
-            Health::Killed | Health::Lying => Style::new().red(),
+            Health::Killed | Health::Byzantine => Style::new().red(),
             Health::Paused => Style::new().magenta(),
             Health::Silent => Style::new().yellow(),
         };

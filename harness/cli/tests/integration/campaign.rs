@@ -233,7 +233,7 @@ fn errors_in_the_file_are_reported_with_line_and_suggestion() {
 }
 
 #[test]
-fn a_campaign_that_demands_all_places_is_unknown_without_them() {
+fn a_campaign_that_demands_all_coverage_points_is_unknown_without_them() {
     let directory = results();
     let matrix =
         "[[include]]\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = [1]\n";

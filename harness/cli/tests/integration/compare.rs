@@ -129,17 +129,17 @@ fn stored_runs_with_the_same_faults_are_compared() {
 }
 
 /// The paths in a JSON value with their types, one a line. The elements of a list share a path.
-fn shape(value: &Value, place: &str, into: &mut BTreeSet<String>) {
+fn shape(value: &Value, path: &str, into: &mut BTreeSet<String>) {
     match value {
         Value::Object(members) => {
-            members.iter().for_each(|(name, member)| shape(member, &format!("{place}.{name}"), into));
+            members.iter().for_each(|(name, member)| shape(member, &format!("{path}.{name}"), into));
         }
-        Value::Array(elements) => elements.iter().for_each(|one| shape(one, &format!("{place}[]"), into)),
+        Value::Array(elements) => elements.iter().for_each(|one| shape(one, &format!("{path}[]"), into)),
         // The value may be unknown in one run and known in another.
         Value::Null => {}
-        Value::Bool(_) => drop(into.insert(format!("{place}: bool"))),
-        Value::Number(_) => drop(into.insert(format!("{place}: number"))),
-        Value::String(_) => drop(into.insert(format!("{place}: string"))),
+        Value::Bool(_) => drop(into.insert(format!("{path}: bool"))),
+        Value::Number(_) => drop(into.insert(format!("{path}: number"))),
+        Value::String(_) => drop(into.insert(format!("{path}: string"))),
     }
 }
 

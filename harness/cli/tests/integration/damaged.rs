@@ -46,32 +46,32 @@ fn run() -> (TempDir, RunDirectory) {
     (directory, run.unwrap_or_else(|error| panic!("{error}: {}", stderr_of(&output))))
 }
 
-/// The places of all values in a document, as JSON pointers. Of each list, only this number of items is included.
-fn places(value: &Value, place: String, items: usize, found: &mut Vec<String>) {
-    let inner = |name: &str| format!("{place}/{}", name.replace('~', "~0").replace('/', "~1"));
+/// JSON pointers to all values in a document. Of each list, only this number of items is included.
+fn pointers(value: &Value, pointer: String, items: usize, found: &mut Vec<String>) {
+    let inner = |name: &str| format!("{pointer}/{}", name.replace('~', "~0").replace('/', "~1"));
     match value {
         Value::Object(members) => {
-            members.iter().for_each(|(name, value)| places(value, inner(name), items, found));
+            members.iter().for_each(|(name, value)| pointers(value, inner(name), items, found));
         }
         Value::Array(list) => {
             let list = list.iter().take(items).enumerate();
-            list.for_each(|(at, value)| places(value, inner(&at.to_string()), items, found));
+            list.for_each(|(at, value)| pointers(value, inner(&at.to_string()), items, found));
         }
         _ => {}
     }
-    found.push(place);
+    found.push(pointer);
 }
 
 /// The document with each of its values replaced by each of these, with a description.
 fn damaged(whole: &Value, items: usize, hostile: &[Value]) -> Vec<(String, Value)> {
     let mut all = Vec::new();
-    places(whole, String::new(), items, &mut all);
-    let replaced = |place: &String, by: &Value| {
+    pointers(whole, String::new(), items, &mut all);
+    let replaced = |pointer: &String, by: &Value| {
         let mut damaged = whole.clone();
-        *damaged.pointer_mut(place).unwrap() = by.clone();
-        (format!("{place} = {by}"), damaged)
+        *damaged.pointer_mut(pointer).unwrap() = by.clone();
+        (format!("{pointer} = {by}"), damaged)
     };
-    all.iter().flat_map(|place| hostile.iter().map(move |by| replaced(place, by))).collect()
+    all.iter().flat_map(|pointer| hostile.iter().map(move |by| replaced(pointer, by))).collect()
 }
 
 /// The files of a run with one line per value: the whole text with one damaged line. Of lines with the same members, only
@@ -86,10 +86,10 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
     }
     let mut all = Vec::new();
     for (at, line) in kinds.into_values() {
-        for (place, line) in damaged(&line, 1, hostile) {
+        for (pointer, line) in damaged(&line, 1, hostile) {
             let line = line.to_string();
             let text = [&lines[..at], &[line.as_str()], &lines[at + 1..]].concat().join("\n");
-            all.push((format!("line {}: {place}", at + 1), text + "\n"));
+            all.push((format!("line {}: {pointer}", at + 1), text + "\n"));
         }
     }
     all
@@ -138,14 +138,14 @@ fn a_damaged_simulated_test_is_refused_or_ends() {
         json!({}),
     ];
     let (mut refused, mut panicked) = (0, Vec::new());
-    for (place, damaged) in damaged(&json(&file), usize::MAX, &hostile) {
+    for (pointer, damaged) in damaged(&json(&file), usize::MAX, &hostile) {
         fs::write(&file, damaged.to_string()).unwrap();
         let run = || match SimTest::read(&catalog, &file) {
             Ok(test) => drop(test.check(&Budget::default()).unwrap()),
             Err(_) => refused += 1,
         };
         if panics(run) {
-            panicked.push(place);
+            panicked.push(pointer);
         }
     }
     assert!(panicked.is_empty(), "{panicked:#?}");
@@ -175,13 +175,13 @@ fn damaged_files_of_a_run_are_errors_or_are_reported() {
             true => damaged_lines(&whole, &hostile),
             false => {
                 let damaged = damaged(&json(&path), 1, &hostile).into_iter();
-                damaged.map(|(place, value)| (place, value.to_string())).collect()
+                damaged.map(|(pointer, value)| (pointer, value.to_string())).collect()
             }
         };
-        for (place, text) in all {
+        for (pointer, text) in all {
             fs::write(&path, text).unwrap();
             if panics(|| drop(read(&directory))) {
-                panicked.push(format!("{name}: {place}"));
+                panicked.push(format!("{name}: {pointer}"));
             }
         }
         fs::write(&path, whole).unwrap();

@@ -41,7 +41,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
     assert!(disks.as_array().is_some_and(|disks| disks.len() == 3), "{disks}");
     assert!(disks[0]["fsyncs"].as_u64() > Some(10), "{disks}");
     let asserted = &json(&run.join("run.json"))["assertions"];
-    assert!(asserted.as_object().is_some_and(|places| !places.is_empty()), "the nodes wrote no assertions");
+    assert!(asserted.as_object().is_some_and(|points| !points.is_empty()), "the nodes wrote no assertions");
     assert!(
         stderr_of(&output).starts_with("seed 7; to repeat: ordalia run raft-kv "),
         "{}",

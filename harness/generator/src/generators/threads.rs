@@ -11,9 +11,9 @@ use crate::{Context, Generator, Next, Thread};
 pub(crate) type Members = Vec<Thread>;
 
 /// The free threads, as indices into the members.
-fn places(context: &Context<'_>, members: &[Thread]) -> Vec<Thread> {
+fn positions(context: &Context<'_>, members: &[Thread]) -> Vec<Thread> {
     let free = members.iter().enumerate().filter(|(_, thread)| context.free.binary_search(thread).is_ok());
-    free.map(|(place, _)| place).collect()
+    free.map(|(position, _)| position).collect()
 }
 
 /// Calls `next` of a child, for which its members are all threads.
@@ -22,7 +22,7 @@ pub(crate) fn next_within(
     members: &[Thread],
     next: impl FnOnce(&Context<'_>) -> Next,
 ) -> Next {
-    let free = places(context, members);
+    let free = positions(context, members);
     if free.is_empty() {
         return Next::Pending { until: None };
     }
@@ -35,7 +35,7 @@ pub(crate) fn next_within(
 
 /// Calls `update` of a child, for which its members are all threads.
 pub(crate) fn update_within(context: &Context<'_>, members: &[Thread], update: impl FnOnce(&Context<'_>)) {
-    let free = places(context, members);
+    let free = positions(context, members);
     update(&Context { time: context.time, free: &free, threads: members.len() });
 }
 

@@ -10,7 +10,7 @@ use crate::{Event, EventType, ParseError, Recorded};
 pub(super) struct Collector {
     events: Vec<Event>,
     /// The time and the line of each. An event without a time has that of the one before it.
-    places: Vec<(Option<Time>, u64)>,
+    positions: Vec<(Option<Time>, u64)>,
     bytes: u64,
     most_bytes: u64,
 }
@@ -29,7 +29,12 @@ fn weight(value: &Value) -> usize {
 
 impl Collector {
     pub fn new(most_bytes: Option<u64>) -> Self {
-        Self { events: Vec::new(), places: Vec::new(), bytes: 0, most_bytes: most_bytes.unwrap_or(u64::MAX) }
+        Self {
+            events: Vec::new(),
+            positions: Vec::new(),
+            bytes: 0,
+            most_bytes: most_bytes.unwrap_or(u64::MAX),
+        }
     }
 
     pub fn push(&mut self, event: Event, time: Option<Time>, line: u64) -> Result<(), ParseError> {
@@ -38,13 +43,13 @@ impl Collector {
         if self.bytes > self.most_bytes {
             return Err(ParseError::Refused { line, why: crate::too_large(self.most_bytes) });
         }
-        self.places.push((time.or(self.places.last().and_then(|last| last.0)), line));
+        self.positions.push((time.or(self.positions.last().and_then(|last| last.0)), line));
         self.events.push(event);
         Ok(())
     }
 
     pub fn finish(mut self, mut recorded: Recorded) -> Recorded {
-        let times = || self.places.iter().filter_map(|place| place.0);
+        let times = || self.positions.iter().filter_map(|position| position.0);
         let (first, has_times) = (times().min().unwrap_or_default(), times().next().is_some());
         // Fractions are taken for seconds. The unit matters only for the times that are shown.
         let is_long = times().any(|time| time.0 - first.0 > i128::from(u64::MAX));
@@ -55,18 +60,18 @@ impl Collector {
         recorded.numbering.time_zero = (zero != 0).then(|| first.to_string());
         if recorded.has_whole_operations {
             recorded.numbering = recorded.numbering.reordered(self.sort());
-        } else if !self.places.is_sorted_by_key(|place| place.0) {
+        } else if !self.positions.is_sorted_by_key(|position| position.0) {
             let (late, most) = self.disorder();
             let order = self.sort();
-            let places = (0..).zip(&order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
+            let positions = (0..).zip(&order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
             recorded.numbering = recorded.numbering.reordered(order);
             let far = format!(
-                "by up to {places} places and {:?}",
+                "by up to {positions} positions and {:?}",
                 std::time::Duration::from_nanos(nanoseconds(most))
             );
             recorded.notices.push(format!("the times are not in the order of the file, so the events are sorted: {late} moved forward, {far}"));
         }
-        for ((index, event), (time, line)) in (0..).zip(&mut self.events).zip(self.places) {
+        for ((index, event), (time, line)) in (0..).zip(&mut self.events).zip(self.positions) {
             (event.index, event.time) =
                 (index, if has_times { nanoseconds(time.unwrap_or(first).0 - zero) } else { index });
             recorded.lines.note(index, line);
@@ -77,7 +82,7 @@ impl Collector {
     /// How many events stand after a later one, and by how much time at most.
     fn disorder(&self) -> (u64, i128) {
         let (mut latest, mut late, mut most) = (i128::MIN, 0, 0);
-        for Time(time) in self.places.iter().filter_map(|place| place.0) {
+        for Time(time) in self.positions.iter().filter_map(|position| position.0) {
             latest = latest.max(time);
             (late, most) = (late + u64::from(time < latest), most.max(latest - time));
         }
@@ -90,9 +95,9 @@ impl Collector {
         let mut all: Vec<_> = self
             .events
             .drain(..)
-            .zip(self.places.drain(..))
+            .zip(self.positions.drain(..))
             .enumerate()
-            .map(|(at, (event, place))| (place, 0, at, event))
+            .map(|(at, (event, position))| (position, 0, at, event))
             .collect();
         all.sort_by_key(|((time, _), ..)| *time);
         // For each process: the last time, its open operations before that time, and its invocations and completions at it.
@@ -116,7 +121,8 @@ impl Collector {
         }
         all.sort_by_key(|((time, _), turn, ..)| (*time, *turn));
         let order = all.iter().map(|(_, _, before, _)| *before as u64).collect();
-        (self.places, self.events) = all.into_iter().map(|(place, .., event)| (place, event)).unzip();
+        (self.positions, self.events) =
+            all.into_iter().map(|(position, .., event)| (position, event)).unzip();
         order
     }
 }

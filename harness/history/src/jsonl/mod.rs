@@ -72,7 +72,7 @@ pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
 struct Block {
     events: Vec<Event>,
     /// The lines of the events, starting at 0.
-    places: Lines,
+    event_lines: Lines,
     /// The number of lines before the one with an error.
     lines: u64,
     /// The error in the next line, and its text.
@@ -90,7 +90,7 @@ fn read_block(text: &[u8], names: &mut Names) -> Block {
         rest = further;
         match line::event(line, names) {
             Ok(event) => {
-                block.places.note(block.events.len() as u64, block.lines);
+                block.event_lines.note(block.events.len() as u64, block.lines);
                 block.events.push(event);
             }
             Err(_) if line.trim_ascii().is_empty() => {}
@@ -117,7 +117,7 @@ impl Joined {
     fn add(&mut self, mut block: Block) -> Result<(), ParseError> {
         let known = self.recorded.events.len() as u64;
         // Line numbers start at 1.
-        self.recorded.lines.extend(known, self.lines + 1, &block.places);
+        self.recorded.lines.extend(known, self.lines + 1, &block.event_lines);
         for (expected, event) in (known..).zip(&block.events) {
             if event.index != expected {
                 let line = self.recorded.lines.of(expected).unwrap_or_default();

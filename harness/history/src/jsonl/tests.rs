@@ -166,21 +166,21 @@ proptest! {
 
     #[test]
     fn events_agree_with_serde_json(
-        value in nearly_json(), key in nearly_json(), extra in nearly_json(), place in 0..5usize,
+        value in nearly_json(), key in nearly_json(), extra in nearly_json(), position in 0..5usize,
     ) {
         let mut members = vec![
             r#""index": 3"#.to_owned(), r#""time":5"#.to_owned(), r#""process":"nemesis""#.to_owned(),
             r#""type":"info""#.to_owned(), r#""f":"k\u0069ll""#.to_owned(),
         ];
-        members.insert(place, format!("\"value\":{value}"));
-        members.insert(place, format!("\"key\" : {key}"));
-        let own = ["error", "node", "intended", "other"][place % 4];
+        members.insert(position, format!("\"value\":{value}"));
+        members.insert(position, format!("\"key\" : {key}"));
+        let own = ["error", "node", "intended", "other"][position % 4];
         members.push(format!("\"{own}\":{extra}"));
         let text = format!("{{{}}}", members.join(","));
         let own = line::event(text.as_bytes(), &mut Names::default()).ok();
         let usual = serde_json::from_str::<Event>(&text).ok();
         // `serde_json` does not check the values of unknown members.
-        if own.is_some() || !(rounds(&text) || place == 3) {
+        if own.is_some() || !(rounds(&text) || position == 3) {
             prop_assert_eq!(own, usual, "{}", text);
         }
     }

@@ -126,7 +126,7 @@ impl From<Judgement> for Written {
 }
 
 /// A judgement as this version or an earlier one wrote it. Earlier versions had only `reasons` and `kinds`, and their
-/// `findings` were what is now the detail `places`.
+/// `findings` were what is now the detail `locations`.
 #[derive(Deserialize)]
 struct Stored {
     valid: Verdict,
@@ -145,8 +145,8 @@ impl TryFrom<Stored> for Judgement {
         let Stored { valid, reasons, kinds, findings, mut details } = stored;
         let findings = match (findings, kinds) {
             (Some(findings), None) => serde_json::from_value(findings)?,
-            (places, kinds) => {
-                details.extend(places.map(|places| ("places".to_owned(), places)));
+            (locations, kinds) => {
+                details.extend(locations.map(|locations| ("locations".to_owned(), locations)));
                 // Which reason had which kind was not stored.
                 let kinds = kinds.unwrap_or_default();
                 let kind = |at: usize| kinds.get(at).or(kinds.last()).map_or("", String::as_str);
@@ -178,12 +178,12 @@ mod tests {
     }
 
     #[test]
-    fn a_judgement_of_an_earlier_version_keeps_its_reasons_and_places() {
+    fn a_judgement_of_an_earlier_version_keeps_its_reasons_and_locations() {
         let old =
             json!({"valid": false, "reasons": ["7 was lost"], "kinds": ["lost"], "findings": [{"round": 3}]});
         let judgement = Judgement::deserialize(old).unwrap();
         assert_eq!((judgement.reasons(), judgement.kinds()), (vec!["7 was lost".to_owned()], vec!["lost"]));
-        assert_eq!(judgement.details["places"], json!([{"round": 3}]));
+        assert_eq!(judgement.details["locations"], json!([{"round": 3}]));
         let old = json!({"valid": "unknown", "reasons": ["nothing was read"]});
         assert_eq!(Judgement::deserialize(old).unwrap().reasons(), ["nothing was read"]);
     }

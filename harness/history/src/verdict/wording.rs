@@ -48,7 +48,7 @@ pub fn values<'a>(values: impl IntoIterator<Item = &'a Value>) -> Message {
     listed(values.into_iter().map(show))
 }
 
-/// Cites an operation by its place in the history, with a leading space: ` (events 340–345)`.
+/// Cites an operation by its position in the history, with a leading space: ` (events 340–345)`.
 pub fn events(operation: &Operation) -> Message {
     let part = Part::Events { invoke: operation.invoke_index, complete: operation.complete_index };
     with_facts(part, |facts| facts.add_operation(operation))

@@ -1,7 +1,7 @@
-//! Nodes lie to their peers.
+//! Byzantine nodes, which send false messages to their peers.
 //!
-//! A lie stays in the state of those who believed it. So a node that has lied once counts as a liar for the whole test,
-//! and all faults of a drawn schedule have the same liars.
+//! A false message stays in the state of its receivers. So a node that was Byzantine once counts as Byzantine for the
+//! whole test, and all Byzantine faults of a drawn schedule affect the same nodes.
 
 use ordalia_history::FaultEffect;
 use ordalia_node::byzantine::Strategy;
@@ -12,22 +12,22 @@ use crate::definition::{Definition, KindInfo, Variant, weighted};
 use crate::label::targets_label;
 use crate::{Injection, Roles, Targets};
 
-/// Makes nodes lie. After the end they are honest again.
+/// Makes nodes Byzantine. After the end they are honest again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Byzantine {
     /// The nodes.
     pub targets: Targets,
-    /// How they lie.
+    /// What they do to their messages.
     pub strategy: Strategy,
 }
 
 pub(crate) const INFO: KindInfo = KindInfo {
     name: "byzantine",
-    about: "nodes lie to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
-    evidence: "a message of a node while it lied",
+    about: "nodes send false messages to their peers: as many as the target tolerates, and one more with --beyond-assumptions",
+    evidence: "a message of a node while it was Byzantine",
     effects: &[FaultEffect::Byzantine],
-    hazards: &[Hazard::Lie],
+    hazards: &[Hazard::Byzantine],
     traits: &[],
     variants: &[
         Variant::new("random", 2, "one number of each message is wrong"),
@@ -36,7 +36,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new("silent", 2, "nothing is sent"),
         Variant::new("equivocate", 2, "half of the peers hear something else than the others"),
         Variant::new("replay", 2, "what was true earlier is sent again"),
-        Variant::new("collude", 2, "all liars tell the same lie"),
+        Variant::new("collude", 2, "all Byzantine nodes send the same false message"),
         Variant::new("forge", 2, "view changes and time stamps are made up, where the target has them"),
     ],
     table: &[
@@ -51,13 +51,13 @@ pub(crate) const INFO: KindInfo = KindInfo {
     ],
     draw: |variant, draw| {
         let strategy = serde_json::from_value(variant.into()).unwrap_or(Strategy::Random);
-        Byzantine { targets: Targets::Nodes(draw.liars()), strategy }.into()
+        Byzantine { targets: Targets::Nodes(draw.byzantine_nodes()), strategy }.into()
     },
 };
 
 impl Definition for Byzantine {
     fn resolve(&self, roles: &Roles, _: &[NodeId]) -> Option<Injection> {
-        self.targets.resolve(roles).map(|nodes| Injection::Lie { nodes, strategy: self.strategy })
+        self.targets.resolve(roles).map(|nodes| Injection::Byzantine { nodes, strategy: self.strategy })
     }
 
     fn label(&self, resolved: Option<&Injection>) -> String {

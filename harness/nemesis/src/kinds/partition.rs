@@ -225,9 +225,9 @@ fn majorities_ring(ring: &[NodeId]) -> Vec<Link> {
         return both_ways(&ring[..1], &ring[count - 1..]);
     }
     let mut links = all_links(ring);
-    let place = |node: NodeId| ring.iter().position(|at| *at == node).unwrap_or_default();
+    let position = |node: NodeId| ring.iter().position(|at| *at == node).unwrap_or_default();
     links.retain(|link| {
-        let apart = place(link.from).abs_diff(place(link.to));
+        let apart = position(link.from).abs_diff(position(link.to));
         apart.min(count - apart) > reach
     });
     links

@@ -72,12 +72,12 @@ impl Body {
 
     /// Moves the type to the front.
     fn from_fields(mut fields: Vec<Field>) -> Result<Self, serde_json::Error> {
-        let place = fields.iter().position(|(name, _)| name == TYPE);
-        let place = place.ok_or_else(|| serde_json::Error::missing_field(TYPE))?;
-        if !fields[place].1.is_string() {
+        let position = fields.iter().position(|(name, _)| name == TYPE);
+        let position = position.ok_or_else(|| serde_json::Error::missing_field(TYPE))?;
+        if !fields[position].1.is_string() {
             return Err(serde_json::Error::custom("expected a name as `type`"));
         }
-        fields[..=place].rotate_right(1);
+        fields[..=position].rotate_right(1);
         Ok(Self(fields))
     }
 }

@@ -2,18 +2,18 @@
 
 use serde_json::Value;
 
-use super::{Lie, Strategy};
+use super::{Behaviour, Strategy};
 
 /// The message with one value changed. The change is small, so that the message stays plausible. `None` if the text is
 /// not JSON.
-pub(super) fn falsify(json: &[u8], lie: Lie) -> Option<String> {
+pub(super) fn falsify(json: &[u8], behaviour: Behaviour) -> Option<String> {
     let mut message: Value = serde_json::from_slice(json).ok()?;
     let mut all = Vec::new();
     leaves(&mut message, &mut all);
-    let (choice, bits) = match lie.strategy {
-        Strategy::Random => (lie.random >> 4, u64::from(lie.random % 15) + 1),
-        Strategy::Flip => (lie.random, 1),
-        // The same for all liars and receivers.
+    let (choice, bits) = match behaviour.strategy {
+        Strategy::Random => (behaviour.random >> 4, u64::from(behaviour.random % 15) + 1),
+        Strategy::Flip => (behaviour.random, 1),
+        // The same for all Byzantine nodes and receivers.
         _ => (0, 1),
     };
     let from_end = choice as usize % all.len().max(1);
@@ -40,11 +40,11 @@ mod tests {
 
     #[test]
     fn one_value_changes_and_colluders_change_the_same() {
-        let lie = |strategy, random| {
-            falsify(br#"["a",[true,6]]"#, Lie { strategy, to: crate::NodeId::new(1), random }).unwrap()
+        let falsified = |strategy, random| {
+            falsify(br#"["a",[true,6]]"#, Behaviour { strategy, to: crate::NodeId::new(1), random }).unwrap()
         };
-        assert_eq!(lie(Strategy::Flip, 1), r#"["a",[false,6]]"#);
-        assert_eq!(lie(Strategy::Random, 8), r#"["a",[true,15]]"#);
-        assert!((0..9).all(|random| lie(Strategy::Collude, random) == r#"["a",[true,7]]"#));
+        assert_eq!(falsified(Strategy::Flip, 1), r#"["a",[false,6]]"#);
+        assert_eq!(falsified(Strategy::Random, 8), r#"["a",[true,15]]"#);
+        assert!((0..9).all(|random| falsified(Strategy::Collude, random) == r#"["a",[true,7]]"#));
     }
 }

@@ -1,7 +1,7 @@
-//! Byzantine nodes: a [`Liar`] stands between any node and the network, and changes what the node sends to its peers.
+//! Byzantine nodes: a [`Filter`] stands between any node and the network, and changes what the node sends to its peers.
 //!
 //! The node itself runs unchanged, and so do its answers to clients. It stands for the client's own library, which
-//! nobody could protect against. A target that knows its messages can lie better: see [`Node::lie`](crate::Node::lie).
+//! nobody could protect against. A target can do more harm with [`Node::falsify`](crate::Node::falsify).
 
 mod falsify;
 
@@ -15,15 +15,15 @@ use crate::process::{Effects, Payload, Process, Program};
 use crate::{Env, NodeId, Time};
 
 /// The environment variable with the file from which a real node reads its [`Order`]. Without the file it is honest.
-pub const ORDER_VARIABLE: &str = "ORDALIA_LIAR";
-/// The name of that file, beside the log of the node. With its first lie, the node creates one with the number of the
-/// fault as its extension.
-pub const ORDER_FILE: &str = "liar.json";
+pub const ORDER_VARIABLE: &str = "ORDALIA_BYZANTINE";
+/// The name of the file with the [`Order`], beside the log of the node. When the node has sent a message under an order,
+/// it creates a file of this name with the number of the fault as its extension.
+pub const ORDER_FILE: &str = "byzantine.json";
 
 /// How long a message is delayed.
 const DELAY: Duration = Duration::from_millis(500);
 
-/// How a node lies.
+/// What a Byzantine node does to its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Strategy {
@@ -39,25 +39,25 @@ pub enum Strategy {
     Equivocate,
     /// What was true earlier is sent again.
     Replay,
-    /// All liars tell the same lie.
+    /// All Byzantine nodes send the same false message.
     Collude,
     /// Proofs and time stamps are made up, where messages have them.
     Forge,
 }
 
-/// An order to lie.
+/// An order of the nemesis that makes a node Byzantine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
     /// The number of the fault.
     pub fault: u64,
-    /// How to lie.
+    /// What to do to messages.
     pub strategy: Strategy,
 }
 
-/// The occasion for one lie.
+/// The Byzantine behaviour that is asked for one message.
 #[derive(Clone, Copy, Debug)]
-pub struct Lie {
-    /// How to lie.
+pub struct Behaviour {
+    /// What to do to messages.
     pub strategy: Strategy,
     /// The receiver.
     pub to: NodeId,
@@ -65,8 +65,8 @@ pub struct Lie {
     pub random: u32,
 }
 
-impl Lie {
-    /// Whether the receiver is in the half that is deceived by an equivocation. All liars choose the same half.
+impl Behaviour {
+    /// Whether the receiver is in the half that is deceived by an equivocation. All Byzantine nodes choose the same half.
     pub fn deceives(self) -> bool {
         self.to.number() % 2 == 1
     }
@@ -74,7 +74,7 @@ impl Lie {
 
 /// Changes the messages of a node. Drivers call it after each step.
 #[derive(Debug)]
-pub struct Liar {
+pub struct Filter {
     /// Its order.
     pub order: Order,
     /// The number of messages that have passed it.
@@ -84,8 +84,8 @@ pub struct Liar {
     delayed: VecDeque<(Time, NodeId, Payload)>,
 }
 
-impl Liar {
-    /// A liar with this order.
+impl Filter {
+    /// Creates a filter that follows `order`.
     pub fn new(order: Order) -> Self {
         Self { order, messages: 0, first: Vec::new(), delayed: VecDeque::new() }
     }
@@ -100,21 +100,27 @@ impl Liar {
     ) {
         effects.replace_messages(|to, message| {
             self.messages += 1;
-            let lie = Lie { strategy: self.order.strategy, to, random: env.rng().random() };
-            process
-                .lie(lie, &message)
-                .unwrap_or_else(|| self.blind_lie(program, lie, message, env.now()).into_iter().collect())
+            let behaviour = Behaviour { strategy: self.order.strategy, to, random: env.rng().random() };
+            process.falsify(behaviour, &message).unwrap_or_else(|| {
+                self.falsify_blindly(program, behaviour, message, env.now()).into_iter().collect()
+            })
         });
         let due = self.delayed.partition_point(|(at, ..)| *at <= env.now());
         self.delayed.drain(..due).for_each(|(_, to, message)| effects.send(to, message));
     }
 
-    /// A lie that needs no knowledge of the message.
-    fn blind_lie(&mut self, program: &dyn Program, lie: Lie, message: Payload, now: Time) -> Option<Payload> {
-        match lie.strategy {
+    /// Falsifies a message without knowledge of its meaning.
+    fn falsify_blindly(
+        &mut self,
+        program: &dyn Program,
+        behaviour: Behaviour,
+        message: Payload,
+        now: Time,
+    ) -> Option<Payload> {
+        match behaviour.strategy {
             Strategy::Silent => None,
             Strategy::Delay => {
-                self.delayed.push_back((now + DELAY, lie.to, message));
+                self.delayed.push_back((now + DELAY, behaviour.to, message));
                 None
             }
             Strategy::Replay => {
@@ -122,9 +128,9 @@ impl Liar {
                 self.first.extend(earlier.is_none().then(|| message.clone()));
                 earlier.or(Some(message))
             }
-            Strategy::Equivocate if !lie.deceives() => Some(message),
+            Strategy::Equivocate if !behaviour.deceives() => Some(message),
             // What is no message any more would be dropped by its receiver.
-            _ => program.read_message(&falsify::falsify(&message.json(), lie)?).ok(),
+            _ => program.read_message(&falsify::falsify(&message.json(), behaviour)?).ok(),
         }
     }
 }

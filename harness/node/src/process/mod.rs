@@ -16,7 +16,7 @@ use std::fmt::Debug;
 pub use payload::{Payload, Reply};
 pub use shell::program;
 
-use crate::byzantine::Lie;
+use crate::byzantine::Behaviour;
 use crate::{
     Body, Emits, Env, HttpCallError, Inspection, Invariant, NodeConfig, NodeId, Purpose, Recovered, Refusal,
     StartError, Status, Ticket, Time, Topology,
@@ -87,8 +87,8 @@ pub trait Process: Any {
     /// Its state machine and the length of its log, if it shows them; see [`Node::inspect`](crate::Node::inspect).
     fn inspect(&self) -> Option<Inspection>;
 
-    /// What it sends instead of a message while it is Byzantine; see [`Node::lie`](crate::Node::lie).
-    fn lie(&self, lie: Lie, message: &Payload) -> Option<Vec<Payload>>;
+    /// What it sends instead of a message while it is Byzantine; see [`Node::falsify`](crate::Node::falsify).
+    fn falsify(&self, behaviour: Behaviour, message: &Payload) -> Option<Vec<Payload>>;
 }
 
 /// A client's request, as [`Program::read_request`] has parsed it.

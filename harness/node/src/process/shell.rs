@@ -7,7 +7,7 @@ use std::marker::PhantomData;
 use super::payload::unbox;
 use super::timers::Timers;
 use super::{Effects, Input, Payload, Process, Program, Reply, Request};
-use crate::byzantine::Lie;
+use crate::byzantine::Behaviour;
 use crate::{
     Body, Effect, Env, Inspection, Invariant, Node, NodeConfig, Purpose, Recovered, Refusal, StartError,
     Status, Time, Topology,
@@ -140,7 +140,7 @@ impl<N: Node> Process for Shell<N> {
         self.node.inspect()
     }
 
-    fn lie(&self, lie: Lie, message: &Payload) -> Option<Vec<Payload>> {
-        Some(self.node.lie(lie, message.get())?.into_iter().map(Payload::new).collect())
+    fn falsify(&self, behaviour: Behaviour, message: &Payload) -> Option<Vec<Payload>> {
+        Some(self.node.falsify(behaviour, message.get())?.into_iter().map(Payload::new).collect())
     }
 }

@@ -8,7 +8,7 @@ use std::time::Instant;
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 use ordalia_runner::{Observer, Progress};
-use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, complaints, storable};
+use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, not_valid, storable};
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
 use ordalia_store::record::{
@@ -115,7 +115,7 @@ impl<'a> LocalExecutor<'a> {
         budget: &Budget,
         on_directory: OnDirectory<'_>,
     ) -> Result<String, Failure> {
-        let worst = complaints(verdict).into_iter().find(|complaint| complaint.verdict == Verdict::Invalid);
+        let worst = not_valid(verdict).into_iter().find(|checked| checked.verdict == Verdict::Invalid);
         if let (Some(time), Some(worst)) = (self.campaign.shrink, worst) {
             test = test.with(&shrink(&test, &[&worst.checker], budget, time)?.settings);
         }
@@ -171,7 +171,7 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
             Ok(None) => return JobOutcome::Interrupted(seen()),
             Ok(Some(result)) => JobResult {
                 verdict: result.verdict.valid,
-                complaints: complaints(&result.verdict),
+                not_valid: not_valid(&result.verdict),
                 directory: result.directory,
                 repeat: result.repeat,
                 wall_ms,
@@ -180,7 +180,7 @@ impl ordalia_store::campaign::JobExecutor for LocalExecutor<'_> {
                     .campaign
                     .plan
                     .demand_points
-                    .then(|| result.assertions.missing().map(|(place, _)| place.to_owned()).collect()),
+                    .then(|| result.assertions.missing().map(|(point, _)| point.to_owned()).collect()),
             },
             Err(failure) => JobResult::failed(failure.to_string(), seen(), self.repeat(cell, job), wall_ms),
         }))

@@ -42,7 +42,10 @@ impl Conditions {
         // If one side cannot use proxies, no side does.
         plan.direct = direct && plan.mode == Mode::Real;
         let mut subject = sides[0].subject(groups.clone(), plan.mode);
-        subject.liars = plan.liars.or(sides.iter().map(|side| side.scope.liars(nodes)).min()).unwrap_or(1);
+        subject.byzantine_nodes = plan
+            .byzantine_nodes
+            .or(sides.iter().map(|side| side.scope.byzantine_nodes(nodes)).min())
+            .unwrap_or(1);
         let others: Vec<Subject> =
             sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
         let has = |other: &Subject, name| other.triggers.iter().any(|trigger| trigger.name == name);

@@ -47,8 +47,9 @@ impl Sides<'_> {
             if self.plan.mode == Mode::Sim {
                 self.add_simulated(step, &directory, interrupted, &mut curves.runs)?;
             } else {
-                let place = (&directory, &*format!("{}-", step.value));
-                let runs = self.make_runs(&step.sides, &step.conditions, place, observer, interrupted)?;
+                let destination = (&directory, &*format!("{}-", step.value));
+                let runs =
+                    self.make_runs(&step.sides, &step.conditions, destination, observer, interrupted)?;
                 curves
                     .runs
                     .extend(runs.entries.into_iter().map(|(entry, _)| CurveRun::new(step.value, entry)));

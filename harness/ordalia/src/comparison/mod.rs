@@ -192,7 +192,7 @@ impl Runs {
             return Err(anyhow::anyhow!(why).into());
         }
         let (entries, runs): (Vec<Entry>, Vec<RunDirectory>) = entries.into_iter().unzip();
-        let places = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
+        let sides_and_seeds = entries.iter().map(|entry| (entry.side, entry.info.seed)).collect::<Vec<_>>();
         // Runs that cannot be compared are wrong usage.
         let refused = |unlike: Unlike| Failure::usage(unlike.to_string());
         let mut comparison = compare(&names, entries).map_err(refused)?;
@@ -203,7 +203,7 @@ impl Runs {
         comparison.notes = notes;
         comparison.made = ordalia_store::record::time_text();
         comparison.command = command;
-        directory.write(&comparison, &places.into_iter().zip(runs).collect::<Vec<_>>())?;
+        directory.write(&comparison, &sides_and_seeds.into_iter().zip(runs).collect::<Vec<_>>())?;
         directory.point_latest(results)?;
         Ok(comparison)
     }

@@ -34,7 +34,8 @@ impl Side {
         };
         let plan = common.with_target(text).map_err(|why| about(Failure::usage(why)))?;
         // The workload, the number of nodes and the faults are chosen later, for all sides together.
-        let alone = TestPlan { workload: None, nodes: None, liars: None, schedule: None, ..plan.clone() };
+        let alone =
+            TestPlan { workload: None, nodes: None, byzantine_nodes: None, schedule: None, ..plan.clone() };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
         if let (Mode::Sim, Startable::Own(own)) = (plan.mode, entry) {
@@ -66,7 +67,13 @@ impl Side {
         };
         let is_visible = |trigger: &&Trigger| mode == Mode::Sim || trigger.in_status.is_some();
         let triggers = model.triggers.iter().filter(is_visible).copied().collect();
-        Subject { groups, within_first: true, triggers, election_timeout: model.election_timeout, liars: 1 }
+        Subject {
+            groups,
+            within_first: true,
+            triggers,
+            election_timeout: model.election_timeout,
+            byzantine_nodes: 1,
+        }
     }
 
     /// What theory predicts for a cluster of this size.

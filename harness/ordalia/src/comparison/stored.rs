@@ -71,8 +71,8 @@ fn names(sides: &[(TargetSettings, String, Vec<u64>)]) -> Vec<String> {
         match alike.len() {
             1 => name.clone(),
             _ if one_build => {
-                let place = alike.iter().position(|other| *other == at).map_or(1, |place| place + 1);
-                format!("{name} (run {place})")
+                let position = alike.iter().position(|other| *other == at).map_or(1, |position| position + 1);
+                format!("{name} (run {position})")
             }
             _ => format!("{name} (build {})", sides[at].1),
         }

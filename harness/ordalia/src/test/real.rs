@@ -219,7 +219,7 @@ fn generate(
         groups,
         triggers: model.triggers.iter().filter(|trigger| trigger.in_status.is_some()).copied().collect(),
         election_timeout: model.election_timeout,
-        liars: plan.liars.unwrap_or(scope.liars(nodes)),
+        byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
     };
     random_schedule(plan, seed, &subject, &profile).map(|drawn| scope.fit(drawn))
 }

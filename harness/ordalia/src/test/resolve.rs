@@ -64,8 +64,11 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     let resolved = settings(catalog, &completed, target.info(), target.workload(), &check_size)?;
     match &target {
         Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
-        other if plan.liars.is_some() => {
-            return Err(Failure::usage(format!("--liars: the nodes of {} cannot lie", other.info().name)));
+        other if plan.byzantine_nodes.is_some() => {
+            return Err(Failure::usage(format!(
+                "--byzantine-nodes: {} does not support Byzantine faults",
+                other.info().name
+            )));
         }
         _ => {}
     }
@@ -109,16 +112,16 @@ fn check_own(own: &TargetEntry, plan: &TestPlan, nodes: Option<u16>) -> Result<(
             TargetSettings { name: plan.target.clone(), options: plan.options.clone(), bugs: Vec::new() };
         (own.check_options)(settings, nodes).map_err(|why| Failure::wrong("options", why))?;
     }
-    let Some(liars) = plan.liars else { return Ok(()) };
-    let tolerated = (own.topology.fault_model)(&plan.options).assumes.liars.of(nodes);
-    if liars > nodes {
+    let Some(byzantine) = plan.byzantine_nodes else { return Ok(()) };
+    let tolerated = (own.topology.fault_model)(&plan.options).assumes.byzantine_nodes.of(nodes);
+    if byzantine > nodes {
         return Err(Failure::usage(format!(
-            "--liars: expected at most the {nodes} nodes of the cluster, found {liars}"
+            "--byzantine-nodes: expected at most the {nodes} nodes of the cluster, found {byzantine}"
         )));
     }
-    if liars > tolerated && !plan.beyond_assumptions {
+    if byzantine > tolerated && !plan.beyond_assumptions {
         return Err(Failure::usage(format!(
-            "--liars: {name} tolerates {tolerated} of {nodes} nodes, found {liars}; --beyond-assumptions allows more"
+            "--byzantine-nodes: {name} tolerates {tolerated} of {nodes} nodes, found {byzantine}; --beyond-assumptions allows more"
         )));
     }
     Ok(())

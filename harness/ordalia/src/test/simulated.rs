@@ -210,8 +210,8 @@ impl SimTests {
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
-        // A number of liars is meant for one size.
-        plan.nodes = plan.nodes.or(plan.liars.map(|_| target.nodes));
+        // A number of Byzantine nodes is meant for one size.
+        plan.nodes = plan.nodes.or(plan.byzantine_nodes.map(|_| target.nodes));
         let invariants: Vec<&str> = (target.topology.invariants)().iter().map(|info| info.name).collect();
         if let Some(name) = plan.invariant.as_deref().filter(|name| !invariants.contains(name)) {
             return Err(Failure::usage(unknown("invariant", name, invariants)));

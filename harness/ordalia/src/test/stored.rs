@@ -54,7 +54,7 @@ pub(crate) fn target_of(settings: &TargetSettings) -> TestPlan {
 pub fn plan_of(info: &RunInfo) -> TestPlan {
     TestPlan {
         mode: if info.simulated { Mode::Sim } else { Mode::Real },
-        // Faults by hand are repeated under the usual load.
+        // Faults of an interactive run are repeated under the usual load.
         workload: Some(info.workload.clone()).filter(|name| name != INTERACTIVE),
         nodes: Some(info.nodes),
         concurrency: Some(Concurrency::Total(info.concurrency)),

@@ -64,7 +64,7 @@ fn square(seed: u64, result: Option<&JobResult>) -> Markup {
         return html! { span.square title={ "seed " (seed) " · not run yet" } { (seed) } };
     };
     let (class, _) = appearance(result.verdict);
-    let why = result.complaints.first();
+    let why = result.not_valid.first();
     let why = why.map_or(String::new(), |worst| format!(" · {}: {}", worst.checker, worst.why));
     let title = format::shorten(&format!("seed {seed} · {}{why}", result.verdict), MAX_TITLE);
     html! {

@@ -88,7 +88,7 @@ struct Columns {
     outcome: Vec<u8>,
     error: Vec<i64>,
     /// The position in the key's linearization, from 1; 0 for none.
-    place: Vec<usize>,
+    position: Vec<usize>,
     /// The state after the operation, as a text number.
     state: Vec<i64>,
 }
@@ -133,7 +133,7 @@ impl Key {
         drawn: &Range<usize>,
         texts: &mut Texts<'a>,
     ) -> Self {
-        let place =
+        let position =
             |at: Option<usize>| at.filter(|at| drawn.contains(at)).map_or(-1, |at| (at - drawn.start) as i64);
         let failure = key.failure.as_ref();
         let name = key.key.as_ref().map_or_else(String::new, format::value);
@@ -144,8 +144,8 @@ impl Key {
 
             operations,
             ordered: key.order.len(),
-            stuck: place(key.stuck),
-            setter: place(failure.and_then(|failure| failure.setter)),
+            stuck: position(key.stuck),
+            setter: position(failure.and_then(|failure| failure.setter)),
             initial: initial.map_or(-1, |text| texts.number(text.as_str())),
             sentence: failure.map_or_else(String::new, |failure| page.reason(&failure.finding)),
             shown: failure.map_or_else(String::new, |failure| format::abridge(&failure.shown, 200)),
@@ -208,10 +208,10 @@ impl Columns {
         columns
     }
 
-    /// Fills the columns `text`, `place` and `state` from the visualization.
+    /// Fills the columns `text`, `position` and `state` from the visualization.
     fn fill_texts<'a>(&mut self, page: &LinearizationPage<'a>, drawn: &Range<usize>, texts: &mut Texts<'a>) {
         self.text = vec![-1; drawn.len()];
-        self.place = vec![0; drawn.len()];
+        self.position = vec![0; drawn.len()];
         self.state = vec![-1; drawn.len()];
         let local = |at: usize| drawn.contains(&at).then(|| at - drawn.start);
         for key in &page.visualization.keys {
@@ -222,10 +222,10 @@ impl Columns {
                     self.text[at] = number(*text);
                 }
             }
-            for (place, source) in key.order.iter().enumerate() {
+            for (position, source) in key.order.iter().enumerate() {
                 let Some(at) = local(*source) else { continue };
-                self.place[at] = place + 1;
-                self.state[at] = key.states.get(place).copied().flatten().map_or(-1, &mut number);
+                self.position[at] = position + 1;
+                self.state[at] = key.states.get(position).copied().flatten().map_or(-1, &mut number);
             }
         }
         for (at, operation) in page.operations[drawn.clone()].iter().enumerate() {

@@ -231,8 +231,8 @@ fn table(page: &LinearizationPage<'_>, key: Option<&KeyVisualization>) -> Markup
                     th.number { "events" } th.number { "invoked" } th.number { "completed" }
                 } }
                 tbody #rows {
-                    @for place in listed {
-                        (line(page, key, key.order[place], &format::count(place as u64 + 1), state_after(key, place), false))
+                    @for position in listed {
+                        (line(page, key, key.order[position], &format::count(position as u64 + 1), state_after(key, position), false))
                     }
                     @if let Some(stuck) = key.stuck {
                         (line(page, key, stuck, "✕", Some("cannot be linearized"), true))
@@ -264,7 +264,7 @@ fn line(
     page: &LinearizationPage<'_>,
     key: &KeyVisualization,
     at: usize,
-    place: &str,
+    position: &str,
     state: Option<&str>,
     bad: bool,
 ) -> Markup {
@@ -278,7 +278,7 @@ fn line(
     };
     html! {
         tr.bad[bad] {
-            td.number { (place) }
+            td.number { (position) }
             td { code { (text) } }
             td { @if let Some(state) = state { code { (brief(state)) } } @else { "–" } }
             td { (page.client(operation)) }
@@ -298,7 +298,7 @@ fn text_of(key: &KeyVisualization, at: usize) -> Option<&str> {
 }
 
 /// The state after an operation of the linearization.
-fn state_after(key: &KeyVisualization, place: usize) -> Option<&str> {
-    let text = key.states.get(place).copied().flatten()?;
+fn state_after(key: &KeyVisualization, position: usize) -> Option<&str> {
+    let text = key.states.get(position).copied().flatten()?;
     key.texts.get(text as usize).map(String::as_str)
 }

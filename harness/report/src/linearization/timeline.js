@@ -64,9 +64,9 @@ class Timeline extends Picture {
   text(number) { return number < 0 ? "" : this.data.texts[number]; }
   client(op) { return this.data.clients && Number.isInteger(this.c.row[op]) ? `client ${this.c.row[op]}` : `process ${this.processName(this.c.process[op])}`; }
   processName(process) { return this.data.names[process] ?? process; }
-  /** The number by which the reader finds the event at a place of the axis; undefined if it is not known. */
+  /** The number by which the reader finds the event at a position of the axis; undefined if it is not known. */
   eventNumber(at) { return this.numbers.size ? this.numbers.get(at) : at; }
-  /** The number of an event near a place of the axis. */
+  /** The number of an event near a position of the axis. */
   eventNear(at) { return this.numbers.size ? this.numbers.get(this.events.from[Math.min(this.count - 1, first(this.count, (op) => this.events.from[op] >= at))]) : at; }
   /** The events of an operation: `4–9`, `4` if they are one record, or `4–…` without a completion. */
   eventsOf(op) {
@@ -98,9 +98,9 @@ class Timeline extends Picture {
     for (let op = 0; op < this.count; op++) {
       if (this.c.key[op] !== key) continue;
       this.own.push(op);
-      if (this.c.place[op]) this.order.push(op);
+      if (this.c.position[op]) this.order.push(op);
     }
-    this.order.sort((a, b) => this.c.place[a] - this.c.place[b]);
+    this.order.sort((a, b) => this.c.position[a] - this.c.position[b]);
     this.core = new Set(this.found.core);
     this.arrange();
     this.goFailure();
@@ -127,7 +127,7 @@ class Timeline extends Picture {
     this.draw();
   }
 
-  /** The place of a time on the axis. By event, that is just before the next invocation. */
+  /** The position of a time on the axis. By event, that is just before the next invocation. */
   onAxis(t) {
     if (this.axis === this.times) return t;
     return (this.events.from[first(this.count, (op) => this.times.from[op] >= t)] ?? this.events.end) - 0.5;
@@ -254,9 +254,9 @@ class Timeline extends Picture {
 
   paintBar(op, x1, x2, next) {
     const { g, ink, c } = this, y = this.y(op), height = this.step - 6, stuck = op === this.found.stuck;
-    const colour = stuck ? ink.bad : c.outcome[op] === 1 && !c.place[op] ? ink.fail : this.colours.get(c.name[op]);
+    const colour = stuck ? ink.bad : c.outcome[op] === 1 && !c.position[op] ? ink.fail : this.colours.get(c.name[op]);
     const other = c.key[op] !== this.key;
-    const aside = other || (this.flags.core && !this.core.has(op)) || (!c.place[op] && !stuck && c.outcome[op] !== 2);
+    const aside = other || (this.flags.core && !this.core.has(op)) || (!c.position[op] && !stuck && c.outcome[op] !== 2);
     g.globalAlpha = other ? 0.35 : aside ? 0.5 : 1;
     let fill = mix(colour, stuck ? 1 : aside ? 0.14 : 0.26, ink.surface);
     if (this.isOpen(op) && !stuck) {
@@ -443,7 +443,7 @@ class Timeline extends Picture {
 
   /** Describes an operation, as pairs of name and text. */
   facts(op) {
-    const { c } = this, { from, to } = this.times, place = c.place[op];
+    const { c } = this, { from, to } = this.times, position = c.position[op];
     const facts = [["by", this.client(op)]];
     if (c.node[op] >= 0) facts.push(["node", this.text(c.node[op])]);
     facts.push(["events", this.eventsOf(op)]);
@@ -454,7 +454,7 @@ class Timeline extends Picture {
     facts.push(["outcome", ["ok", "failed", "unknown: it may take effect later"][c.outcome[op]]]);
     if (c.error[op] >= 0) facts.push(["error", this.text(c.error[op])]);
     if (this.data.keys.length > 1) facts.push(["key", this.data.keys[c.key[op]]?.name ?? ""]);
-    if (place) facts.push(["position", `${thousands(place)} in the linearization`]);
+    if (position) facts.push(["position", `${thousands(position)} in the linearization`]);
     if (c.state[op] >= 0) facts.push(["state after", this.text(c.state[op])]);
     if (op === this.found.stuck) {
       facts.push(["position", "none: it cannot be linearized"]);

@@ -40,7 +40,7 @@ function rewriteTable(timeline) {
   body.replaceChildren(...listed.map((op) => {
     const stuck = op === found.stuck, line = element("tr", undefined, stuck ? { class: "bad" } : {});
     const cell = (text, number) => line.append(element("td", text, number ? { class: "number" } : {}));
-    cell(stuck ? "✕" : thousands(c.place[op]), true);
+    cell(stuck ? "✕" : thousands(c.position[op]), true);
     cell(timeline.text(c.text[op]));
     cell(stuck ? "cannot be linearized" : timeline.text(c.state[op]) || "–");
     cell(timeline.client(op));
@@ -82,7 +82,7 @@ function listColours(timeline) {
     box.append(item);
   };
   const { c, found } = timeline, drawn = timeline.rows.flat().filter((op) => op !== found.stuck);
-  const isGrey = (op) => c.outcome[op] === 1 && !c.place[op];
+  const isGrey = (op) => c.outcome[op] === 1 && !c.position[op];
   const names = [...timeline.colours].filter(([name]) => drawn.some((op) => c.name[op] === name && !isGrey(op))).slice(0, 8);
   for (const [name, colour] of names) add(timeline.text(name), colour);
   if (drawn.some(isGrey)) add("failed: no effect", timeline.ink.fail);
@@ -106,7 +106,7 @@ function showTip(timeline, op, event) {
 /** Mouse, wheel, keys and buttons. */
 function listen(timeline) {
   const { canvas, overview } = timeline;
-  const place = (event) => { const box = event.target.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
+  const position = (event) => { const box = event.target.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
   let held = null;
   canvas.addEventListener("pointerdown", (event) => { held = event.clientX; canvas.setPointerCapture(event.pointerId); canvas.classList.add("dragged"); });
   canvas.addEventListener("pointerup", () => { held = null; canvas.classList.remove("dragged"); });
@@ -117,7 +117,7 @@ function listen(timeline) {
       held = event.clientX;
       return showTip(timeline, -1, event);
     }
-    const op = timeline.under(...place(event));
+    const op = timeline.under(...position(event));
     if (op !== timeline.hover) { timeline.hover = op; timeline.draw(); }
     showTip(timeline, op, event);
   });
@@ -125,9 +125,9 @@ function listen(timeline) {
   canvas.addEventListener("wheel", (event) => {
     event.preventDefault();
     if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) return timeline.pan((event.deltaX || event.deltaY) / 900);
-    timeline.zoom(Math.exp(Math.max(-200, Math.min(200, event.deltaY)) * 0.002), timeline.t(place(event)[0]));
+    timeline.zoom(Math.exp(Math.max(-200, Math.min(200, event.deltaY)) * 0.002), timeline.t(position(event)[0]));
   }, { passive: false });
-  const centre = (event) => { const at = timeline.overX(place(event)[0]), half = (timeline.b - timeline.a) / 2; timeline.look(at - half, at + half); };
+  const centre = (event) => { const at = timeline.overX(position(event)[0]), half = (timeline.b - timeline.a) / 2; timeline.look(at - half, at + half); };
   overview.addEventListener("pointerdown", (event) => { overview.setPointerCapture(event.pointerId); centre(event); });
   overview.addEventListener("pointermove", (event) => { if (event.buttons) centre(event); });
 

@@ -91,7 +91,7 @@ fn order(loaded: &Loaded, violation: &Violation<'_>) -> Markup {
             tbody {
                 @for operation in &violation.order[from..] {
                     tr {
-                        td.number { @if let Some(place) = violation.place(operation) { (format::count(place)) } }
+                        td.number { @if let Some(position) = violation.position(operation) { (format::count(position)) } }
                         td { code { (format::operation(operation)) } }
                         td.number { (loaded.names().client(operation.process)) }
                         td { (operation.node.as_deref().unwrap_or("–")) }

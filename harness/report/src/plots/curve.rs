@@ -63,7 +63,7 @@ impl Scale {
         Self { axis, is_logarithmic }
     }
 
-    fn place(&self, value: f64) -> f64 {
+    fn position(&self, value: f64) -> f64 {
         if self.is_logarithmic { value.log10() } else { value }
     }
 }
@@ -86,14 +86,15 @@ pub(crate) fn draw(all: &[Series], x: &Scale, unit: Unit) -> Result<String, Repo
 
 fn line(chart: &mut Chart<'_>, series: &Series, x: &Scale, y: &Scale) -> Drawn {
     let ink = series.ink.rgb();
-    let places: Vec<(f64, f64)> =
-        series.points.iter().map(|point| (x.place(point.x), y.place(point.y))).collect();
+    let positions: Vec<(f64, f64)> =
+        series.points.iter().map(|point| (x.position(point.x), y.position(point.y))).collect();
     if series.is_theory {
-        return chart.draw_series(DashedLineSeries::new(places, 6, 5, ink.stroke_width(1))).map(drop);
+        return chart.draw_series(DashedLineSeries::new(positions, 6, 5, ink.stroke_width(1))).map(drop);
     }
-    chart.draw_series(LineSeries::new(places.clone(), ink.filled().stroke_width(2)).point_size(3))?;
-    for (point, at) in series.points.iter().zip(places) {
-        let bar = |(low, high)| PathElement::new([(at.0, y.place(low)), (at.0, y.place(high))], ink.mix(0.5));
+    chart.draw_series(LineSeries::new(positions.clone(), ink.filled().stroke_width(2)).point_size(3))?;
+    for (point, at) in series.points.iter().zip(positions) {
+        let bar =
+            |(low, high)| PathElement::new([(at.0, y.position(low)), (at.0, y.position(high))], ink.mix(0.5));
         chart.draw_series(point.range.map(bar))?;
         let font = ("sans-serif", SMALL * 1.24).into_font().color(&ink);
         chart.draw_series(

@@ -254,7 +254,7 @@ impl Events {
 }
 
 /// The position of an event among the events shown; -1 if it is not shown.
-fn place(event: Option<usize>, shown: &Range<usize>) -> i64 {
+fn position(event: Option<usize>, shown: &Range<usize>) -> i64 {
     event.filter(|at| shown.contains(at)).map_or(-1, |at| (at - shown.start) as i64)
 }
 
@@ -267,8 +267,8 @@ impl Arrows {
             columns.start.push(arrow.start - time);
             time = arrow.start;
             columns.length.push(arrow.end - arrow.start);
-            columns.sent.push(place(arrow.sent, shown));
-            columns.received.push(place(arrow.received, shown));
+            columns.sent.push(position(arrow.sent, shown));
+            columns.received.push(position(arrow.received, shown));
             columns.kind.push(kinds.binary_search(&Diagram::kind(&arrow.text)).unwrap_or_default());
             columns.text.push(texts.number(arrow.text.as_str()));
             columns.delivery.push(match arrow.delivery {
@@ -292,10 +292,10 @@ impl Calls {
             columns.start.push(call.start - time);
             time = call.start;
             columns.length.push(call.end.map_or(-1, |end| end - call.start));
-            columns.invoked.push(place(Some(call.invoked), shown));
-            columns.arrived.push(place(call.arrived, shown));
-            columns.replied.push(place(call.replied, shown));
-            columns.completed.push(place(call.completed, shown));
+            columns.invoked.push(position(Some(call.invoked), shown));
+            columns.arrived.push(position(call.arrived, shown));
+            columns.replied.push(position(call.replied, shown));
+            columns.completed.push(position(call.completed, shown));
             let kind = call.result.split(':').next().unwrap_or_default().to_lowercase();
             columns.outcome.push(match kind.as_str() {
                 "ok" => 0,

@@ -294,7 +294,7 @@ class Diagram extends Lanes {
   }
 
   /** The point at which an event is drawn. */
-  place(event) {
+  position(event) {
     const { lane, mark } = this.data.events, x = this.x(this.at[event]), call = this.callOf[event];
     if (mark[event] === MARK.invoked || mark[event] === MARK.completed) return call < 0 ? [x, -99] : [x, this.callY(call) + (ROW - 3) / 2];
     const y = this.laneY[lane[event]], arrow = this.arrowOf[event];
@@ -309,7 +309,7 @@ class Diagram extends Lanes {
     const from = first(this.at.length, (i) => this.at[i] >= this.a), to = first(this.at.length, (i) => this.at[i] > this.b);
     for (let i = from; i < to; i++) {
       if (!this.isShown(i)) continue;
-      const [x, y] = this.place(i);
+      const [x, y] = this.position(i);
       this.points.push([i, x, y]);
     }
     const dense = this.points.length > 2500, free = this.laneY.map(() => -Infinity);
@@ -320,7 +320,7 @@ class Diagram extends Lanes {
   }
 
   circle(event, radius, width) {
-    const { g, ink } = this, [x, y] = this.place(event);
+    const { g, ink } = this, [x, y] = this.position(event);
     g.strokeStyle = ink.text;
     g.lineWidth = width;
     g.beginPath();

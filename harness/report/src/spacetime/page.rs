@@ -138,7 +138,7 @@ fn picture(focus: &Focus, diagram: &Diagram, shown: &Range<usize>) -> Markup {
             @if let Some(cut) = cut_sentence(diagram, shown) { p #cut.note { (cut) } }
             p.note { "Shown first: " (focus.what) "." }
             div.bar {
-                (button("failure", first, "go to this place and select the failing operation, if there is one (F)"))
+                (button("failure", first, "go to this position and select the failing operation, if there is one (F)"))
                 (button("setter", "Missed operation", "select the operation whose effect the failing one should have seen (S)"))
                 (button("all", "All", "show all events on this page (0)"))
                 (button("in", "+", "zoom in (+)"))
@@ -184,7 +184,7 @@ fn notes() -> Markup {
         section {
             h2 { "Open in ShiViz" }
             p.note {
-                a href=(SHIVIZ) { (SHIVIZ) } " holds the events around the same place, with vector clocks that start with the file. In "
+                a href=(SHIVIZ) { (SHIVIZ) } " holds the events around the same position, with vector clocks that start with the file. In "
                 "ShiViz choose " em { "Try out ShiViz" } ", then " em { "Browse" } " under the input, and open this file. Its first line is the parser "
                 "expression " code { (shiviz::EXPRESSION) } "; its second line, the separator of executions, is empty."
             }

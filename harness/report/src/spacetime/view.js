@@ -158,14 +158,14 @@ function listColours({ ink, data, chosen }) {
 /** Mouse and wheel. */
 function listenToMouse(diagram) {
   const { canvas, overview } = diagram;
-  const place = (event) => { const box = event.target.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
+  const position = (event) => { const box = event.target.getBoundingClientRect(); return [event.clientX - box.left, event.clientY - box.top]; };
   let held = null, moved = 0;
   canvas.addEventListener("pointerdown", (event) => { held = event.clientX; moved = 0; canvas.setPointerCapture(event.pointerId); });
   canvas.addEventListener("pointercancel", () => { held = null; canvas.classList.remove("dragged"); });
   canvas.addEventListener("pointerup", (event) => {
     held = null;
     canvas.classList.remove("dragged");
-    if (moved < 4) diagram.choose(eventOf(diagram, diagram.under(...place(event))));
+    if (moved < 4) diagram.choose(eventOf(diagram, diagram.under(...position(event))));
   });
   canvas.addEventListener("pointermove", (event) => {
     if (held !== null) {
@@ -175,7 +175,7 @@ function listenToMouse(diagram) {
       held = event.clientX;
       return showTip(diagram, null, event);
     }
-    diagram.hover = diagram.under(...place(event));
+    diagram.hover = diagram.under(...position(event));
     diagram.draw();
     showTip(diagram, diagram.hover, event);
   });
@@ -183,9 +183,9 @@ function listenToMouse(diagram) {
   canvas.addEventListener("wheel", (event) => {
     event.preventDefault();
     if (event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY)) return diagram.pan((event.deltaX || event.deltaY) / 900);
-    diagram.zoom(Math.exp(Math.max(-200, Math.min(200, event.deltaY)) * 0.002), diagram.t(place(event)[0]));
+    diagram.zoom(Math.exp(Math.max(-200, Math.min(200, event.deltaY)) * 0.002), diagram.t(position(event)[0]));
   }, { passive: false });
-  const centre = (event) => { const middle = diagram.overX(place(event)[0]), half = (diagram.b - diagram.a) / 2; diagram.look(middle - half, middle + half); };
+  const centre = (event) => { const middle = diagram.overX(position(event)[0]), half = (diagram.b - diagram.a) / 2; diagram.look(middle - half, middle + half); };
   overview.addEventListener("pointerdown", (event) => { overview.setPointerCapture(event.pointerId); centre(event); });
   overview.addEventListener("pointermove", (event) => { if (event.buttons) centre(event); });
 }

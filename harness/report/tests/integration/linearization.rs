@@ -50,8 +50,8 @@ fn the_page_agrees_with_the_checker() {
     assert_eq!(found.keys[0].stuck, Some(19));
     assert_eq!(key["stuck"], 19);
     assert_eq!(key["ordered"], found.keys[0].order.len());
-    for (place, operation) in found.keys[0].order.iter().enumerate() {
-        assert_eq!(columns["place"][*operation], place + 1);
+    for (position, operation) in found.keys[0].order.iter().enumerate() {
+        assert_eq!(columns["position"][*operation], position + 1);
         let state = data["texts"][columns["state"][*operation].as_u64().unwrap() as usize].as_str().unwrap();
         assert_eq!(state, (operation / 2).to_string());
     }

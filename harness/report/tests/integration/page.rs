@@ -55,9 +55,9 @@ fn the_page_of_a_complete_run_has_all_sections_and_plots() {
     let run = synthetic::write(directory.path());
     let page = page(&run);
     assert_balanced(&page, &["meta", "link", "br"]);
-    let places: Vec<usize> =
+    let positions: Vec<usize> =
         SECTIONS.iter().map(|id| page.find(&format!("id=\"{id}\"")).expect(id)).collect();
-    assert!(places.is_sorted(), "the sections are out of order: {places:?}");
+    assert!(positions.is_sorted(), "the sections are out of order: {positions:?}");
     assert!(page.contains("invalid") && page.contains("cas-register") && page.contains("--seed 42"));
     assert!(page.contains("intended start") && page.contains("never</td>"));
     assert!(!page.contains("incomplete"), "no file of this run is missing");

@@ -199,11 +199,11 @@ fn events(log: &str) -> Vec<(String, BTreeMap<String, u64>)> {
     assert_eq!(lines[0], r"(?<event>.*)\n(?<host>\S*) (?<clock>{.*})");
     assert_eq!((lines[1], lines.last()), ("", Some(&"")));
     let pairs = lines[2..lines.len() - 1].chunks(2).map(|pair| {
-        let [_, place] = pair else { panic!("an event of one line: {pair:?}") };
-        let (host, clock) = place.split_once(' ').unwrap();
+        let [_, stamp] = pair else { panic!("an event of one line: {pair:?}") };
+        let (host, clock) = stamp.split_once(' ').unwrap();
         assert!(
             !host.contains(char::is_whitespace) && clock.starts_with('{') && clock.ends_with('}'),
-            "{place}"
+            "{stamp}"
         );
         (host.to_owned(), serde_json::from_str(clock).unwrap())
     });

@@ -3,7 +3,7 @@
 //! All faults run concurrently in one task. They may overlap: a node that two faults have killed is restarted when the
 //! second one ends, and the changes of a link add up.
 
-mod liars;
+mod byzantine;
 mod links;
 mod packets;
 mod processes;
@@ -151,8 +151,8 @@ impl<'a> Driver<'a> {
             }
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
-            Injection::Lie { nodes, strategy } => {
-                liars::begin(self.world, nodes, Order { fault, strategy: *strategy })
+            Injection::Byzantine { nodes, strategy } => {
+                byzantine::begin(self.world, nodes, Order { fault, strategy: *strategy })
             }
             Injection::Links { links, change } => self.links.change(fault, links, *change),
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => {
@@ -176,8 +176,8 @@ impl<'a> Driver<'a> {
             }
             Injection::Kill(nodes) => self.processes.restart(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
-            Injection::Lie { nodes, strategy } => {
-                liars::end(self.world, nodes, Order { fault, strategy: *strategy })
+            Injection::Byzantine { nodes, strategy } => {
+                byzantine::end(self.world, nodes, Order { fault, strategy: *strategy })
             }
             Injection::Links { links, change } => self.links.restore(fault, links, *change),
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => Outcome::default(),

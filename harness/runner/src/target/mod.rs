@@ -61,7 +61,7 @@ pub struct NodePlace {
 }
 
 impl NodePlace {
-    /// The file from which one of our own nodes reads an order to lie.
+    /// The file from which one of our own nodes reads an order for Byzantine behaviour.
     pub fn order_file(&self) -> PathBuf {
         self.log.with_file_name(ordalia_node::byzantine::ORDER_FILE)
     }

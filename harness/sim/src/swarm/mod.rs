@@ -92,7 +92,7 @@ impl Swarm {
                 within_first: true,
                 triggers,
                 election_timeout,
-                liars: plan.liars.unwrap_or(scope.liars(nodes)),
+                byzantine_nodes: plan.byzantine_nodes.unwrap_or(scope.byzantine_nodes(nodes)),
             };
             let drawn = self.draw_faults(other, &subject, profile, &scope);
             if needs_all_disks && !plan.beyond_assumptions { drawn.without_lasting() } else { drawn }

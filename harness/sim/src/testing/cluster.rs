@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::byzantine::{Lie, Strategy};
+use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{Effect, Effects, Env, Input, Node, NodeConfig, NodeEvent, NodeId, Refusal, Ticket, Time};
 
 use crate::disk::Disk;
@@ -200,7 +200,7 @@ impl<N: Node> TestCluster<N> {
         self.catch_up(id);
     }
 
-    /// Makes a node Byzantine: from now on, [`Node::lie`] replaces each message that it sends. A message for which the
+    /// Makes a node Byzantine: from now on, [`Node::falsify`] replaces each message that it sends. A message for which the
     /// node has no such rule is sent unchanged.
     pub fn make_byzantine(&mut self, id: NodeId, strategy: Strategy) {
         self.machine(id).strategy = Some(strategy);
@@ -415,8 +415,9 @@ impl<N: Node> TestCluster<N> {
     /// Sends a message of a node, or what a Byzantine node sends in its place.
     fn send_own(&mut self, from: NodeId, to: NodeId, message: N::Message) {
         let Machine { node, strategy, .. } = &self.machines[&from];
-        let lie = strategy.map(|strategy| Lie { strategy, to, random: 0 });
-        let falsified = node.as_ref().zip(lie).and_then(|(node, lie)| node.lie(lie, &message));
+        let behaviour = strategy.map(|strategy| Behaviour { strategy, to, random: 0 });
+        let falsified =
+            node.as_ref().zip(behaviour).and_then(|(node, behaviour)| node.falsify(behaviour, &message));
         for message in falsified.unwrap_or_else(|| vec![message]) {
             self.send(from, to, message);
         }

@@ -13,7 +13,7 @@
 //! | `pause n1`, `resume n1` | stops n1's process, as SIGSTOP does; lets it go on |
 //! | `request n1 write key=k value=3` | sends the request of a client; a value is JSON, or else a string |
 //! | `fire n1 Election` | fires a timer that is set, by its `Debug` text; no time passes |
-//! | `byzantine n1 equivocate` | from now on, [`Node::lie`] falsifies n1's messages with this strategy |
+//! | `byzantine n1 equivocate` | from now on, [`Node::falsify`] falsifies n1's messages with this strategy |
 //! | `status` | prints the status of every node |
 //! | `repeat 3 COMMAND` | executes a command several times |
 //! | `quietly COMMAND` | prints nothing; for the steps that only prepare a scenario |

@@ -121,8 +121,8 @@ impl World<'_> {
             (&mut self.invariants.list, Nodes { all: &self.nodes, only_durable, now_ns: self.now_ns });
         let mut checked = 0;
         let outcome = guarded(|| {
-            list.iter_mut().enumerate().try_for_each(|(place, invariant)| {
-                checked = place;
+            list.iter_mut().enumerate().try_for_each(|(index, invariant)| {
+                checked = index;
                 check(invariant, &nodes)
             })
         });

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_history::Name;
-use ordalia_node::byzantine::Liar;
+use ordalia_node::byzantine::Filter;
 use ordalia_node::process::{Effect, Effects, Input, Payload, Process};
 use ordalia_node::{Env, NodeConfig, NodeId, Refusal, Status, Ticket, Topology};
 use ordalia_store::record::{Ending, NodeDeath};
@@ -41,8 +41,8 @@ pub(super) struct SimNode {
     pub(super) paused_by: Vec<u64>,
     /// The faults that keep it down.
     pub(super) killed_by: Vec<u64>,
-    /// Present while a fault makes it lie.
-    pub(super) liar: Option<Liar>,
+    /// Present while a fault makes the node Byzantine.
+    pub(super) byzantine: Option<Filter>,
     pub(super) state: State,
     /// After a crash: the node as it would start from its disk, for the invariants.
     pub(super) after_crash: Option<Box<dyn Process>>,
@@ -108,7 +108,7 @@ impl SimNode {
             incarnation: 0,
             paused_by: Vec::new(),
             killed_by: Vec::new(),
-            liar: None,
+            byzantine: None,
             state: State::Down,
             after_crash: None,
         }

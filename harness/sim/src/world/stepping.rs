@@ -4,7 +4,7 @@
 use std::fmt::Debug;
 
 use ordalia_nemesis::Link;
-use ordalia_node::byzantine::Liar;
+use ordalia_node::byzantine::Filter;
 use ordalia_node::process::{Effect, Input, Payload, Program};
 use ordalia_node::{NodeId, Purpose};
 use ordalia_store::record::Ending;
@@ -285,7 +285,9 @@ impl SimNode {
         running.env.set_now(now);
         while let Some(arrival) = running.inbox.pop_front() {
             match arrival {
-                Arrival::Input(input) => running.step(program, input, self.liar.as_mut(), disk, ready)?,
+                Arrival::Input(input) => {
+                    running.step(program, input, self.byzantine.as_mut(), disk, ready)?
+                }
                 Arrival::Unreadable(ticket, refusal) => {
                     let refused = Effect::Reply { ticket, result: Err(refusal) };
                     outgoing(disk, &mut running.held, ready).push(refused);
@@ -296,7 +298,7 @@ impl SimNode {
         for _ in 0..running.process.timers() {
             let Some((_, timer)) = running.process.next_timer().filter(|(at, _)| *at <= now) else { break };
             on_timer(timer);
-            running.step(program, Input::Timer, self.liar.as_mut(), disk, ready)?;
+            running.step(program, Input::Timer, self.byzantine.as_mut(), disk, ready)?;
         }
         Ok(())
     }
@@ -317,15 +319,15 @@ impl Running {
         &mut self,
         program: &dyn Program,
         input: Input,
-        liar: Option<&mut Liar>,
+        byzantine: Option<&mut Filter>,
         disk: &mut Disk<Payload>,
         ready: &mut Vec<Effect>,
     ) -> Result<(), Ending> {
         let Self { process, env, effects, .. } = self;
         guarded(|| {
             process.step(input, env, effects);
-            if let Some(liar) = liar {
-                liar.corrupt(program, &**process, env, effects);
+            if let Some(byzantine) = byzantine {
+                byzantine.corrupt(program, &**process, env, effects);
             }
         })?;
         self.apply_effects(disk, ready);

@@ -23,8 +23,8 @@ impl Detection {
         for (result, runs) in results.zip(1..) {
             wall_ms = wall_ms.saturating_add(result.wall_ms);
             if result.verdict == Verdict::Invalid {
-                let failed = result.complaints.iter().filter(|one| one.verdict == Verdict::Invalid);
-                let checkers = failed.map(|complaint| complaint.checker.clone()).collect();
+                let failed = result.not_valid.iter().filter(|one| one.verdict == Verdict::Invalid);
+                let checkers = failed.map(|checked| checked.checker.clone()).collect();
                 return Some(Self { checkers, runs, wall_ms });
             }
         }

@@ -39,6 +39,6 @@ pub use executor::{JobExecutor, JobOutcome};
 pub use file::{FileError, parse_plan, read_plan};
 pub use journal::{JobId, Journal, Line, Past};
 pub use plan::{Plan, PlanRecord, StopEarly};
-pub use result::{Complaint, JobResult, complaints, storable};
+pub use result::{CheckerVerdict, JobResult, not_valid, storable};
 pub use summary::{CellSummary, Finding, First, PlanId, Run, SUMMARY_VERSION, Spread, Summary, Totals};
 pub use work::{Ended, Limits, Watcher, Work, Worked};

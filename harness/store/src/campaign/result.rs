@@ -7,7 +7,7 @@ use crate::metrics::Metrics;
 
 /// The verdict of one checker that did not find a run valid, with its reason.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Complaint {
+pub struct CheckerVerdict {
     /// The name of the checker. `harness` if the test could not be completed.
     pub checker: String,
     /// The verdict of the checker: unknown or invalid.
@@ -21,9 +21,9 @@ pub struct Complaint {
 pub struct JobResult {
     /// The verdict on the run.
     pub verdict: Verdict,
-    /// The complaints, the worst first. Empty if the run is valid.
+    /// The verdicts of the checkers that did not find the run valid, the worst first. Empty if the run is valid.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub complaints: Vec<Complaint>,
+    pub not_valid: Vec<CheckerVerdict>,
     /// The run's directory, relative to the directory of results. Absent if the run was not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<String>,
@@ -42,10 +42,10 @@ pub struct JobResult {
 impl JobResult {
     /// The result of a test that the harness could not complete. Its verdict is unknown.
     pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
-        let complaint = Complaint { checker: "harness".to_owned(), verdict: Verdict::Unknown, why };
+        let checked = CheckerVerdict { checker: "harness".to_owned(), verdict: Verdict::Unknown, why };
         Self {
             verdict: Verdict::Unknown,
-            complaints: vec![complaint],
+            not_valid: vec![checked],
             directory,
             repeat,
             wall_ms,
@@ -55,18 +55,18 @@ impl JobResult {
     }
 }
 
-/// The complaints of the checkers about a run, the worst first, then by name.
-pub fn complaints(verdict: &TestVerdict) -> Vec<Complaint> {
-    let not_valid = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
-    let mut complaints: Vec<Complaint> = not_valid
-        .map(|(checker, judgement)| Complaint {
+/// The verdicts of the checkers that did not find a run valid, the worst first, then by name.
+pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
+    let all = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
+    let mut not_valid: Vec<CheckerVerdict> = all
+        .map(|(checker, judgement)| CheckerVerdict {
             checker: checker.clone(),
             verdict: judgement.valid,
             why: judgement.main_finding().map(ToString::to_string).unwrap_or_default(),
         })
         .collect();
-    complaints.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
-    complaints
+    not_valid.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
+    not_valid
 }
 
 /// The metrics, if they can be written to a file. JSON has no infinite numbers, and the journal must be readable.

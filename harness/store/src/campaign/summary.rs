@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::{Cell, Complaint, Detection, Ended, Job, JobResult, Plan, PlanRecord, Worked};
+use crate::campaign::{Cell, CheckerVerdict, Detection, Ended, Job, JobResult, Plan, PlanRecord, Worked};
 use crate::metrics::Metrics;
 use crate::metrics::statistics::{bootstrap_median, median};
 
@@ -268,9 +268,9 @@ fn spreads<'a>(runs: impl Iterator<Item = &'a Metrics>) -> BTreeMap<String, Spre
 fn findings<'a>(runs: impl Iterator<Item = (&'a Job, &'a JobResult)>) -> Vec<Finding> {
     let mut found: BTreeMap<(Reverse<Verdict>, &str), Finding> = BTreeMap::new();
     for (job, result) in runs {
-        for complaint in &result.complaints {
-            let key = (Reverse(complaint.verdict), complaint.checker.as_str());
-            let finding = found.entry(key).or_insert_with(|| Finding::first(job.seed, complaint, result));
+        for checked in &result.not_valid {
+            let key = (Reverse(checked.verdict), checked.checker.as_str());
+            let finding = found.entry(key).or_insert_with(|| Finding::first(job.seed, checked, result));
             finding.seeds.push(job.seed);
             finding.count += 1;
         }
@@ -280,14 +280,14 @@ fn findings<'a>(runs: impl Iterator<Item = (&'a Job, &'a JobResult)>) -> Vec<Fin
 
 impl Finding {
     /// A finding without seeds, with this first run.
-    fn first(seed: u64, complaint: &Complaint, result: &JobResult) -> Self {
+    fn first(seed: u64, checked: &CheckerVerdict, result: &JobResult) -> Self {
         let first = First {
             seed,
-            why: complaint.why.clone(),
+            why: checked.why.clone(),
             repeat: result.repeat.clone(),
             directory: result.directory.clone(),
         };
-        let (checker, verdict) = (complaint.checker.clone(), complaint.verdict);
+        let (checker, verdict) = (checked.checker.clone(), checked.verdict);
         Self { checker, verdict, seeds: Vec::new(), count: 0, first }
     }
 }

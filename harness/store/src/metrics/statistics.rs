@@ -75,9 +75,9 @@ pub fn quantile(values: &[f64], q: f64) -> Option<f64> {
 /// The quantile of sorted values.
 fn at(sorted: &[f64], q: f64) -> Option<f64> {
     let last = sorted.len().checked_sub(1)?;
-    let place = q.clamp(0.0, 1.0) * last as f64;
-    let (below, above) = (place.floor() as usize, (place.ceil() as usize).min(last));
-    Some(sorted[below] + (sorted[above] - sorted[below]) * (place - below as f64))
+    let position = q.clamp(0.0, 1.0) * last as f64;
+    let (below, above) = (position.floor() as usize, (position.ceil() as usize).min(last));
+    Some(sorted[below] + (sorted[above] - sorted[below]) * (position - below as f64))
 }
 
 /// The confidence interval of the median of a sample. `None` for an empty list. The same values and seed give the

@@ -91,9 +91,9 @@ pub struct TestPlan {
     /// Whether faults may violate the assumptions of the target.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub beyond_assumptions: bool,
-    /// The number of nodes that lie in Byzantine faults.
+    /// The number of nodes that a Byzantine fault affects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub liars: Option<u16>,
+    pub byzantine_nodes: Option<u16>,
     /// Whether a simulated test checks only the history, and not the invariants of the nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub no_invariants: bool,
@@ -236,7 +236,7 @@ impl TestPlan {
         command.flag_if("--faults", self.faults.as_ref());
         command.flag_if("--fault-interval", self.fault_interval.map(span::text));
         command.flag_if("--schedule", self.schedule.as_ref().map(|path| path.display()));
-        command.flag_if("--liars", self.liars);
+        command.flag_if("--byzantine-nodes", self.byzantine_nodes);
         if self.beyond_assumptions {
             command.word("--beyond-assumptions");
         }

@@ -8,7 +8,7 @@
 //! - one of each kind, except for kinds that only wait for triggers of the target, which may never fire;
 //! - in the simulator, where each test of a sweep draws its kinds too, one of any kind.
 //!
-//! A drawn schedule has its `seed`. It has no fault that is due after the load, so such a fault was added by hand, and
+//! A drawn schedule has its `seed`. It has no fault that is due after the load, so such a fault was added by the user, and
 //! may not miss.
 
 use std::collections::BTreeMap;

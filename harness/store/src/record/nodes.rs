@@ -18,7 +18,7 @@ pub enum Ending {
     /// A simulated node panicked.
     Panic {
         /// The file, line and column, if they are known.
-        place: Option<String>,
+        location: Option<String>,
         /// The message of the panic.
         message: String,
     },
@@ -41,8 +41,8 @@ impl Ending {
         match self {
             Self::Status(status) => format!("exit-status-{status}"),
             Self::Signal(name) => format!("signal-{}", name.to_lowercase()),
-            Self::Panic { place: Some(place), .. } => format!("panic-at-{place}"),
-            Self::Panic { place: None, .. } => "panic".to_owned(),
+            Self::Panic { location: Some(location), .. } => format!("panic-at-{location}"),
+            Self::Panic { location: None, .. } => "panic".to_owned(),
             Self::StartFailed(_) => "start-failed".to_owned(),
             Self::Described(_) => "node-ended".to_owned(),
         }
@@ -54,8 +54,10 @@ impl fmt::Display for Ending {
         match self {
             Self::Status(status) => write!(f, "ended with status {status}"),
             Self::Signal(name) => write!(f, "ended by {name}"),
-            Self::Panic { place: Some(place), message } => write!(f, "it panicked at {place}: {message}"),
-            Self::Panic { place: None, message } => write!(f, "it panicked: {message}"),
+            Self::Panic { location: Some(location), message } => {
+                write!(f, "it panicked at {location}: {message}")
+            }
+            Self::Panic { location: None, message } => write!(f, "it panicked: {message}"),
             Self::StartFailed(why) => write!(f, "it did not start: {why}"),
             Self::Described(text) => f.write_str(text),
         }
@@ -125,7 +127,7 @@ mod tests {
             ("ended with status 3", "node-ended")
         );
         for ending in
-            [Ending::Status(3), Ending::Panic { place: None, message: "a: b".to_owned() }, death.how]
+            [Ending::Status(3), Ending::Panic { location: None, message: "a: b".to_owned() }, death.how]
         {
             assert_eq!(serde_json::from_value::<Ending>(serde_json::json!(ending)).unwrap(), ending);
         }

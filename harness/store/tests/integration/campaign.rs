@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use ordalia_history::verdict::Verdict;
 use ordalia_store::campaign::{
-    CampaignDirectory, Cell, Complaint, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult, Journal,
-    Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
+    CampaignDirectory, Cell, CheckerVerdict, Detection, Ended, Job, JobExecutor, JobOutcome, JobResult,
+    Journal, Limits, Plan, PlanRecord, StopEarly, Stored, Summary, Watcher, Work, Worked,
 };
 use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::ConfinedPath;
@@ -66,11 +66,11 @@ impl JobExecutor for Fake {
         self.executed.lock().unwrap().push(job);
         let mut result = JobResult::failed("why".to_owned(), None, self.repeat(cell, job), 1);
         result.verdict = Verdict::Valid;
-        result.complaints.clear();
+        result.not_valid.clear();
         if self.invalid == Some((job.cell, job.seed)) {
             result.verdict = Verdict::Invalid;
             let (checker, why) = ("linearizable".to_owned(), "stale".to_owned());
-            result.complaints.push(Complaint { checker, verdict: Verdict::Invalid, why });
+            result.not_valid.push(CheckerVerdict { checker, verdict: Verdict::Invalid, why });
         }
         JobOutcome::Done(Box::new(result))
     }

@@ -84,8 +84,8 @@ impl Diagnostic {
     /// The mutant that caused the message. The primary location is tried first, and then the others.
     fn mutant(&self, written: &BTreeMap<PathBuf, Schemata>) -> Option<u32> {
         let (first, others): (Vec<_>, Vec<_>) = self.spans.iter().partition(|span| span.is_primary);
-        let mut places = first.into_iter().chain(others);
-        places.find_map(|span| written.get(&span.file_name)?.mutant_at(span.byte_start))
+        let mut candidates = first.into_iter().chain(others);
+        candidates.find_map(|span| written.get(&span.file_name)?.mutant_at(span.byte_start))
     }
 }
 

@@ -35,14 +35,14 @@ pub struct Schemata {
     /// The source text, with all mutants written into it.
     pub text: String,
     /// Where each mutant is in the text, in bytes, with the original.
-    places: Vec<(u32, Range<usize>)>,
+    spans: Vec<(u32, Range<usize>)>,
 }
 
 impl Schemata {
     /// The innermost mutant at a byte of the text.
     pub fn mutant_at(&self, byte: usize) -> Option<u32> {
-        let around = self.places.iter().filter(|(_, place)| place.contains(&byte));
-        around.min_by_key(|(_, place)| place.len()).map(|(number, _)| *number)
+        let around = self.spans.iter().filter(|(_, span)| span.contains(&byte));
+        around.min_by_key(|(_, span)| span.len()).map(|(number, _)| *number)
     }
 }
 
@@ -57,25 +57,25 @@ pub fn schemata(source: &Source, left_out: &BTreeSet<u32>) -> Schemata {
         insertions.push((edit.range.start, true, at, at, text(&edit.before)));
     }
     insertions.sort();
-    let mut places: Vec<_> = edits.iter().map(|(number, _)| (*number, 0..0)).collect();
+    let mut spans: Vec<_> = edits.iter().map(|(number, _)| (*number, 0..0)).collect();
     let mut text = if source.is_root { LINTS.to_owned() } else { String::new() };
     let mut copied = 0;
     for (offset, begins, _, at, inserted) in insertions {
         text += &source.text[copied..offset];
         copied = offset;
         if begins {
-            places[at].1.start = text.len();
+            spans[at].1.start = text.len();
         }
         text += &inserted;
         if !begins {
-            places[at].1.end = text.len();
+            spans[at].1.end = text.len();
         }
     }
     text += &source.text[copied..];
     if source.is_root {
         text += SWITCH;
     }
-    Schemata { text, places }
+    Schemata { text, spans }
 }
 
 #[cfg(test)]

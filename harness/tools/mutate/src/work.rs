@@ -53,7 +53,7 @@ fn chosen<'a>(args: &Args, crates: &'a [Crate], known: &BTreeMap<Mutant, Outcome
         }
     }
     if let Some(size) = args.sample {
-        // The place of a mutant does not count, so a change of the sources changes little of the sample.
+        // The location of a mutant does not count, so a change of the sources changes little of the sample.
         jobs.sort_by_cached_key(|(_, Job { mutant, .. })| {
             let Mutant { file, function, expression, replacement, .. } = mutant;
             let text = format!("{} {file} {function} {expression} {replacement}", args.seed);

@@ -98,7 +98,8 @@ impl DataNode {
     fn store(&mut self, block: Block, mut data: Data, env: &mut Env) {
         if self.has_bad_disk && env.rng().random_ratio(1, 10) {
             let at = env.rng().random_range(0..data.0.len().max(1));
-            data.0 = data.0.iter().enumerate().map(|(place, byte)| byte ^ u8::from(place == at)).collect();
+            data.0 =
+                data.0.iter().enumerate().map(|(position, byte)| byte ^ u8::from(position == at)).collect();
         }
         self.blocks.insert(block, data);
     }

@@ -5,7 +5,7 @@
 //!
 //! | file | GFS | |
 //! |---|---|---|
-//! | `name_node.rs` | §2.6, §4.3, §4.4 | the last node: a durable log of edits; it learns the places of blocks from reports |
+//! | `name_node.rs` | §2.6, §4.3, §4.4 | the last node: a durable log of edits; it learns the locations of blocks from reports |
 //! | `data_node.rs` | §3.2, §4.5, §5.2 | pipelines, generation stamps, checksums |
 //! | `client.rs` | §2.4, §3.1 | runs in each data node |
 //!
@@ -54,7 +54,7 @@ ordalia_node::bugs! {
     NoChecksum = "no-checksum", "checksums are not verified", with "bad-disk" = "on";
     AckOne = "ack-one", "the first node of a pipeline acknowledges for all";
     StaleReplica = "stale-replica", "a data node serves a block whatever its generation stamp";
-    DeleteBeforeVerified = "delete-before-verified", "a block is deleted at its old place as soon as the copy is ordered";
+    DeleteBeforeVerified = "delete-before-verified", "a block is deleted at its old location as soon as the copy is ordered";
 }
 
 /// The name of a block: its file, its index there, and its generation stamp.
@@ -177,7 +177,7 @@ impl Node for BlockStore {
     const NODES: u16 = 6;
     const CLAIMS: &[Claim] = &[
         invariants::NO_BLOCK_LOST.claim().fails_under("kill:majority", "3 or more nodes down"),
-        Claim::new("atomic", "each file is an atomic register").fails_under("byzantine", "1 liar"),
+        Claim::new("atomic", "each file is an atomic register").fails_under("byzantine", "1 Byzantine node"),
         Claim::new("authentic", "a flipped bit is never returned").with("--bad-disk on"),
     ];
 

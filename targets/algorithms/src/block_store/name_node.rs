@@ -82,12 +82,12 @@ impl NameNode {
             Message::Create(attempt, name, blocks) => {
                 self.last_stamp += 1;
                 let file = File { name: name.0.into(), stamp: self.last_stamp, blocks };
-                let pipelines = file.blocks().map(|block| self.places(&block)).collect();
+                let pipelines = file.blocks().map(|block| self.locations(&block)).collect();
                 out.send(from, Message::Located(attempt, Some(file), pipelines));
             }
             Message::Open(attempt, name) => {
                 let file = self.files.get(name.0.as_str()).cloned();
-                let nodes = |block: Block| self.holders(&block).chain(self.places(&block)).collect();
+                let nodes = |block: Block| self.holders(&block).chain(self.locations(&block)).collect();
                 let locations = file.iter().flat_map(File::blocks).map(nodes).collect();
                 out.send(from, Message::Located(attempt, file, locations));
             }
@@ -116,7 +116,7 @@ impl NameNode {
     }
 
     /// The data nodes that should store a block.
-    fn places(&self, Block(name, index, _): &Block) -> Vec<NodeId> {
+    fn locations(&self, Block(name, index, _): &Block) -> Vec<NodeId> {
         let seed = u64::from(crc32fast::hash(name.as_bytes())) << 32 | u64::from(*index) << 16;
         let rank = |node: &NodeId| {
             (0..2).fold(seed | u64::from(node.number()), |bits, _| {
@@ -141,7 +141,7 @@ impl NameNode {
         let mut missing = BTreeSet::new();
         for block in self.files.values().flat_map(File::blocks) {
             missing.extend(
-                self.places(&block)
+                self.locations(&block)
                     .into_iter()
                     .filter(|node| !self.has(*node, &block))
                     .map(|node| (block.clone(), node)),
@@ -168,9 +168,9 @@ impl NameNode {
     /// A block with a later stamp than its file may still be committed.
     fn is_surplus(&self, node: NodeId, block: &Block) -> bool {
         let stamp = self.files.get(&block.0).map_or(0, |file| file.stamp);
-        let is_verified = |place: NodeId| {
-            place != node && (self.has(place, block) || self.bugs.has(Bug::DeleteBeforeVerified))
+        let is_verified = |location: NodeId| {
+            location != node && (self.has(location, block) || self.bugs.has(Bug::DeleteBeforeVerified))
         };
-        block.2 < stamp || block.2 == stamp && self.places(block).into_iter().all(is_verified)
+        block.2 < stamp || block.2 == stamp && self.locations(block).into_iter().all(is_verified)
     }
 }

@@ -1,32 +1,32 @@
-//! `byzantine-register`: registers on n servers, of which f lie, without signatures and without consensus.
+//! `byzantine-register`: registers on n servers, of which f are Byzantine, without signatures and without consensus.
 //!
 //! Sources: Dahlia Malkhi and Michael Reiter, *Byzantine Quorum Systems*, Distributed Computing 11(4), 1998, §4, and
 //! *Secure and Scalable Replication in Phalanx*, SRDS 1998; the write-back: Attiya, Bar-Noy and Dolev, JACM 42(1), 1995.
 //!
 //! Every operation first asks a *quorum* for its stamped values. A write then stores its value at a quorum, with a
-//! stamp above the (f+1)-th highest, which no liar can push up. A read returns the newest value that f+1 servers *vouch*
+//! stamp above the (f+1)-th highest, which no Byzantine server can raise. A read returns the newest value that f+1 servers *vouch*
 //! for, so that one of them is correct. If there is none, it asks again.
 //!
 //! | `--method` | quorum | correct servers in two quorums | a read returns |
 //! |---|---|---|---|
-//! | `vouching` | 2f+1 | 1, if n = 3f+1 | a value that was written. It may be stale: f liars join one server that lags |
+//! | `vouching` | 2f+1 | 1, if n = 3f+1 | a value that was written. It may be stale: f Byzantine servers join one server that lags |
 //! | `masking` | ⌈(n+2f+1)/2⌉ | f+1 | the last value, or a concurrent one (*regular*) |
 //! | `write-back` | the same | f+1 | the same, and never an older one than an earlier read (*atomic*) |
 //!
 //! With masking quorums, a read also refuses a value if f+1 servers have newer ones. With fewer than 4f+1 servers they
-//! are still safe, but they include a liar, who can block them by silence.
+//! are still safe, but they include a Byzantine server, which can block them by silence.
 //!
 //! # Assumptions
 //!
-//! At most f servers lie; clients do not. Servers keep their disks. A read may wait while writes keep coming.
+//! At most f servers are Byzantine; clients are not. Servers keep their disks. A read may wait while writes keep coming.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use ordalia_node::byzantine::{Lie, Strategy};
+use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_node::{
-    Assumptions, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Liars, Node, NodeConfig,
-    NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Ticket, Value,
+    Assumptions, ByzantineNodes, Claim, Effects, Env, ErrorCode, FaultModel, Group, Input, Key, Node,
+    NodeConfig, NodeId, NodeInfo, OptionInfo, Recovered, StartError, Status, Ticket, Value,
 };
 use ordalia_vocabulary::kv::{Guarantee, KvAnswer, KvRequest, Qualified};
 use rand::RngExt;
@@ -45,7 +45,8 @@ const METHOD: OptionInfo = OptionInfo::one_of(
     "quorums of 2f+1, masking quorums, or those with a write-back",
 )
 .drawn(&["masking", "write-back"]);
-const TOLERATE: OptionInfo = OptionInfo::new("tolerate", "1", "f, the number of servers that may lie");
+const TOLERATE: OptionInfo =
+    OptionInfo::new("tolerate", "1", "f, the number of servers that may be Byzantine");
 const PROMISE: OptionInfo = OptionInfo::one_of(
     "promise",
     &["own", "regular", "atomic"],
@@ -118,7 +119,7 @@ impl Node for ByzantineRegister {
 
     const INFO: NodeInfo = NodeInfo {
         name: "byzantine-register",
-        about: "registers on quorums of servers that may lie: authentic, regular or atomic",
+        about: "registers on quorums of servers that may be Byzantine: authentic, regular or atomic",
         supports: &["read", "write"],
         options: &[METHOD, TOLERATE, PROMISE],
         bugs: INFO,
@@ -128,15 +129,15 @@ impl Node for ByzantineRegister {
     const CLAIMS: &[Claim] = &[
         Claim::new("authentic", "a read returns a value that was written")
             .with("--method vouching")
-            .fails_under("byzantine", "f+1 liars"),
+            .fails_under("byzantine", "f+1 Byzantine nodes"),
         Claim::new("regular", "no read is stale").with("--method masking").fails_with(
             "--method vouching --promise regular",
             "none",
             "quorums of 2f+1",
         ),
-        Claim::new("regular", "no liar makes a read stale")
+        Claim::new("regular", "no Byzantine node makes a read stale")
             .with("--method masking")
-            .fails_under("byzantine", "f+1 liars"),
+            .fails_under("byzantine", "f+1 Byzantine nodes"),
         Claim::new("atomic", "reads and writes are linearizable").with("--method write-back").fails_with(
             "--method masking --promise atomic",
             "delay,loss",
@@ -195,20 +196,22 @@ impl Node for ByzantineRegister {
     }
 
     /// Only the server of a node shows Byzantine behaviour; the requests of its client are unchanged.
-    fn lie(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
+    fn falsify(&self, behaviour: Behaviour, message: &Message) -> Option<Vec<Message>> {
         let (number, key, Stamped(stamp, value)) = match message {
             Message::Value(number, key, stamped) => (*number, key, stamped.clone()),
             Message::Stored(_) => return None,
             Message::Query(..) | Message::Store(..) => return Some(vec![message.clone()]),
         };
-        let stamped = match lie.strategy {
+        let stamped = match behaviour.strategy {
             Strategy::Silent | Strategy::Delay | Strategy::Flip => return None,
-            Strategy::Equivocate if !lie.deceives() => Stamped(stamp, value),
+            Strategy::Equivocate if !behaviour.deceives() => Stamped(stamp, value),
             Strategy::Replay | Strategy::Equivocate => {
                 self.registers.get(key).map(|(_, before)| before.clone()).unwrap_or_default()
             }
-            Strategy::Random => Stamped((stamp.0, lie.random.into()), format!("lie {}", lie.random).into()),
-            Strategy::Collude => Stamped((stamp.0.saturating_add(1), 0), "a lie".into()),
+            Strategy::Random => {
+                Stamped((stamp.0, behaviour.random.into()), format!("bogus {}", behaviour.random).into())
+            }
+            Strategy::Collude => Stamped((stamp.0.saturating_add(1), 0), "bogus".into()),
             Strategy::Forge => Stamped((u64::MAX, 0), value),
         };
         Some(vec![Message::Value(number, key.clone(), stamped)])
@@ -222,7 +225,7 @@ impl Node for ByzantineRegister {
         ordalia_node::at_least(
             3 * tolerated(options).map_err(|error| error.to_string())? + 1,
             nodes,
-            "f liars need 3f+1 servers",
+            "tolerating f Byzantine servers needs 3f+1 servers",
         )
     }
 
@@ -231,8 +234,11 @@ impl Node for ByzantineRegister {
     }
 
     fn fault_model(options: &BTreeMap<String, String>) -> FaultModel {
-        Assumptions { liars: Liars::AtMost(tolerated(options).unwrap_or(1)), ..Assumptions::ASYNCHRONOUS }
-            .into()
+        Assumptions {
+            byzantine_nodes: ByzantineNodes::AtMost(tolerated(options).unwrap_or(1)),
+            ..Assumptions::ASYNCHRONOUS
+        }
+        .into()
     }
 }
 

@@ -16,7 +16,7 @@
 //!
 //! # Left out
 //!
-//! Signatures, fees, the adjustment of the difficulty, and nodes that lie: blocks and votes are believed as they come.
+//! Signatures, fees, the adjustment of the difficulty, and Byzantine nodes: blocks and votes are believed as they come.
 
 mod attacker;
 mod finality;
@@ -146,11 +146,11 @@ impl Node for Chain {
         COMMON_PREFIX.claim().fails_under("partition:halves", "partitions"),
         Claim::new("no-double-spend", "no coin is spent twice").fails_under("partition:halves", "partitions"),
         Claim::new("ledger-grows", "every payment is confirmed in the end")
-            .fails_under("byzantine", "1 liar"),
+            .fails_under("byzantine", "1 Byzantine node"),
         COMMON_PREFIX.claim().with("--consensus stake"),
         Claim::new("no-double-spend", "no coin is spent twice")
             .with("--consensus stake")
-            .fails_under("byzantine", "1 liar"),
+            .fails_under("byzantine", "1 Byzantine node"),
     ];
 
     fn start(

@@ -18,7 +18,7 @@
 //! # Left out
 //!
 //! A starting node takes its neighbours from the list of all nodes, as if none was down, not from a lookup. Each node
-//! has one place on the circle, so their shares are uneven (§6.2). Values never change.
+//! has one position on the circle, so their shares are uneven (§6.2). Values never change.
 
 mod circle;
 mod replication;

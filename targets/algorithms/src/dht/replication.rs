@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use ordalia_node::{Cluster, Effects, Invariant, InvariantInfo, Key, NodeId, Value};
 use serde::{Deserialize, Serialize};
 
-use crate::dht::circle::{Place, hash, is_between};
+use crate::dht::circle::{Position, hash, is_between};
 use crate::dht::{Bug, Dht, Message};
 
-pub(crate) type Store = BTreeMap<(Place, Key), Value>;
-type Items = Vec<((Place, Key), Value)>;
+pub(crate) type Store = BTreeMap<(Position, Key), Value>;
+type Items = Vec<((Position, Key), Value)>;
 
 /// A message about copies.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -30,7 +30,7 @@ pub enum Replication {
     /// To the predecessor: keys that the sender no longer keeps.
     HandOff(Items),
     /// The answer to `HandOff`: the keys that the sender has taken.
-    Taken(Vec<(Place, Key)>),
+    Taken(Vec<(Position, Key)>),
 }
 
 impl Dht {
@@ -40,7 +40,7 @@ impl Dht {
             let compare = Replication::Compare(after, self.checksum(after, self.id));
             out.send(self.neighbours.successor(), Message::Replication(compare));
         }
-        let foreign = self.items(|(place, _)| !self.keeps(*place));
+        let foreign = self.items(|(position, _)| !self.keeps(*position));
         if !foreign.is_empty() {
             out.send(self.neighbours.predecessor(), Message::Replication(Replication::HandOff(foreign)));
         }
@@ -50,11 +50,11 @@ impl Dht {
         let answer = match message {
             Replication::Compare(after, checksum) if checksum == self.checksum(after, from) => return,
             Replication::Compare(after, _) => {
-                Replication::Differs(after, self.items(|(place, _)| is_between(*place, after, from)))
+                Replication::Differs(after, self.items(|(position, _)| is_between(*position, after, from)))
             }
             Replication::Differs(after, theirs) => {
                 let is_missing =
-                    |name: &(Place, Key)| theirs.binary_search_by(|(other, _)| other.cmp(name)).is_err();
+                    |name: &(Position, Key)| theirs.binary_search_by(|(other, _)| other.cmp(name)).is_err();
                 let missing = self.items(|name| is_between(name.0, after, self.id) && is_missing(name));
                 self.take_from_successor(theirs);
                 Replication::Copy(missing)
@@ -66,7 +66,7 @@ impl Dht {
                 Replication::Taken(names)
             }
             Replication::Taken(mut names) => {
-                names.retain(|(place, _)| !self.keeps(*place));
+                names.retain(|(position, _)| !self.keeps(*position));
                 return names.iter().for_each(|name| drop(self.store.remove(name)));
             }
         };
@@ -84,12 +84,12 @@ impl Dht {
         self.neighbours.predecessors.get(steps - 1).copied().unwrap_or(self.id)
     }
 
-    fn keeps(&self, at: Place) -> bool {
+    fn keeps(&self, at: Position) -> bool {
         self.neighbours.predecessors.len() < self.replicas
             || (1..=self.replicas).any(|steps| is_between(at, self.predecessor(steps), self.id))
     }
 
-    fn items(&self, is_wanted: impl Fn(&(Place, Key)) -> bool) -> Items {
+    fn items(&self, is_wanted: impl Fn(&(Position, Key)) -> bool) -> Items {
         self.store
             .iter()
             .filter(|(name, _)| is_wanted(name))
@@ -98,7 +98,7 @@ impl Dht {
     }
 
     fn checksum(&self, after: NodeId, until: NodeId) -> u32 {
-        let range = self.store.keys().filter(|(place, _)| is_between(*place, after, until));
+        let range = self.store.keys().filter(|(position, _)| is_between(*position, after, until));
         range.fold(0, |sum, (_, key)| sum.wrapping_add(hash(key)))
     }
 }
@@ -113,8 +113,8 @@ const COPIES_PLACED: InvariantInfo = InvariantInfo {
 pub(crate) fn copies_placed() -> Invariant<Dht> {
     Invariant::eventually(COPIES_PLACED, |cluster: &dyn Cluster<Dht>| {
         for (id, node) in cluster.nodes() {
-            for name @ (place, key) in node.store.keys() {
-                let keepers = || node.circle.from(*place).take(node.replicas);
+            for name @ (position, key) in node.store.keys() {
+                let keepers = || node.circle.from(*position).take(node.replicas);
                 let lacks =
                     |keeper: &NodeId| cluster.node(*keeper).is_some_and(|it| !it.store.contains_key(name));
                 if let Some(keeper) = keepers().find(lacks) {

@@ -1,6 +1,6 @@
 //! Finds the owner of a key.
 //!
-//! **Chord** (§4.3): *finger* i of a node is the owner of the place 2^i after its own. A lookup goes to the last finger
+//! **Chord** (§4.3): *finger* i of a node is the owner of the position 2^i after its own. A lookup goes to the last finger
 //! before the key, which at least halves the distance. Fingers are looked up again in turn (`fix_fingers`, §5.1). A wrong
 //! finger costs hops or a retry; only the successors decide who the owner is.
 //!
@@ -18,7 +18,7 @@ use rand::RngExt;
 use rand::seq::IteratorRandom;
 use serde::{Deserialize, Serialize};
 
-use crate::dht::circle::{Circle, Place, hash, is_between, place};
+use crate::dht::circle::{Circle, Position, hash, is_between, position};
 use crate::dht::{Bug, Dht, Message, ROUTING, Timer};
 
 /// The time after which a lookup is made again, because a node on its way may have crashed.
@@ -47,7 +47,7 @@ pub enum Routing {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Lookup {
     origin: NodeId,
-    place: Place,
+    position: Position,
     hops: u32,
     task: Task,
 }
@@ -84,13 +84,13 @@ pub(crate) struct Router {
 
 const TOP_FINGER: u8 = 31;
 
-fn finger_place(node: NodeId, i: u8) -> Place {
-    place(node).wrapping_add(1 << i)
+fn finger_position(node: NodeId, i: u8) -> Position {
+    position(node).wrapping_add(1 << i)
 }
 
 /// The fingers of a node if no node is down.
 fn ideal_fingers(node: NodeId, circle: &Circle) -> BTreeMap<u8, NodeId> {
-    let finger = |i| circle.owner(finger_place(node, i));
+    let finger = |i| circle.owner(finger_position(node, i));
     (0..=TOP_FINGER).map(|i| (i, finger(i))).filter(|(_, owner)| *owner != finger(0)).collect()
 }
 
@@ -118,10 +118,10 @@ impl Dht {
     ) {
         let (LookupRequest::Insert { key, .. } | LookupRequest::Lookup { key }) = &request;
         self.router.last += 1;
-        let (number, place) = (self.router.last, self.place_of(key));
+        let (number, position) = (self.router.last, self.position_of(key));
         self.router.open.insert(number, (ticket, request.clone(), attempt));
         out.set_timer(Timer::Retry(number), RETRY);
-        self.find(Lookup { origin: self.id, place, hops: 0, task: Task::Client(number, request) }, out);
+        self.find(Lookup { origin: self.id, position, hops: 0, task: Task::Client(number, request) }, out);
     }
 
     pub(crate) fn retry(&mut self, number: u64, out: &mut Effects<Self>) {
@@ -134,16 +134,16 @@ impl Dht {
         }
     }
 
-    fn place_of(&self, key: &Key) -> Place {
+    fn position_of(&self, key: &Key) -> Position {
         if !self.bugs.has(Bug::ModuloRing) {
             return hash(key);
         }
         let known = &self.neighbours.successors;
         let is_live = |node: &NodeId| {
-            known.contains(node) || !is_between(place(*node), self.id, known[known.len() - 1])
+            known.contains(node) || !is_between(position(*node), self.id, known[known.len() - 1])
         };
         let live: Vec<NodeId> = self.circle.from(0).filter(is_live).collect();
-        place(live[hash(key) as usize % live.len()])
+        position(live[hash(key) as usize % live.len()])
     }
 
     pub(crate) fn on_routing(&mut self, message: Routing, out: &mut Effects<Self>) {
@@ -157,7 +157,7 @@ impl Dht {
             }
             Routing::Finger(i, node) => {
                 let finger = self.router.fingers.entry(i).or_insert(node);
-                if !(self.bugs.has(Bug::StaleFinger) && is_between(place(node), self.id, *finger)) {
+                if !(self.bugs.has(Bug::StaleFinger) && is_between(position(node), self.id, *finger)) {
                     *finger = node;
                 }
             }
@@ -168,18 +168,19 @@ impl Dht {
         if self.router.flooded.is_some() && !self.is_first_sight(&lookup) {
             return;
         }
-        if is_between(lookup.place, self.neighbours.predecessor(), self.id) {
+        if is_between(lookup.position, self.neighbours.predecessor(), self.id) {
             return self.serve(lookup, Vec::new(), out);
         }
         lookup.hops = lookup.hops.saturating_add(1);
         let successor = self.neighbours.successor();
         if let Some(random) = &self.router.flooded {
             out.send_all(&[random, &[successor][..]].concat(), &Message::Routing(Routing::Find(lookup)));
-        } else if is_between(lookup.place, self.id, successor) {
+        } else if is_between(lookup.position, self.id, successor) {
             self.send(successor, Routing::Serve(lookup, Vec::new()), out);
         } else {
             let known = self.router.fingers.values().copied().chain([successor]);
-            let closest = known.min_by_key(|node| lookup.place.wrapping_sub(place(*node)).wrapping_sub(1));
+            let closest =
+                known.min_by_key(|node| lookup.position.wrapping_sub(position(*node)).wrapping_sub(1));
             self.send(closest.unwrap_or(successor), Routing::Find(lookup), out);
         }
     }
@@ -200,11 +201,11 @@ impl Dht {
             Task::Finger(i) => return self.send(lookup.origin, Routing::Finger(*i, self.id), out),
             Task::Client(number, LookupRequest::Insert { key, value }) => (
                 *number,
-                self.store.entry((lookup.place, key.clone())).or_insert_with(|| value.clone()).clone(),
+                self.store.entry((lookup.position, key.clone())).or_insert_with(|| value.clone()).clone(),
                 false,
             ),
             Task::Client(number, LookupRequest::Lookup { key }) => {
-                let value = self.store.get(&(lookup.place, key.clone()));
+                let value = self.store.get(&(lookup.position, key.clone()));
                 (*number, value.cloned().unwrap_or(Value::Null), value.is_some())
             }
         };
@@ -226,13 +227,13 @@ impl Dht {
             return;
         }
         let i = self.router.next_finger;
-        let place = finger_place(self.id, i);
-        if is_between(place, self.id, self.neighbours.successor()) {
+        let position = finger_position(self.id, i);
+        if is_between(position, self.id, self.neighbours.successor()) {
             self.router.fingers.retain(|other, _| *other > i);
             self.router.next_finger = TOP_FINGER;
         } else {
             self.router.next_finger = i - 1;
-            self.find(Lookup { origin: self.id, place, hops: 0, task: Task::Finger(i) }, out);
+            self.find(Lookup { origin: self.id, position, hops: 0, task: Task::Finger(i) }, out);
         }
     }
 
@@ -251,9 +252,9 @@ pub(crate) const FINGERS_CONVERGE: InvariantInfo = InvariantInfo {
 pub(crate) fn fingers_converge() -> Invariant<Dht> {
     let wrong = |(id, node): (NodeId, &Dht)| {
         let own = |i| node.router.fingers.get(&i).copied().unwrap_or(node.neighbours.successor());
-        let mut all = (0..=TOP_FINGER).map(|i| (i, own(i), node.circle.owner(finger_place(id, i))));
+        let mut all = (0..=TOP_FINGER).map(|i| (i, own(i), node.circle.owner(finger_position(id, i))));
         let (i, own, owner) = all.find(|(_, own, owner)| own != owner)?;
-        Some(format!("finger {i} of {id} is {own}, but its place belongs to {owner}"))
+        Some(format!("finger {i} of {id} is {own}, but its position belongs to {owner}"))
     };
     Invariant::eventually(FINGERS_CONVERGE, move |cluster: &dyn Cluster<Dht>| {
         cluster.nodes().find_map(wrong).map_or(Ok(()), Err)

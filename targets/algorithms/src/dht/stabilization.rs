@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ordalia_node::{Effects, NodeId, Time};
 
-use crate::dht::circle::{Circle, is_between, place};
+use crate::dht::circle::{Circle, is_between, position};
 use crate::dht::{Dht, Message, TICK};
 
 /// The time after which a silent successor counts as crashed. A predecessor has a tick less, so that it is not passed on by then.
@@ -29,8 +29,8 @@ impl Neighbours {
         Self {
             id,
             length: replicas + 1,
-            successors: circle.from(place(id).wrapping_add(1)).take(replicas + 1).collect(),
-            predecessors: circle.from(place(id)).rev().take(replicas + 1).collect(),
+            successors: circle.from(position(id).wrapping_add(1)).take(replicas + 1).collect(),
+            predecessors: circle.from(position(id)).rev().take(replicas + 1).collect(),
             // A real process needs some time to connect.
             successor_heard: now + TICK * 2,
             predecessor_heard: now,
@@ -51,7 +51,7 @@ impl Neighbours {
             self.successors.retain(|node| *node != self.id);
             if self.successors.is_empty() {
                 self.successors
-                    .extend(circle.from(place(silent).wrapping_add(1)).find(|node| *node != self.id));
+                    .extend(circle.from(position(silent).wrapping_add(1)).find(|node| *node != self.id));
             }
             self.successor_heard = now;
             out.trace("skip", format!("{silent} is silent, the successor is {}", self.successor()));
@@ -60,7 +60,8 @@ impl Neighbours {
     }
 
     pub fn on_notify(&mut self, from: NodeId, theirs: Vec<NodeId>, now: Time, out: &mut Effects<Dht>) {
-        let is_as_near = from == self.predecessor() || is_between(place(from), self.predecessor(), self.id);
+        let is_as_near =
+            from == self.predecessor() || is_between(position(from), self.predecessor(), self.id);
         if is_as_near || now.since(self.predecessor_heard) > SILENCE - TICK {
             self.predecessors = self.list([vec![from], theirs].concat());
             self.predecessor_heard = now;
@@ -70,7 +71,7 @@ impl Neighbours {
 
     pub fn on_answer(&mut self, from: NodeId, predecessor: NodeId, theirs: Vec<NodeId>, now: Time) {
         if from == self.successor() {
-            let nearer = Some(predecessor).filter(|node| is_between(place(*node), self.id, from));
+            let nearer = Some(predecessor).filter(|node| is_between(position(*node), self.id, from));
             self.successors = self.list(nearer.into_iter().chain([from]).chain(theirs).collect());
             self.successor_heard = now;
         }

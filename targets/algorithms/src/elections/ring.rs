@@ -287,9 +287,10 @@ impl Ring {
             }
             Message::AreYouThere => out.send(from, Message::IAmThere),
             Message::IAmThere => {
-                if let Some(place) = self.others.iter().take(self.skipped + 1).position(|node| *node == from)
+                if let Some(position) =
+                    self.others.iter().take(self.skipped + 1).position(|node| *node == from)
                 {
-                    self.skip(place, out);
+                    self.skip(position, out);
                 }
             }
         }

@@ -108,10 +108,10 @@ impl Node for Gateway {
     const CLAIMS: &[Claim] = &[
         Claim::new("durable", "no write is lost or executed twice")
             .tested_by("durability")
-            .fails_under("byzantine", "1 liar"),
+            .fails_under("byzantine", "1 Byzantine node"),
         Claim::new("monotonic-at-node", "reads through one gateway never go back")
             .tested_by("read-write")
-            .fails_under("byzantine", "1 liar"),
+            .fails_under("byzantine", "1 Byzantine node"),
         balancer::KEYS_STAY.claim().with("--balance consistent-hashing"),
     ];
 

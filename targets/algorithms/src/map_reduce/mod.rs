@@ -10,7 +10,7 @@
 //!
 //! # Assumptions
 //!
-//! Tasks are deterministic, and no node lies. Messages may be lost and late. If the master crashes, its jobs fail (§3.3).
+//! Tasks are deterministic, and no node is Byzantine. Messages may be lost and late. If the master crashes, its jobs fail (§3.3).
 //!
 //! # Left out
 //!
@@ -113,7 +113,7 @@ impl Node for MapReduce {
     };
     const WORKLOADS: &[&str] = &["word-count"];
     const CLAIMS: &[Claim] = &[Claim::new("sequential-output", "the output is that of a sequential run")
-        .fails_under("byzantine", "1 liar")];
+        .fails_under("byzantine", "1 Byzantine node")];
 
     fn start(
         config: &NodeConfig,

@@ -168,9 +168,10 @@ impl Node for Paxos {
     const WORKLOADS: &[&str] = &["register"];
     const POINTS: &[&str] = &["a gap was filled with a no-op", "a snapshot was installed"];
     const CLAIMS: &[Claim] = &[
-        invariants::ONE_VALUE.claim().fails_under("byzantine", "1 liar"),
-        AGREEMENT.claim().fails_under("byzantine", "1 liar"),
-        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "1 liar"),
+        invariants::ONE_VALUE.claim().fails_under("byzantine", "1 Byzantine node"),
+        AGREEMENT.claim().fails_under("byzantine", "1 Byzantine node"),
+        Claim::new("linearizable", "reads and writes are linearizable")
+            .fails_under("byzantine", "1 Byzantine node"),
     ];
 
     fn start(

@@ -1,6 +1,6 @@
 //! Checkpoints (§4.3). One is *stable* when a quorum has the same state; then the log before it is dropped.
 //!
-//! Replicas vote only between two *water marks* above it. So a lying primary cannot use up the sequence numbers.
+//! Replicas vote only between two *water marks* above it. So a Byzantine primary cannot use up the sequence numbers.
 
 use std::collections::BTreeMap;
 

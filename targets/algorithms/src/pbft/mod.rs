@@ -1,4 +1,4 @@
-//! `pbft`: a key-value store whose replicas agree although f of n ≥ 3f+1 lie.
+//! `pbft`: a key-value store whose replicas agree although f of n ≥ 3f+1 are Byzantine.
 //!
 //! Source: Miguel Castro and Barbara Liskov, *Practical Byzantine Fault Tolerance*, OSDI 1999.
 //!
@@ -10,23 +10,23 @@
 //! | `view_change.rs` | §4.4, §4.5.2 | a new primary, with proofs of all that may have been executed |
 //! | `votes.rs` | §5.2 | authenticators: one MAC for each replica |
 //! | `retransmission.rs` | TOCS 2002, §6.3 | a replica says what it has, and gets what it lacks |
-//! | `lies.rs` | | what a Byzantine replica does |
+//! | `byzantine.rs` | | what a Byzantine replica does |
 //!
 //! Any two *quorums* of 2f+1 replicas share a correct one, which votes for one request at each sequence number of a view.
 //!
 //! # Assumptions
 //!
-//! Fewer than a third of the nodes ever lie. All may crash: a replica stores its votes before it sends them, so a restart
+//! Fewer than a third of the nodes are ever Byzantine. All may crash: a replica stores its votes before it sends them, so a restart
 //! does not count as a fault. Messages may be lost and late. Progress needs delays below the longest time-out.
 //!
 //! # Left out
 //!
 //! Batches, tentative execution and fast reads (§5.1), key exchange, and proactive recovery. Proofs use authenticators,
-//! not signatures. So a liar whose MACs are right for only some replicas could stop a view change; ours do not try that.
+//! not signatures. So a replica whose MACs are right for only some replicas could stop a view change; ours do not try that.
 
+mod byzantine;
 mod checkpoints;
 mod client;
-mod lies;
 mod normal_case;
 mod retransmission;
 mod view_change;
@@ -37,9 +37,9 @@ use std::time::Duration;
 
 use checkpoints::Checkpoints;
 use normal_case::Slot;
-use ordalia_node::byzantine::Lie;
+use ordalia_node::byzantine::Behaviour;
 use ordalia_node::{
-    Assumptions, Claim, Effects, Env, FaultModel, Input, Invariant, Liars, Node, NodeConfig, NodeId,
+    Assumptions, ByzantineNodes, Claim, Effects, Env, FaultModel, Input, Invariant, Node, NodeConfig, NodeId,
     NodeInfo, OptionInfo, Purpose, Recovered, StartError, Status, Theory, Trigger,
 };
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
@@ -149,7 +149,7 @@ impl Node for Pbft {
 
     const INFO: NodeInfo = NodeInfo {
         name: "pbft",
-        about: "a key-value store replicated by PBFT, if fewer than a third of the nodes lie",
+        about: "a key-value store replicated by PBFT, if fewer than a third of the nodes are Byzantine",
         supports: REQUESTS,
         options: &[VIEW_TIMEOUT],
         bugs: INFO,
@@ -157,8 +157,9 @@ impl Node for Pbft {
     const WORKLOADS: &[&str] = &["register"];
     const NODES: u16 = 4;
     const CLAIMS: &[Claim] = &[
-        AGREEMENT.claim().fails_under("byzantine", "f+1 liars"),
-        Claim::new("linearizable", "reads and writes are linearizable").fails_under("byzantine", "f+1 liars"),
+        AGREEMENT.claim().fails_under("byzantine", "f+1 Byzantine nodes"),
+        Claim::new("linearizable", "reads and writes are linearizable")
+            .fails_under("byzantine", "f+1 Byzantine nodes"),
     ];
 
     fn start(
@@ -217,12 +218,12 @@ impl Node for Pbft {
         status.with("applied_index", self.machine.applied).with("stable", self.low_mark())
     }
 
-    fn lie(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
-        self.false_messages(lie, message)
+    fn falsify(&self, behaviour: Behaviour, message: &Message) -> Option<Vec<Message>> {
+        self.false_messages(behaviour, message)
     }
 
     fn check_size(nodes: u16, _: &BTreeMap<String, String>) -> Result<(), String> {
-        ordalia_node::at_least(4, nodes, "f liars need 3f+1 replicas")
+        ordalia_node::at_least(4, nodes, "tolerating f Byzantine replicas needs 3f+1 replicas")
     }
 
     fn sizes() -> &'static [u16] {
@@ -230,7 +231,8 @@ impl Node for Pbft {
     }
 
     fn fault_model(_: &BTreeMap<String, String>) -> FaultModel {
-        let assumes = Assumptions { liars: Liars::FewerThanOneIn(3), ..Assumptions::ASYNCHRONOUS };
+        let assumes =
+            Assumptions { byzantine_nodes: ByzantineNodes::FewerThanOneIn(3), ..Assumptions::ASYNCHRONOUS };
         FaultModel { triggers: &[Trigger::ELECTION], needs_all_disks: true, ..assumes.into() }
     }
 

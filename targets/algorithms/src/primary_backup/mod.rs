@@ -141,7 +141,8 @@ impl Node for PrimaryBackup {
     const WORKLOADS: &[&str] = &["durability"];
     const NODES: u16 = 4;
     const CLAIMS: &[Claim] = &[
-        Claim::new("durable", "no acknowledged write is lost").fails_under("byzantine,kill", "1 liar"),
+        Claim::new("durable", "no acknowledged write is lost")
+            .fails_under("byzantine,kill", "1 Byzantine node"),
         Claim::new("linearizable", "reads and writes are linearizable").tested_by("register").fails_with(
             "--replication async",
             "kill:leader",
@@ -149,10 +150,10 @@ impl Node for PrimaryBackup {
         ),
         Claim::new("durable", "no acknowledged write of a critical key is lost")
             .with("--replication hybrid")
-            .fails_under("byzantine,kill", "1 liar"),
+            .fails_under("byzantine,kill", "1 Byzantine node"),
         Claim { about: "a backup has a prefix of its primary's commands", ..AGREEMENT.claim() }
             .with("--replication async")
-            .fails_under("byzantine", "1 liar"),
+            .fails_under("byzantine", "1 Byzantine node"),
     ];
 
     fn start(

@@ -44,7 +44,7 @@ struct Session {
     results: Vec<(u64, Outcome)>,
 }
 
-/// The state after some places of the log.
+/// The state after some entries of the log.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Machine {
     /// The number of log entries that were applied.
@@ -160,7 +160,7 @@ pub fn agreement<N: 'static>(of: fn(&N) -> Option<(&Machine, u64)>) -> Invariant
         match *first.entry((group, *applied)).or_insert((*lineage, changed)) {
             (same, _) if same == *lineage => Ok(()),
             (_, other) => Err(format!(
-                "up to place {applied} of the log, {changed} has executed other commands than {other} had"
+                "up to index {applied} of the log, {changed} has executed other commands than {other} had"
             )),
         }
     })

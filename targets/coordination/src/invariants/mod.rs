@@ -137,12 +137,12 @@ impl Default for History {
 
 impl History {
     fn check(&mut self, id: NodeId, member: &Ensemble, client_of: &ClientOf<'_>) -> Result<(), Violation> {
-        let (raft, tree, place) = (member.raft(), member.tree(), id.index());
+        let (raft, tree, position) = (member.raft(), member.tree(), id.index());
         let (applied, zxid) = (raft.applied_index(), tree.zxid());
-        if place >= self.members.len() {
-            self.members.resize(place + 1, (0, 0));
+        if position >= self.members.len() {
+            self.members.resize(position + 1, (0, 0));
         }
-        let (applied_before, zxid_before) = std::mem::replace(&mut self.members[place], (applied, zxid));
+        let (applied_before, zxid_before) = std::mem::replace(&mut self.members[position], (applied, zxid));
         // After a restart a member applies its log again.
         if applied > applied_before && zxid < zxid_before {
             return ZXID.violated(format!("{id} is at zxid {zxid}, and was at {zxid_before} before"));

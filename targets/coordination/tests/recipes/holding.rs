@@ -188,8 +188,8 @@ fn a_member_waits_while_another_session_uses_its_name() {
     let mut world = World::new(1, Faults::NONE, (0..2).map(member).collect());
     world.run_until(at(2000), |_| {});
     let joined = |world: &World<Member>| -> Vec<usize> {
-        let is_in = |place: &usize| {
-            world.clients[*place].actor.membership.as_ref().is_some_and(Membership::is_joined)
+        let is_in = |position: &usize| {
+            world.clients[*position].actor.membership.as_ref().is_some_and(Membership::is_joined)
         };
         (0..2).filter(is_in).collect()
     };

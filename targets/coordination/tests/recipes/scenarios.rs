@@ -63,12 +63,12 @@ struct TestDriver {
     transcript: String,
 }
 
-fn place(name: &str) -> usize {
+fn position(name: &str) -> usize {
     usize::from(name.as_bytes()[0] - b'a')
 }
 
-fn name(place: usize) -> char {
-    char::from(b'a' + u8::try_from(place).unwrap())
+fn name(position: usize) -> char {
+    char::from(b'a' + u8::try_from(position).unwrap())
 }
 
 fn show_request(request: &Ask) -> Option<String> {
@@ -120,20 +120,20 @@ impl TestDriver {
     /// Adds the new requests, events and outcomes to the transcript.
     fn record(&mut self, world: &mut World<Player>) {
         let ms = world.now.as_nanos() / 1_000_000;
-        for (place, note) in world.notes.replace(Vec::new()).unwrap_or_default() {
+        for (position, note) in world.notes.replace(Vec::new()).unwrap_or_default() {
             if let Some(line) = show(&note) {
-                self.print(&format!("{ms} {}{line}", name(place)));
+                self.print(&format!("{ms} {}{line}", name(position)));
             }
         }
-        for (place, client) in world.clients.iter_mut().enumerate() {
+        for (position, client) in world.clients.iter_mut().enumerate() {
             for outcome in std::mem::take(&mut client.actor.outcomes) {
-                self.print(&format!("{ms} {}: {outcome}", name(place)));
+                self.print(&format!("{ms} {}: {outcome}", name(position)));
             }
         }
     }
 
     fn with_client(&mut self, who: &str, action: impl FnOnce(&mut Player, &mut Session)) {
-        self.world.as_mut().unwrap().with_client(place(who), action);
+        self.world.as_mut().unwrap().with_client(position(who), action);
         self.run(20);
     }
 
@@ -152,7 +152,7 @@ impl TestDriver {
             [who, "is", "isolated", "for", span] => {
                 let world = self.world.as_mut().unwrap();
                 let until = world.now + Duration::from_millis(span.parse().unwrap());
-                world.isolate(place(who), until);
+                world.isolate(position(who), until);
             }
             [who, "waits", "until", path, ref state @ ..] => {
                 let opens = if *state == ["exists"] { Opens::WhenPresent } else { Opens::WhenAbsent };

@@ -29,8 +29,8 @@ impl Committed {
 
     /// The term of a committed entry, if it is known.
     pub fn term(&self, index: u64) -> Option<u64> {
-        let place = usize::try_from(index.checked_sub(1)?).ok()?;
-        self.terms.get(place).copied().filter(|term| *term > 0)
+        let position = usize::try_from(index.checked_sub(1)?).ok()?;
+        self.terms.get(position).copied().filter(|term| *term > 0)
     }
 
     /// The node that first showed the entry at this index as committed.

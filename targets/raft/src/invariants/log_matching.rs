@@ -63,19 +63,19 @@ impl Entries {
 
     /// The terms of the entries with this command at an index.
     pub fn terms_of(&self, index: u64, command: Identity) -> impl Iterator<Item = u64> {
-        let place = usize::try_from(index).ok().and_then(|index| index.checked_sub(1));
-        let first = place.and_then(|place| self.first.get(place)).and_then(Option::as_ref);
+        let position = usize::try_from(index).ok().and_then(|index| index.checked_sub(1));
+        let first = position.and_then(|position| self.first.get(position)).and_then(Option::as_ref);
         let others = self.others.range((index, 0)..=(index, u64::MAX)).map(|(_, known)| known);
         first.into_iter().chain(others).filter(move |known| known.command == command).map(|known| known.term)
     }
 
     /// The entry of that index and term, which is the new one if there was none.
     fn known(&mut self, index: u64, new: Known) -> Known {
-        let place = index as usize - 1;
-        if place >= self.first.len() {
-            self.first.resize(place + 1, None);
+        let position = index as usize - 1;
+        if position >= self.first.len() {
+            self.first.resize(position + 1, None);
         }
-        let first = self.first[place].get_or_insert(new);
+        let first = self.first[position].get_or_insert(new);
         if first.term == new.term { *first } else { *self.others.entry((index, new.term)).or_insert(new) }
     }
 }

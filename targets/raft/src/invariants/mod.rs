@@ -1,4 +1,4 @@
-//! What Raft guarantees, one property or family a file: those of Figure 3, those that follow from them, and what leaders
+//! What Raft guarantees, one property or group of them in each file: those of Figure 3, those that follow from them, and what leaders
 //! and clients rely on.
 //!
 //! The simulator checks them after every step of a node. Most steps change nothing that matters, which shows by a few
@@ -87,14 +87,14 @@ impl History {
         raft: &Raft<S>,
         see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
     ) -> Result<(), Violation> {
-        let place = id.index();
-        if place >= self.nodes.len() {
-            self.nodes.resize(place + 1, Seen::default());
-            self.reads.resize(place + 1, Reads::default());
+        let position = id.index();
+        if position >= self.nodes.len() {
+            self.nodes.resize(position + 1, Seen::default());
+            self.reads.resize(position + 1, Reads::default());
         }
-        let committed_before = self.reads[place].note_committed(self.committed.last());
+        let committed_before = self.reads[position].note_committed(self.committed.last());
         let now = Seen::of(raft);
-        let before = std::mem::replace(&mut self.nodes[place], now);
+        let before = std::mem::replace(&mut self.nodes[position], now);
         if now == before {
             return Ok(());
         }
@@ -108,7 +108,7 @@ impl History {
         committed_on_quorum::check(&step, &self.committed, &self.entries)?;
         state_machine_safety::check(&step, &mut self.committed)?;
         leader_completeness::check(&step, &self.committed, &self.leaders, see)?;
-        read_index::check(&step, &mut self.reads[place], committed_before)?;
+        read_index::check(&step, &mut self.reads[position], committed_before)?;
         exactly_once::check(&step)?;
         replica_consistency::check(&step, &mut self.replicas, see)
     }

@@ -38,18 +38,18 @@ pub(super) fn check<'a, S: StateMachine>(
     replicas: &mut Replicas,
     see: &dyn Fn(NodeId) -> Option<&'a Raft<S>>,
 ) -> Result<(), Violation> {
-    let (place, applied) = (step.id.index(), step.now.applied);
-    if place >= replicas.restored.len() {
-        replicas.restored.resize(place + 1, false);
+    let (position, applied) = (step.id.index(), step.now.applied);
+    if position >= replicas.restored.len() {
+        replicas.restored.resize(position + 1, false);
     }
     // After an installed snapshot the log begins where the snapshot ends.
     let is_installed = step.now.snapshot != step.before.snapshot && step.now.snapshot == step.now.base;
-    replicas.restored[place] |= step.restarted() || is_installed;
-    if applied == 0 || (applied == step.before.applied && !replicas.restored[place]) {
+    replicas.restored[position] |= step.restarted() || is_installed;
+    if applied == 0 || (applied == step.before.applied && !replicas.restored[position]) {
         return Ok(());
     }
     compare_fingerprints(step, &mut replicas.fingerprints)?;
-    if !replicas.restored[place] && applied < replicas.next {
+    if !replicas.restored[position] && applied < replicas.next {
         return Ok(());
     }
     let mut equal = (1..).zip(step.nodes).filter(|(_, seen)| seen.applied == applied);
@@ -58,7 +58,7 @@ pub(super) fn check<'a, S: StateMachine>(
         Some((other, see(other).filter(|raft| other != step.id && raft.applied_index == applied)?))
     });
     let Some((other, raft)) = other else { return Ok(()) };
-    replicas.restored[place] = false;
+    replicas.restored[position] = false;
     while replicas.next <= applied {
         replicas.next *= 2;
     }
@@ -75,14 +75,14 @@ fn compare_fingerprints<S: StateMachine>(
     fingerprints: &mut Vec<(u64, u16)>,
 ) -> Result<(), Violation> {
     let (applied, new) = (step.now.applied, step.raft.machine.fingerprint());
-    let place = applied as usize;
+    let position = applied as usize;
     if new == 0 {
         return Ok(());
     }
-    if place >= fingerprints.len() {
-        fingerprints.resize(place + 1, (0, 0));
+    if position >= fingerprints.len() {
+        fingerprints.resize(position + 1, (0, 0));
     }
-    let (found, by) = &mut fingerprints[place];
+    let (found, by) = &mut fingerprints[position];
     if *found == 0 {
         (*found, *by) = (new, step.id.number());
     }

@@ -23,7 +23,7 @@ pub(crate) struct Mark {
 }
 
 impl Marks {
-    /// The marks of all invalid judgements. A judgement names rounds in its details: `places` is a list of `{round,
+    /// The marks of all invalid judgements. A judgement names rounds in its details: `locations` is a list of `{round,
     /// sensor?}`, `rounds` is a list of numbers, `round` is a number, possibly with `sensor`.
     pub(crate) fn of(verdict: &TestVerdict) -> Self {
         let mut marks = Self::default();
@@ -32,7 +32,7 @@ impl Marks {
                 continue;
             }
             let list = |member: &str| judgement.details.get(member).and_then(Value::as_array);
-            for finding in list("places").into_iter().flatten().take(MOST) {
+            for finding in list("locations").into_iter().flatten().take(MOST) {
                 marks.add(name, finding.get("round").and_then(Value::as_u64), finding.get("sensor"));
             }
             for round in list("rounds").into_iter().flatten().take(MOST) {
@@ -72,11 +72,11 @@ mod tests {
             judgement.details = details.as_object().cloned().unwrap_or_default();
             judgement
         };
-        let broken = json!({"places": [{"round": 3, "sensor": "n2"}, {"round": "x"}, 7], "rounds": [5, null], "round": 6});
+        let broken = json!({"locations": [{"round": 3, "sensor": "n2"}, {"round": "x"}, 7], "rounds": [5, null], "round": 6});
         let verdict = TestVerdict::compose(
             [
                 ("barrier-safety".to_owned(), judgement(Verdict::Invalid, broken)),
-                ("means".to_owned(), judgement(Verdict::Invalid, json!({"places": 4, "rounds": {}}))),
+                ("means".to_owned(), judgement(Verdict::Invalid, json!({"locations": 4, "rounds": {}}))),
                 ("progress".to_owned(), judgement(Verdict::Valid, json!({"rounds": [8]}))),
             ]
             .into(),

@@ -61,7 +61,7 @@ impl<'a> Scene<'a> {
     }
 
     /// The position of a sensor's lane, from the top.
-    pub(crate) fn place(&self, sensor: usize) -> Option<usize> {
+    pub(crate) fn position(&self, sensor: usize) -> Option<usize> {
         self.lanes.binary_search_by_key(&sensor, |lane| lane.sensor).ok()
     }
 }

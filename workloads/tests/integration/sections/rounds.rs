@@ -52,7 +52,7 @@ fn count(svg: &str, class: &str, element: &str) -> usize {
 fn verdict() -> TestVerdict {
     let mut means = Judgement::new(Verdict::Valid);
     means.broken("wrong-mean", "round 7: the API recorded 21.65, but the mean of the values is 21.25");
-    means.detail("places", json!([{"round": 7, "sensor": "n4"}]));
+    means.detail("locations", json!([{"round": 7, "sensor": "n4"}]));
     TestVerdict::compose([("means".to_owned(), means)].into())
 }
 

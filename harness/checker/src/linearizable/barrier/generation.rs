@@ -149,19 +149,19 @@ impl Generation {
     /// The positions of the operations that complete by an event, or may have arrived before the first
     /// passage: an event, and a rank among the operations at that event. An `await` is placed where the last
     /// certain party arrives.
-    pub(super) fn places(&self, by: u64, operations: &[Operation]) -> Vec<(u64, u8, usize)> {
+    pub(super) fn positions(&self, by: u64, operations: &[Operation]) -> Vec<(u64, u8, usize)> {
         let certain = self.arrivals.values().filter(|arrival| arrival.certain);
         let full = certain.map(|arrival| arrival.invoke).max().unwrap_or(0);
         let first = self.passages.iter().map(|passage| passage.complete).min().unwrap_or(0).min(by);
-        let place = |(visit, operation, place, certain): &(Visit, usize, u64, bool)| {
+        let position = |(visit, operation, position, certain): &(Visit, usize, u64, bool)| {
             let done = operations[*operation].complete_index.unwrap_or(u64::MAX) < by;
             match (certain, visit.arrives && visit.passes) {
                 (true, _) if !done => None,
-                (true, true) => Some((full.max(*place), 1, *operation)),
-                (true, false) => Some((*place, if visit.arrives { 0 } else { 2 }, *operation)),
-                (false, _) => (*place < first).then_some((*place, 0, *operation)),
+                (true, true) => Some((full.max(*position), 1, *operation)),
+                (true, false) => Some((*position, if visit.arrives { 0 } else { 2 }, *operation)),
+                (false, _) => (*position < first).then_some((*position, 0, *operation)),
             }
         };
-        self.visits.iter().filter_map(place).collect()
+        self.visits.iter().filter_map(position).collect()
     }
 }

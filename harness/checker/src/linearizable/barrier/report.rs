@@ -91,8 +91,8 @@ impl Report<'_> {
         });
         let early = early.min_by_key(|(.., early)| early.complete);
         let by = early.as_ref().map_or(u64::MAX, |(.., early)| early.complete);
-        let places = |(_, generation): &(_, Generation)| generation.places(by, self.operations);
-        let mut order: Vec<(u64, u8, usize)> = key.generations.iter().flat_map(places).collect();
+        let positions = |(_, generation): &(_, Generation)| generation.positions(by, self.operations);
+        let mut order: Vec<(u64, u8, usize)> = key.generations.iter().flat_map(positions).collect();
         order.sort_unstable();
         let order = order.into_iter().map(|(.., operation)| operation).collect();
         match early {

@@ -53,7 +53,7 @@ fn numbers(task: &Task<Set>) -> usize {
 /// A time, and the call that it comes from.
 type Bound = (u64, Option<usize>);
 
-/// The place of an element in the arrangement.
+/// The position of an element in the arrangement.
 #[derive(Clone, Copy)]
 struct Element {
     /// Whether the element is in the initial set.
@@ -210,7 +210,7 @@ impl<'a> Arrangement<'a> {
 
     /// The bound of a call, and its rank among calls with the same bound. `None` for a crashed call that can
     /// be left out.
-    fn place(&self, at: usize) -> Option<(Bound, usize)> {
+    fn position(&self, at: usize) -> Option<(Bound, usize)> {
         let call = &self.task.calls[at];
         let own = (call.invoke, Some(at));
         match &call.op {
@@ -229,7 +229,7 @@ impl<'a> Arrangement<'a> {
             _ if call.complete.is_none() => None,
             SetOp::Contains(element, true) => {
                 let element = self.get(*element);
-                let add = element.add.filter(|_| !element.initial).and_then(|add| self.place(add));
+                let add = element.add.filter(|_| !element.initial).and_then(|add| self.position(add));
                 Some((add.map_or(own, |(bound, _)| own.max(bound)), usize::MAX))
             }
             SetOp::Read(elements) => {
@@ -244,7 +244,7 @@ impl<'a> Arrangement<'a> {
     fn judge(&self) -> Decision {
         let mut placed: Vec<(u64, usize, usize)> = Vec::with_capacity(self.task.calls.len());
         for (at, call) in self.task.calls.iter().enumerate() {
-            let Some((bound, rank)) = self.place(at) else { continue };
+            let Some((bound, rank)) = self.position(at) else { continue };
             if call.complete.is_some_and(|complete| complete < bound.0) {
                 return self.too_late(at, bound);
             }

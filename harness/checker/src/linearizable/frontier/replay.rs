@@ -32,58 +32,58 @@ impl<M: Model> Replay<'_, M> {
         observed: &dyn Fn(usize) -> bool,
     ) -> Result<Vec<usize>, Limit> {
         let calls = &self.task.calls;
-        let mut places = BudgetedVec::new(tracker);
-        places.resize(calls.len(), OUT)?;
-        for (place, call) in (1u32..).zip(&self.mutators) {
-            places[*call as usize] = place;
+        let mut positions = BudgetedVec::new(tracker);
+        positions.resize(calls.len(), OUT)?;
+        for (position, call) in (1u32..).zip(&self.mutators) {
+            positions[*call as usize] = position;
         }
-        self.place_observations(&mut places, observed);
-        places.reservation().charge(calls.len() * size_of::<usize>())?;
+        self.place_observations(&mut positions, observed);
+        positions.reservation().charge(calls.len() * size_of::<usize>())?;
         // A counting sort. Observations come after the mutator that they follow, in order of invocation.
         let mut starts = BudgetedVec::new(tracker);
         starts.resize(self.mutators.len() + 2, 0u32)?;
-        for place in places.iter().filter(|place| **place != OUT) {
-            starts[*place as usize + 1] += 1;
+        for position in positions.iter().filter(|position| **position != OUT) {
+            starts[*position as usize + 1] += 1;
         }
         for at in 1..starts.len() {
             starts[at] += starts[at - 1];
         }
         let mut order = vec![0; starts[self.mutators.len() + 1] as usize];
-        for (place, call) in (1..).zip(&self.mutators) {
-            order[starts[place] as usize] = *call as usize;
-            starts[place] += 1;
-            places[*call as usize] = OUT;
+        for (position, call) in (1..).zip(&self.mutators) {
+            order[starts[position] as usize] = *call as usize;
+            starts[position] += 1;
+            positions[*call as usize] = OUT;
         }
-        for (call, place) in places.iter().enumerate().filter(|(_, place)| **place != OUT) {
-            order[starts[*place as usize] as usize] = call;
-            starts[*place as usize] += 1;
+        for (call, position) in positions.iter().enumerate().filter(|(_, position)| **position != OUT) {
+            order[starts[*position as usize] as usize] = call;
+            starts[*position as usize] += 1;
         }
         Ok(order)
     }
 
     /// Sets for each observation the number of mutators before it.
-    fn place_observations(&self, places: &mut [u32], observed: &dyn Fn(usize) -> bool) {
+    fn place_observations(&self, positions: &mut [u32], observed: &dyn Fn(usize) -> bool) {
         let calls = &self.task.calls;
         let mut due: BinaryHeap<Reverse<(u64, u32)>> = BinaryHeap::new();
         // The states after 0, 1, 2, … mutators, from the first position that is still possible.
         let mut first = 0;
         let mut states = VecDeque::from([self.task.init.clone()]);
         for (at, call) in calls.iter().enumerate() {
-            while let Some(Reverse((complete, place))) = due.peek().copied()
+            while let Some(Reverse((complete, position))) = due.peek().copied()
                 && complete < call.invoke
             {
                 due.pop();
-                while first < place && (states.len() > 1 || self.extend(first, &mut states)) {
+                while first < position && (states.len() > 1 || self.extend(first, &mut states)) {
                     states.pop_front();
                     first += 1;
                 }
             }
             let Some(complete) = call.complete else { continue };
-            if places[at] == OUT && self.model.is_observation(&call.op) && observed(at) {
-                places[at] = self.place(at, first, &mut states).unwrap_or(OUT);
+            if positions[at] == OUT && self.model.is_observation(&call.op) && observed(at) {
+                positions[at] = self.place(at, first, &mut states).unwrap_or(OUT);
             }
-            if places[at] != OUT {
-                due.push(Reverse((complete.max(call.invoke), places[at])));
+            if positions[at] != OUT {
+                due.push(Reverse((complete.max(call.invoke), positions[at])));
             }
         }
     }

@@ -5,14 +5,14 @@ use super::index::NONE;
 use super::mask::mix;
 use crate::linearizable::{BudgetTracker, Limit};
 
-/// A direct-mapped cache: each step has one place, given by its hash, and a new step overwrites the old one
+/// A direct-mapped cache: each step has one slot, given by its hash, and a new step overwrites the old one
 /// there.
 pub(super) struct Steps<'a> {
     /// State and class, and the next state.
     slots: BudgetedVec<'a, (u64, u32)>,
 }
 
-/// Marks an empty place.
+/// Marks an empty slot.
 const VACANT: u64 = u64::MAX;
 
 /// Few enough for the caches of the processor, and enough for the steps of the current operations.
@@ -24,7 +24,7 @@ impl<'a> Steps<'a> {
         Self { slots: BudgetedVec::new(tracker) }
     }
 
-    fn place(&self, key: u64) -> usize {
+    fn index(&self, key: u64) -> usize {
         mix(key) as usize & (self.slots.len() - 1)
     }
 
@@ -35,15 +35,15 @@ impl<'a> Steps<'a> {
             return None;
         }
         let key = u64::from(state) << 32 | u64::from(class);
-        let (known, after) = self.slots[self.place(key)];
+        let (known, after) = self.slots[self.index(key)];
         (known == key).then_some(after)
     }
 
     /// Stores a result.
     pub(super) fn put(&mut self, state: u32, class: u32, after: u32) {
         let key = u64::from(state) << 32 | u64::from(class);
-        let place = self.place(key);
-        self.slots[place] = (key, after);
+        let index = self.index(key);
+        self.slots[index] = (key, after);
     }
 
     /// Grows the cache for so many states.

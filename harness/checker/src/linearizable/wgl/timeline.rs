@@ -46,8 +46,8 @@ impl Timeline {
         };
         for (at, (_, completes, rank)) in (1u32..).zip(marks) {
             list.entry[at as usize] = rank << 1 | u32::from(completes);
-            let place = if completes { &mut list.complete_at } else { &mut list.invoke_at };
-            place[rank as usize] = at;
+            let position = if completes { &mut list.complete_at } else { &mut list.invoke_at };
+            position[rank as usize] = at;
         }
         (list, opened)
     }

@@ -91,19 +91,19 @@ fn failed_operations_are_observations_only_if_the_error_says_so() {
 #[test]
 fn errors_name_the_event_and_the_expected_value() {
     let (model, mut values) = (Kv::new(json!("")), Values::default());
-    let mut complaint = |f: &str, value| {
+    let mut error = |f: &str, value| {
         model.parse(&operation(f, value, Outcome::Ok, None), &mut values).unwrap_err().to_string()
     };
     assert_eq!(
-        complaint("append", json!(5)),
+        error("append", json!(5)),
         "event 7: the model kv-append expected append with a string, found append with 5"
     );
     assert_eq!(
-        complaint("cas", json!([1])),
+        error("cas", json!([1])),
         "event 7: the model kv-append expected cas with a value of the form [from, to], found cas with [1]"
     );
     assert_eq!(
-        complaint("pop", json!(null)),
+        error("pop", json!(null)),
         "event 7: the model kv-append expected get, put, append, cas or delete, found \"pop\""
     );
 }

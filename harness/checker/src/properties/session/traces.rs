@@ -117,9 +117,9 @@ impl<'a> Traces<'a> {
                         }
                         add(to, true);
                     }
-                    _ => unfit(operation, "cas with [from, to]", findings),
+                    _ => report_unsupported(operation, "cas with [from, to]", findings),
                 },
-                _ => unfit(operation, "read, write or cas", findings),
+                _ => report_unsupported(operation, "read, write or cas", findings),
             }
         }
         recorded
@@ -183,7 +183,7 @@ impl<'a> Key<'a> {
     }
 }
 
-fn unfit(operation: &Operation, expected: &str, findings: &mut Findings) {
+fn report_unsupported(operation: &Operation, expected: &str, findings: &mut Findings) {
     findings.unknown("unsupported", || {
         let (event, f, input) = (operation.invoke_index, &operation.f, show(&operation.input));
         message!("{}: expected {expected}, found {f:?} with {}", wording::event(event), input)

@@ -103,8 +103,9 @@ impl<'g> Tangle<'g> {
 
 /// A walk may pass the commit of a transaction and later its start. The part between them is a cycle too.
 fn simple(edges: Vec<Edge>) -> Vec<Edge> {
-    let mut places = foldhash::HashMap::default();
-    let repeated = edges.iter().enumerate().find_map(|(at, edge)| Some(places.insert(edge.to, at)? + 1..=at));
+    let mut positions = foldhash::HashMap::default();
+    let repeated =
+        edges.iter().enumerate().find_map(|(at, edge)| Some(positions.insert(edge.to, at)? + 1..=at));
     repeated.map(|part| edges[part].to_vec()).unwrap_or(edges)
 }
 

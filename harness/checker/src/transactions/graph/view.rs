@@ -70,26 +70,26 @@ impl<'g> View<'g> {
         (from, Hop { to, kind, step: NONE })
     }
 
-    /// The next edge of a vertex, from the position `place` on. Advances `place` past that edge.
-    fn next(self, vertex: Id, place: &mut u32) -> Option<Hop> {
+    /// The next edge of a vertex, from `position` on. Advances `position` past that edge.
+    fn next(self, vertex: Id, position: &mut u32) -> Option<Hop> {
         let (node, onward) = (self.node(vertex), |to| Hop { to, kind: Kind::Onward, step: NONE });
         let edges = self.graph.edges.get(node);
-        while let Some(edge) = edges.get(*place as usize) {
-            *place += 1;
+        while let Some(edge) = edges.get(*position as usize) {
+            *position += 1;
             match self.hop(node, KINDS[*edge as usize & 7], edge >> 3) {
                 (_, hop) if hop.kind == Kind::Onward => return Some(onward(hop.to | vertex & self.shift)),
                 (from, hop) if from == vertex && self.kinds & 1 << hop.kind as u8 != 0 => return Some(hop),
                 _ => {}
             }
         }
-        *place += 1;
-        (*place as usize == edges.len() + 1 && vertex != self.commit(node) && node < self.graph.txns)
+        *position += 1;
+        (*position as usize == edges.len() + 1 && vertex != self.commit(node) && node < self.graph.txns)
             .then(|| onward(vertex + 1))
     }
 
     pub fn hops(self, vertex: Id) -> impl Iterator<Item = Hop> {
-        let mut place = 0;
-        std::iter::from_fn(move || self.next(vertex, &mut place))
+        let mut position = 0;
+        std::iter::from_fn(move || self.next(vertex, &mut position))
     }
 
     fn in_degrees(self) -> Vec<u32> {
@@ -121,7 +121,7 @@ impl<'g> View<'g> {
     /// The strongly connected component of each vertex of some nodes (Tarjan 1972). Edges lead to lower numbers.
     pub fn components(self, is_inside: impl Fn(Id) -> bool) -> Vec<Id> {
         let (mut components, mut count) = (vec![NONE; self.vertices() as usize], 0);
-        // The lowest place on the stack that a vertex reaches.
+        // The lowest position on the stack that a vertex reaches.
         let (mut low, mut stack, mut calls) = (components.clone(), Vec::new(), Vec::new());
         for root in (0..self.vertices()).rev().filter(|root| is_inside(self.node(*root))) {
             let mut entered = Some(root).filter(|root| low[*root as usize] == NONE);
@@ -131,13 +131,13 @@ impl<'g> View<'g> {
                     stack.push(vertex);
                     calls.push((vertex, 0));
                 }
-                let Some((vertex, place)) = calls.last_mut() else { break };
+                let Some((vertex, position)) = calls.last_mut() else { break };
                 let vertex = *vertex as usize;
-                match self.next(vertex as Id, place) {
+                match self.next(vertex as Id, position) {
                     Some(hop) if components[hop.to as usize] != NONE || !is_inside(self.node(hop.to)) => {}
                     // This edge is looked at again after the call.
                     Some(hop) if low[hop.to as usize] == NONE => {
-                        (entered, *place) = (Some(hop.to), *place - 1)
+                        (entered, *position) = (Some(hop.to), *position - 1)
                     }
                     Some(hop) => low[vertex] = low[vertex].min(low[hop.to as usize]),
                     None => {

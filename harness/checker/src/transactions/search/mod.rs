@@ -147,16 +147,16 @@ impl<'a> Search<'a> {
     }
 
     fn settle(&mut self, chains: &mut [Chain], may_guess: bool) -> Result<(), Stop> {
-        let place = |own: &Self, chain: &Chain| {
+        let position = |own: &Self, chain: &Chain| {
             own.facts
                 .installer(chain.first)
-                .map(|txn| own.sorted.places[own.sorted.view.commit(txn) as usize])
+                .map(|txn| own.sorted.positions[own.sorted.view.commit(txn) as usize])
         };
-        chains.sort_by_key(|chain| place(self, chain));
+        chains.sort_by_key(|chain| position(self, chain));
         self.sorted.paths.work += chains.len() as u64;
         for pair in chains.windows(2) {
             let mut pair = [pair[0], pair[1]];
-            pair.sort_by_key(|chain| place(self, chain));
+            pair.sort_by_key(|chain| position(self, chain));
             if self.edges(pair, NONE).all(|edge| self.sorted.is_forward(edge)) {
                 continue;
             }

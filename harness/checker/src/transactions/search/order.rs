@@ -7,7 +7,7 @@ use crate::transactions::graph::{Hop, Paths, View};
 pub(super) struct Sorted<'g> {
     pub view: View<'g>,
     pub vertices: Vec<Id>,
-    pub places: Vec<u32>,
+    pub positions: Vec<u32>,
     /// The edges that steps have added. To remove one keeps the order valid.
     pub added: Vec<Vec<Hop>>,
     pub paths: Paths,
@@ -15,19 +15,19 @@ pub(super) struct Sorted<'g> {
 
 impl<'g> Sorted<'g> {
     pub fn new(view: View<'g>, vertices: Vec<Id>) -> Self {
-        let mut places = vec![0; vertices.len()];
-        (0..).zip(&vertices).for_each(|(place, vertex)| places[*vertex as usize] = place);
+        let mut positions = vec![0; vertices.len()];
+        (0..).zip(&vertices).for_each(|(position, vertex)| positions[*vertex as usize] = position);
         Self {
             view,
-            added: vec![Vec::new(); places.len()],
+            added: vec![Vec::new(); positions.len()],
             paths: Paths::new(view.vertices()),
             vertices,
-            places,
+            positions,
         }
     }
 
     pub fn is_forward(&self, (from, hop): (Id, Hop)) -> bool {
-        self.places[from as usize] < self.places[hop.to as usize]
+        self.positions[from as usize] < self.positions[hop.to as usize]
     }
 
     /// The cycle that an edge would close. Only the vertices between its ends can be on it.
@@ -35,8 +35,8 @@ impl<'g> Sorted<'g> {
         if self.is_forward((from, first)) {
             return None;
         }
-        let Self { view, places, added, paths, .. } = self;
-        let is_between = |hop: &Hop| places[hop.to as usize] <= places[from as usize];
+        let Self { view, positions, added, paths, .. } = self;
+        let is_between = |hop: &Hop| positions[hop.to as usize] <= positions[from as usize];
         let hops = paths.find(first, from, |vertex| {
             view.hops(vertex).chain(added[vertex as usize].iter().copied()).filter(is_between)
         })?;
@@ -50,12 +50,12 @@ impl<'g> Sorted<'g> {
         if self.is_forward((from, hop)) {
             return Ok(Vec::new());
         }
-        let between = self.places[hop.to as usize] as usize..=self.places[from as usize] as usize;
+        let between = self.positions[hop.to as usize] as usize..=self.positions[from as usize] as usize;
         let (moved, stayed): (Vec<Id>, Vec<Id>) =
             self.vertices[between.clone()].iter().partition(|vertex| self.paths.has_reached(**vertex));
         self.paths.work += stayed.len() as u64 / 4;
-        for (place, vertex) in between.zip(stayed.iter().chain(&moved)) {
-            (self.vertices[place], self.places[*vertex as usize]) = (*vertex, place as u32);
+        for (position, vertex) in between.zip(stayed.iter().chain(&moved)) {
+            (self.vertices[position], self.positions[*vertex as usize]) = (*vertex, position as u32);
         }
         Ok(moved)
     }

@@ -119,7 +119,7 @@ impl Watcher for Display {
             Verdict::Unknown => state.unknown += 1,
             Verdict::Invalid => state.invalid += 1,
         }
-        if let Some(worst) = result.complaints.first() {
+        if let Some(worst) = result.not_valid.first() {
             *state.findings.entry(format!("{} in {}", worst.checker, cell.name)).or_default() += 1;
         }
         self.view.count(state.tally());

@@ -36,7 +36,7 @@ pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> an
             write!(out, "{}", text(cell, finding))?;
         }
     }
-    summary.not_reached.iter().try_for_each(|place| writeln!(out, "  not reached in {place}"))?;
+    summary.not_reached.iter().try_for_each(|point| writeln!(out, "  not reached in {point}"))?;
     write!(out, "{}", planted(summary))?;
     Ok(writeln!(out, "page: {}", directory.page().display())?)
 }

@@ -113,7 +113,7 @@ pub fn read(
     }
     let history = builder()
         .finish_with(&recorded.events)
-        .map_err(|(event, why)| anyhow!("{}: {why}", recorded.lines.place(file, event)))?;
+        .map_err(|(event, why)| anyhow!("{}: {why}", recorded.lines.location(file, event)))?;
     recorded.events = Vec::new();
     Ok(transactions(history, recorded))
 }
@@ -165,7 +165,7 @@ pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) ->
         );
     }
     let mut history = History::new(std::mem::take(&mut recorded.events)).map_err(|error| {
-        anyhow!("{}: {}", recorded.lines.place(file, error.index()), error.renumbered(&recorded.numbering))
+        anyhow!("{}: {}", recorded.lines.location(file, error.index()), error.renumbered(&recorded.numbering))
     })?;
     for operation in history.operations.iter_mut().filter(|one| one.outcome == Outcome::Ok) {
         let Some(completion) = operation.complete_index.and_then(|index| history.events.get(index as usize))
@@ -175,9 +175,9 @@ pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) ->
         let Some(found) = &completion.key else { continue };
         let key = operation.key.get_or_insert_with(|| found.clone());
         if key != found {
-            let place = recorded.lines.place(file, completion.index);
+            let location = recorded.lines.location(file, completion.index);
             return Err(anyhow!(
-                "{place}: expected the key {} of the invocation, found {}",
+                "{location}: expected the key {} of the invocation, found {}",
                 value(key),
                 value(found)
             )

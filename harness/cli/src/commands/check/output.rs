@@ -131,9 +131,9 @@ const LISTED: usize = 4;
 /// `312 operations before it have a legal order (520 completed on this key)`
 fn linearized(details: &Map<String, Value>) -> Option<String> {
     let (ordered, all) = (number(details, "prefix_length")?, number(details, "key_operations")?);
-    let place = if details.get("key").is_some_and(|key| !key.is_null()) { " on this key" } else { "" };
+    let scope = if details.get("key").is_some_and(|key| !key.is_null()) { " on this key" } else { "" };
     let verb = if ordered == 1 { "has" } else { "have" };
-    Some(format!("{} before it {verb} a legal order ({all} completed{place})", many(ordered, "operation")))
+    Some(format!("{} before it {verb} a legal order ({all} completed{scope})", many(ordered, "operation")))
 }
 
 /// `write 5 by process 2 (events 320–322)`

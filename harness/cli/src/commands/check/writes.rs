@@ -37,11 +37,12 @@ pub fn interpret(
     source: &mut Recorded,
 ) -> Result<(), Failure> {
     let ok = || history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-    let place = |one: &Operation| source.lines.place(file, one.complete_index.unwrap_or(one.invoke_index));
+    let location =
+        |one: &Operation| source.lines.location(file, one.complete_index.unwrap_or(one.invoke_index));
     let differs = |one: &Operation| {
         anyhow!(
             "{}: expected the {} of {} that was invoked, found {}",
-            place(one),
+            location(one),
             one.f,
             value(&one.input),
             value(&one.output)
@@ -70,9 +71,9 @@ pub fn interpret(
         one.output.as_str().is_some_and(|text| !text.contains(|letter: char| letter.is_ascii_digit()))
     };
     if let Some(write) = results.iter().find(is_word).filter(|_| source.reading.assumed_ok > 0) {
-        let (place, word) = (place(write), value(&write.output));
+        let (location, word) = (location(write), value(&write.output));
         return Err(Failure::usage(format!(
-            "{place}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
+            "{location}: the result {word} of a {} looks like an outcome; --rename WORD=ok, WORD=fail or WORD=info says what it means",
             write.f
         )));
     }

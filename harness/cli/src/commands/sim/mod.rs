@@ -13,7 +13,7 @@ use ordalia::test::{Kept, RealTest, SimTest, SimTests, keep, repeat_command, rep
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
-use ordalia_store::campaign::complaints;
+use ordalia_store::campaign::not_valid;
 use ordalia_store::record::RunDirectory;
 use tokio::sync::watch;
 
@@ -55,7 +55,7 @@ fn check_determinism(test: &SimTest) -> Outcome {
     let difference = test.difference();
     match &difference {
         None => writeln!(out, "seed {seed} is deterministic: two runs had the same events")?,
-        Some(place) => writeln!(out, "seed {seed} is not deterministic: {place}")?,
+        Some(difference) => writeln!(out, "seed {seed} is not deterministic: {difference}")?,
     }
     Ok(Some(if difference.is_none() { Verdict::Valid } else { Verdict::Invalid }))
 }
@@ -65,7 +65,7 @@ fn single(catalog: &Catalog, test: &SimTest, args: &SimArgs) -> Outcome {
     note!("seed {} with {}", test.settings.seed, test.described());
     let kept = record(catalog, test, args)?;
     show(catalog, &kept.directory, &kept.verdict, args.output.display.json)?;
-    if let Some(worst) = complaints(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
+    if let Some(worst) = not_valid(&kept.verdict).first().filter(|worst| worst.verdict == Verdict::Invalid) {
         match args.shrink {
             true => sweeping::shrink_and_store(catalog, test, &worst.checker, args)?,
             false => repeat(catalog, &kept.directory, &worst.checker, args)?,

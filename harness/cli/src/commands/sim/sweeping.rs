@@ -160,11 +160,11 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
     if *invalid > 0 { Ok(()) } else { print_missing(&swept.assertions, &mut out) }
 }
 
-/// Prints which places in the code of the nodes no run reached. Bugs hide there.
+/// Prints which coverage points in the code of the nodes no run reached. Bugs hide there.
 fn print_missing(assertions: &Assertions, out: &mut impl Write) -> anyhow::Result<()> {
     let (missing, all) = (assertions.missing().count(), assertions.iter().len());
     if missing > 0 {
-        writeln!(out, "{missing} of {} were not reached:", many(all, "place"))?;
+        writeln!(out, "{missing} of {} were not reached:", many(all, "coverage point"))?;
     }
     assertions.missing().try_for_each(|(message, what)| writeln!(out, "  {what}: {message}"))?;
     Ok(())

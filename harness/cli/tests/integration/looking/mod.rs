@@ -1,4 +1,4 @@
-//! What people look at: the terminal, a cluster by hand, the pages in a browser, and the documents.
+//! What people look at: the terminal, an interactive cluster, the pages in a browser, and the documents.
 
 mod documents;
 mod interactive;

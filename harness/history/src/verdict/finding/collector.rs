@@ -8,8 +8,8 @@ use crate::verdict::{Finding, Judgement, Message, Verdict};
 /// The most findings of one kind that are described.
 const MAX_DESCRIBED: usize = 5;
 
-/// The most places that are listed. With more of them, the picture would mark everything.
-const PLACES: usize = 100;
+/// The most locations that are listed. With more of them, the picture would mark everything.
+const LOCATIONS: usize = 100;
 
 /// Findings of one kind.
 #[derive(Debug)]
@@ -24,8 +24,8 @@ struct Kind {
 #[derive(Debug)]
 pub struct Findings {
     kinds: Vec<Kind>,
-    /// Where the property is broken, each place once; the detail `places`.
-    places: Vec<Value>,
+    /// Where the property is broken, each location once; the detail `locations`.
+    locations: Vec<Value>,
     judgement: Judgement,
 }
 
@@ -35,7 +35,7 @@ impl Findings {
         let kind =
             |name: &&'static str| Kind { name, verdict: Verdict::Invalid, described: Vec::new(), count: 0 };
         let kinds = kinds.iter().map(kind).collect();
-        Self { kinds, places: Vec::new(), judgement: Judgement::new(Verdict::Valid) }
+        Self { kinds, locations: Vec::new(), judgement: Judgement::new(Verdict::Valid) }
     }
 
     /// Adds a violation.
@@ -43,18 +43,19 @@ impl Findings {
         self.add(Verdict::Invalid, kind, || message().into());
     }
 
-    /// Adds a violation and its places: JSON objects of the checker's own form, which a section of the report can mark. An
+    /// Adds a violation and its locations: JSON objects of the checker's own form, which a section of the report can mark. An
     /// empty object is ignored.
     pub fn broken_at<M: Into<Message>>(
         &mut self,
         kind: &'static str,
-        places: &[impl Serialize],
+        locations: &[impl Serialize],
         message: impl FnOnce() -> M,
     ) {
-        for place in places.iter().filter_map(|place| serde_json::to_value(place).ok()) {
-            let is_known = self.places.contains(&place) || place.as_object().is_none_or(Map::is_empty);
-            if self.places.len() < PLACES && !is_known {
-                self.places.push(place);
+        for location in locations.iter().filter_map(|location| serde_json::to_value(location).ok()) {
+            let is_known =
+                self.locations.contains(&location) || location.as_object().is_none_or(Map::is_empty);
+            if self.locations.len() < LOCATIONS && !is_known {
+                self.locations.push(location);
             }
         }
         self.broken(kind, message);
@@ -92,8 +93,8 @@ impl Findings {
 
     /// The judgement: violations first, then reasons for an unknown verdict.
     pub fn conclude(mut self) -> Judgement {
-        if !self.places.is_empty() {
-            self.judgement.detail("places", &self.places);
+        if !self.locations.is_empty() {
+            self.judgement.detail("locations", &self.locations);
         }
         self.kinds.sort_by_key(|kind| std::cmp::Reverse(kind.verdict));
         for mut kind in self.kinds {
@@ -131,10 +132,10 @@ mod tests {
     }
 
     #[test]
-    fn places_are_listed_once_and_limited() {
+    fn locations_are_listed_once_and_limited() {
         let mut findings = Findings::of(&["late"]);
         let late =
-            |findings: &mut Findings, place| findings.broken_at("late", &[place], || "late".to_owned());
+            |findings: &mut Findings, location| findings.broken_at("late", &[location], || "late".to_owned());
         for _ in 0..2 {
             late(&mut findings, json!({"key": 3, "node": "n4"}));
         }
@@ -143,10 +144,10 @@ mod tests {
         let sentences = json!([{"key": 3, "node": "n4"}, {"node": "n4"}]);
         let mut many = Findings::of(&["late"]);
         (0..1_000).for_each(|key| late(&mut many, json!({"key": key})));
-        assert_eq!(findings.conclude().details["places"], sentences);
-        assert_eq!(many.conclude().details["places"].as_array().map(Vec::len), Some(PLACES));
+        assert_eq!(findings.conclude().details["locations"], sentences);
+        assert_eq!(many.conclude().details["locations"].as_array().map(Vec::len), Some(LOCATIONS));
         let mut unknown = Findings::of(&["late"]);
         unknown.unknown("unread", || "nothing was read".to_owned());
-        assert!(!unknown.conclude().details.contains_key("places"));
+        assert!(!unknown.conclude().details.contains_key("locations"));
     }
 }

@@ -1,9 +1,9 @@
 //! The injectors of the simulator, and the driver that connects them and the event queue to the [`Nemesis`]. Faults of
 //! processes, links, clocks and disks have a file each.
 
+mod byzantine;
 mod clocks;
 mod disks;
-mod liars;
 mod links;
 mod processes;
 
@@ -32,15 +32,20 @@ pub(super) struct Injectors {
     /// The nodes that are killed in the middle of a step, each with the fault, and the number of effects that the node
     /// still carries out.
     crashes: BTreeMap<(NodeId, u64), u64>,
-    /// The nodes that have lied under each fault, as far as they have stopped.
-    liars: BTreeMap<u64, Vec<NodeId>>,
+    /// For each Byzantine fault, the nodes that sent messages under it and are honest again.
+    byzantine: BTreeMap<u64, Vec<NodeId>>,
 }
 
 impl Injectors {
     pub(super) fn new(schedule: &Schedule) -> Self {
         // The simulator sees each trigger at once in the trace, so none is looked for in the status.
         let nemesis = Nemesis::new(schedule, Polling { interval_ns: POLL_INTERVAL_NS, triggers: Vec::new() });
-        Self { nemesis, affected_before: BTreeMap::new(), crashes: BTreeMap::new(), liars: BTreeMap::new() }
+        Self {
+            nemesis,
+            affected_before: BTreeMap::new(),
+            crashes: BTreeMap::new(),
+            byzantine: BTreeMap::new(),
+        }
     }
 
     /// Whether a fault may begin or strike at an effect of a node.
@@ -107,8 +112,8 @@ impl World<'_> {
         match injection {
             Injection::Kill(nodes) => self.begin_kill(fault, nodes),
             Injection::Pause(nodes) => self.begin_pause(fault, nodes),
-            Injection::Lie { nodes, strategy } => {
-                self.begin_lies(nodes, Order { fault, strategy: *strategy })
+            Injection::Byzantine { nodes, strategy } => {
+                self.begin_byzantine(nodes, Order { fault, strategy: *strategy })
             }
             // Such schedules are refused before the start.
             Injection::CutClients(_) => Outcome::default(),
@@ -128,7 +133,7 @@ impl World<'_> {
         match injection {
             Injection::Kill(nodes) => self.end_kill(fault, nodes),
             Injection::Pause(nodes) => self.end_pause(fault, nodes),
-            Injection::Lie { nodes, .. } => self.end_lies(nodes, fault),
+            Injection::Byzantine { nodes, .. } => self.end_byzantine(nodes, fault),
             Injection::CutClients(_) => Outcome::default(),
             Injection::Crash { nodes, .. } => self.end_crash(fault, nodes),
             Injection::Links { links, change } => self.end_change(fault, links, *change, affected),

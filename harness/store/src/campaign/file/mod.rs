@@ -3,7 +3,7 @@
 //! The whole file is checked before anything is run. The error for an unknown key or value names its line and a similar
 //! name. The format is described in `harness/docs/campaigns.md`.
 
-mod place;
+mod error;
 mod product;
 mod setting;
 #[cfg(test)]
@@ -13,8 +13,8 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-pub use place::FileError;
-use place::Source;
+pub use error::FileError;
+use error::Source;
 use product::{Choices, ParsedCell};
 use setting::{Choice, Key, Reader, integer};
 use toml::Spanned;

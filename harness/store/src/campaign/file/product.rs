@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::place::{FileError, Source};
+use super::error::{FileError, Source};
 use super::setting::{Choice, Key, Reader, Setting};
 use crate::campaign::Cell;
 use crate::plan::{PlanError, Seeds, TestPlan};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use toml::Spanned;
 use toml::de::{DeArray, DeInteger, DeTable, DeValue};
 
-use super::place::{FileError, Source};
+use super::error::{FileError, Source};
 use crate::campaign::PlanCatalog;
 use crate::plan::{Concurrency, Mode, Rate, Seeds, TestPlan, span, unknown};
 use crate::record::read_text;
@@ -121,13 +121,13 @@ impl Setting {
             Setting::Text(text) if key == Key::Workload => plan.workload = Some(text),
             Setting::Text(text) => plan.faults = Some(text),
             Setting::Span(span) => {
-                let place = match key {
+                let field = match key {
                     Key::FaultInterval => &mut plan.fault_interval,
                     Key::ClientTimeout => &mut plan.client_timeout,
                     Key::Liveness => &mut plan.liveness,
                     _ => &mut plan.time_limit,
                 };
-                *place = Some(span);
+                *field = Some(span);
             }
         }
     }

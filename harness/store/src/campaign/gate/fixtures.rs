@@ -7,7 +7,8 @@ use ordalia_history::verdict::Verdict;
 use crate::campaign::gate::baseline::{Baseline, VERSION};
 use crate::campaign::gate::compare::Concern;
 use crate::campaign::{
-    Cell, Complaint, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary, Worked,
+    Cell, CheckerVerdict, Ended, Finding, First, Job, JobResult, Plan, PlanRecord, Run, StopEarly, Summary,
+    Worked,
 };
 use crate::metrics::Metrics;
 use crate::plan::{Mode, TestPlan};
@@ -48,10 +49,10 @@ pub fn baseline() -> Baseline {
     }
 }
 
-/// A run with this availability and complaint.
-pub fn run(cell: &str, seed: u64, availability: f64, complaint: Option<(&str, Verdict)>) -> Run {
-    let complaints: Vec<Complaint> = complaint
-        .map(|(checker, verdict)| Complaint {
+/// A run with this availability and, if given, a checker that did not find it valid.
+pub fn run(cell: &str, seed: u64, availability: f64, checked: Option<(&str, Verdict)>) -> Run {
+    let not_valid: Vec<CheckerVerdict> = checked
+        .map(|(checker, verdict)| CheckerVerdict {
             checker: checker.to_owned(),
             verdict,
             why: "key k1 is stale".to_owned(),
@@ -60,8 +61,8 @@ pub fn run(cell: &str, seed: u64, availability: f64, complaint: Option<(&str, Ve
         .collect();
     let result = JobResult {
         not_reached: None,
-        verdict: complaints.first().map_or(Verdict::Valid, |complaint| complaint.verdict),
-        complaints,
+        verdict: not_valid.first().map_or(Verdict::Valid, |checked| checked.verdict),
+        not_valid,
         directory: None,
         repeat: format!("ordalia sim raft-kv --seed {seed}"),
         wall_ms: 10,

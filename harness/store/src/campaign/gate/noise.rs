@@ -87,7 +87,7 @@ pub fn real(metric: Metric, baseline: &BySeed, now: &BySeed) -> Change {
 fn deviation<'a>(metric: Metric, seeds: impl Iterator<Item = &'a [f64]>, at: usize) -> Option<f64> {
     let differences = seeds.filter_map(|values| {
         let others: Vec<f64> =
-            values.iter().enumerate().filter(|(place, _)| *place != at).map(|(_, value)| *value).collect();
+            values.iter().enumerate().filter(|(index, _)| *index != at).map(|(_, value)| *value).collect();
         Some(metric.worsening(median(&others)?, *values.get(at)?))
     });
     median(&differences.collect::<Vec<_>>())

@@ -28,10 +28,10 @@ pub enum JudgeError {
     #[error(transparent)]
     History(#[from] ReadError),
     /// The history is not well formed.
-    #[error("{place}: {source}")]
+    #[error("{location}: {source}")]
     Pairing {
         /// The path of the history, and the line of the event.
-        place: String,
+        location: String,
         /// The event that cannot be paired, and why.
         source: PairError,
     },
@@ -54,8 +54,8 @@ pub fn judge_directory(
     let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
     let recorded = read_history(&directory.history())?;
     let unpaired = |source: PairError| {
-        let place = recorded.lines.place(directory.history().path(), source.index());
-        JudgeError::Pairing { place, source }
+        let location = recorded.lines.location(directory.history().path(), source.index());
+        JudgeError::Pairing { location, source }
     };
     let history = History::new(recorded.events).map_err(unpaired)?;
     let is_torn = recorded.torn_tail || merged.torn_history;

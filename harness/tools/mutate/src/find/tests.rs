@@ -123,6 +123,6 @@ fn l() { if self.x < 3 { out.trace(\"small\", self.x + 1); } }
 fn an_expression_of_several_lines_is_reported_on_one() {
     let source = "fn f() {\n    x\n        .y( // why\n            1,\n        )\n        .z();\n}\n";
     assert_eq!(changes(source), ["2: x.y(1,).z() → ()"]);
-    let place = find("src/lib.rs", source).unwrap().edits.remove(0).mutant;
-    assert_eq!((place.line, place.column, place.function.as_str()), (2, 5, "f"));
+    let mutant = find("src/lib.rs", source).unwrap().edits.remove(0).mutant;
+    assert_eq!((mutant.line, mutant.column, mutant.function.as_str()), (2, 5, "f"));
 }

@@ -11,10 +11,10 @@ use super::{Finder, Kind};
 impl Finder<'_> {
     /// Changes what is within a block. `kind` is the type of its value.
     pub(super) fn block(&mut self, block: &Block, kind: Kind) {
-        for (place, statement) in block.stmts.iter().enumerate() {
+        for (position, statement) in block.stmts.iter().enumerate() {
             match statement {
                 Stmt::Local(local) => self.local(local),
-                Stmt::Expr(expr, None) if place + 1 == block.stmts.len() => self.value(expr, kind),
+                Stmt::Expr(expr, None) if position + 1 == block.stmts.len() => self.value(expr, kind),
                 Stmt::Expr(expr, None) => self.value(expr, Kind::Unit),
                 Stmt::Expr(expr, Some(_)) => {
                     if has_effect(expr) {

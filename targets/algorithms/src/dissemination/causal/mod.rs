@@ -166,7 +166,10 @@ impl Node for CausalBroadcast {
             Input::Message { message: Message::Again(messages), .. } => self.receive(messages, out),
             Input::Message { from, message: Message::Have(count) } if self.own.len() > count as usize => {
                 let missing = self.own[count as usize..].iter().take(BATCH);
-                out.send(from, Message::Again(missing.map(|place| self.delivered[*place].clone()).collect()));
+                out.send(
+                    from,
+                    Message::Again(missing.map(|position| self.delivered[*position].clone()).collect()),
+                );
             }
             Input::Timer(Repair) => {
                 self.peers.iter().for_each(|peer| out.send(*peer, Message::Have(self.vector[peer.index()])));

@@ -24,8 +24,8 @@ enum Step {
 
 fn path() -> impl Strategy<Value = String> {
     prop_oneof![
-        12 => (0..6usize).prop_map(|place| PATHS[place].to_owned()),
-        1 => (6..PATHS.len()).prop_map(|place| PATHS[place].to_owned()),
+        12 => (0..6usize).prop_map(|position| PATHS[position].to_owned()),
+        1 => (6..PATHS.len()).prop_map(|position| PATHS[position].to_owned()),
     ]
 }
 
@@ -81,8 +81,11 @@ fn step() -> impl Strategy<Value = Step> {
 
 /// Replaces indices of sessions by their numbers.
 fn resolve(action: &mut Action, opened: &[SessionNumber]) {
-    let number = |place: &mut u64| {
-        *place = usize::try_from(*place).ok().and_then(|place| opened.get(place).copied()).unwrap_or(9999);
+    let number = |position: &mut u64| {
+        *position = usize::try_from(*position)
+            .ok()
+            .and_then(|position| opened.get(position).copied())
+            .unwrap_or(9999);
     };
     match action {
         Action::Open(_) | Action::Put(..) | Action::Swap(..) => {}

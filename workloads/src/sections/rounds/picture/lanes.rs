@@ -31,8 +31,8 @@ struct Track {
 }
 
 impl Track {
-    fn new(frame: &Frame, layout: &Layout, place: usize) -> Self {
-        let (top, height) = (frame.top() + layout.lanes + place as f64 * layout.lane, layout.lane);
+    fn new(frame: &Frame, layout: &Layout, position: usize) -> Self {
+        let (top, height) = (frame.top() + layout.lanes + position as f64 * layout.lane, layout.lane);
         let (above, beneath) = match height {
             h if h >= 22.0 => (6.0, 3.0),
             h if h >= 10.0 => (3.0, 1.5),
@@ -63,8 +63,8 @@ pub(super) fn draw(
     titled: bool,
 ) -> Markup {
     let tracks = || {
-        let places = scene.lanes.iter().enumerate();
-        places.map(|(place, lane)| (lane, Track::new(frame, layout, place)))
+        let positions = scene.lanes.iter().enumerate();
+        positions.map(|(position, lane)| (lane, Track::new(frame, layout, position)))
     };
     let every = (SMALL / layout.lane).ceil().max(1.0) as usize;
     let layer =
@@ -76,8 +76,8 @@ pub(super) fn draw(
             }
         };
     html! {
-        @for (place, (lane, track)) in tracks().enumerate() {
-            @if place % every == 0 { (label(lane, &track)) }
+        @for (position, (lane, track)) in tracks().enumerate() {
+            @if position % every == 0 { (label(lane, &track)) }
             @if layout.lane >= 10.0 {
                 path d=(format!("M{LEFT} {}H{RIGHT}", px(track.top + track.height))) stroke=(palette::GRID.hex()) {}
             }
@@ -123,21 +123,21 @@ fn bars(
 ) -> Markup {
     let (y, height) = track.of(activity);
     let own = || lane.bars.iter().filter(|bar| bar.activity == activity && wanted(bar.ending));
-    let place = |bar: &Bar| {
+    let extent = |bar: &Bar| {
         let (left, right) = (frame.x(bar.start_ns as f64), frame.x(bar.end_ns as f64));
         (left, (right - left).max(0.6))
     };
     if titled {
         return html! {
             @for bar in own() {
-                @let (left, width) = place(bar);
+                @let (left, width) = extent(bar);
                 rect x=(px(left)) y=(px(y)) width=(px(width)) height=(px(height)) { title { (tooltip(lane, bar)) } }
             }
         };
     }
     let mut path = String::new();
     for bar in own() {
-        let (left, width) = place(bar);
+        let (left, width) = extent(bar);
         // Writing to a text cannot fail.
         let _ = write!(path, "M{} {}h{}v{}h-{}z", px(left), px(y), px(width), px(height), px(width));
     }

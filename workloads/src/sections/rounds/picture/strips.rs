@@ -82,8 +82,8 @@ pub(super) fn leaders(
         }
         g class="leadership" stroke=(palette::LEADER.hex()) stroke-width=(px(leadership_width(layout))) {
             @for leadership in &scene.leaderships {
-                @if let Some(place) = scene.place(leadership.sensor) {
-                    @let y = leadership_line(frame, layout, place);
+                @if let Some(position) = scene.position(leadership.sensor) {
+                    @let y = leadership_line(frame, layout, position);
                     @let (left, right) = (frame.x(leadership.start_ns as f64), frame.x(leadership.end_ns as f64).max(LEFT + 1.0));
                     path d=(format!("M{} {}H{}", px(left), px(y), px(right))) { title { (leadership_tooltip(rounds, leadership)) } }
                 }
@@ -136,8 +136,8 @@ pub(super) fn release_dots(frame: &Frame, layout: &Layout, rounds: &Rounds, scen
     html! {
         g class="released-by" fill=(palette::VIOLET.hex()) stroke=(palette::SURFACE.hex()) stroke-width="0.8" {
             @for release in &scene.releases {
-                @if let Some(place) = scene.place(release.sensor) {
-                    circle cx=(px(frame.x(release.start_ns as f64))) cy=(px(leadership_line(frame, layout, place))) r=(px(r)) {
+                @if let Some(position) = scene.position(release.sensor) {
+                    circle cx=(px(frame.x(release.start_ns as f64))) cy=(px(leadership_line(frame, layout, position))) r=(px(r)) {
                         title { (release_tooltip(rounds, release)) }
                     }
                 }
@@ -147,8 +147,8 @@ pub(super) fn release_dots(frame: &Frame, layout: &Layout, rounds: &Rounds, scen
 }
 
 /// The vertical position of the leadership line of a lane.
-fn leadership_line(frame: &Frame, layout: &Layout, place: usize) -> f64 {
-    frame.top() + layout.lanes + place as f64 * layout.lane + leadership_width(layout) / 2.0 + 0.5
+fn leadership_line(frame: &Frame, layout: &Layout, position: usize) -> f64 {
+    frame.top() + layout.lanes + position as f64 * layout.lane + leadership_width(layout) / 2.0 + 0.5
 }
 
 /// The width of the leadership line of a lane, in pixels.

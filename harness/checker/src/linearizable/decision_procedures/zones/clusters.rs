@@ -179,11 +179,11 @@ impl Clusters {
 /// Builds the legal order.
 impl Clusters {
     /// Puts a cluster at a position, its write first. Returns the position after it.
-    pub(super) fn put(&mut self, at: u32, place: u32) -> u32 {
+    pub(super) fn put(&mut self, at: u32, position: u32) -> u32 {
         let cluster = &mut self.list[at as usize];
-        let after = place + cluster.calls;
+        let after = position + cluster.calls;
         let written = u32::from(!matches!(cluster.write_begin, 0 | NEVER));
-        (cluster.calls, cluster.last_begin) = (place, place + written);
+        (cluster.calls, cluster.last_begin) = (position, position + written);
         after
     }
 
@@ -205,13 +205,13 @@ impl Clusters {
             if cluster.calls == NONE {
                 continue;
             }
-            let place = if of & WRITES != 0 {
+            let position = if of & WRITES != 0 {
                 cluster.calls
             } else {
                 cluster.last_begin += 1;
                 cluster.last_begin - 1
             };
-            order[place as usize] = call;
+            order[position as usize] = call;
         }
         Ok(order)
     }

@@ -76,7 +76,7 @@ impl DecisionProcedure<Register> for Zones {
             match refused::insert(&task.calls, clock, &clusters, &order, &mut reservation)? {
                 Some(all) => order = all,
                 None => {
-                    return Ok(Decision::Abstain("no order that was tried has a place for a refused cas"));
+                    return Ok(Decision::Abstain("no order that was tried has room for a refused cas"));
                 }
             }
         }
@@ -107,8 +107,8 @@ fn arrange(
             clusters.leave_out(at);
         }
     }
-    let places = blocks.0.iter().rev().flat_map(|head| chains.block(*head));
-    Ok(Ok(places.fold(0, |place, at| clusters.put(at, place))))
+    let positions = blocks.0.iter().rev().flat_map(|head| chains.block(*head));
+    Ok(Ok(positions.fold(0, |position, at| clusters.put(at, position))))
 }
 
 /// Gives each cluster its position in a history without any cas, where each cluster is a block of its own.
@@ -140,7 +140,7 @@ fn arrange_clusters(
             clusters.leave_out(at);
         }
     }
-    Ok(Ok(blocks.0.iter().rev().fold(0, |place, at| clusters.put(*at, place))))
+    Ok(Ok(blocks.0.iter().rev().fold(0, |position, at| clusters.put(*at, position))))
 }
 
 /// The first cluster of each block, in reverse order.

@@ -8,7 +8,7 @@ use crate::models::RegisterOp;
 /// A refused cas, and the positions that real time allows.
 struct Refusal {
     call: usize,
-    places: std::ops::RangeInclusive<usize>,
+    positions: std::ops::RangeInclusive<usize>,
     end: Moment,
 }
 
@@ -33,13 +33,13 @@ pub(super) fn insert(
     for refusal in &refusals {
         let begin = clock.begin(&calls[refusal.call]);
         while let Some(before) = ended.next_if(|at| refusals[*at].end < begin) {
-            floor = floor.max(chosen.get(before).map_or(0, |(place, _)| *place));
+            floor = floor.max(chosen.get(before).map_or(0, |(position, _)| *position));
         }
-        let Some(place) = choose(calls, clusters, refusal, floor) else { return Ok(None) };
-        chosen.push((place, refusal.call));
+        let Some(position) = choose(calls, clusters, refusal, floor) else { return Ok(None) };
+        chosen.push((position, refusal.call));
     }
     // The sort is stable: at the same position they stay in order of invocation.
-    chosen.sort_by_key(|(place, _)| *place);
+    chosen.sort_by_key(|(position, _)| *position);
     reservation.charge((order.len() + chosen.len()) * size_of::<usize>())?;
     Ok(Some(merge(order, &chosen)))
 }
@@ -64,30 +64,30 @@ fn refusals(calls: &[Call<RegisterOp>], clock: Clock, order: &[usize]) -> Vec<Re
             let (begin, end) = (clock.begin(call), clock.end(call));
             let from = first_end.partition_point(|other| *other < begin);
             let to = last_begin.partition_point(|other| *other <= end);
-            Refusal { call: at, places: from..=to, end }
+            Refusal { call: at, positions: from..=to, end }
         })
         .collect()
 }
 
 /// The first position from `floor` on where the register held another value than the cas expected.
 fn choose(calls: &[Call<RegisterOp>], clusters: &Clusters, refusal: &Refusal, floor: usize) -> Option<usize> {
-    let place = floor.max(*refusal.places.start());
-    let RegisterOp::Refused(from, _) = calls[refusal.call].op else { return Some(place) };
-    let place = match clusters.held(from) {
-        Some((first, last)) if (first..=last).contains(&place) => last + 1,
-        _ => place,
+    let position = floor.max(*refusal.positions.start());
+    let RegisterOp::Refused(from, _) = calls[refusal.call].op else { return Some(position) };
+    let position = match clusters.held(from) {
+        Some((first, last)) if (first..=last).contains(&position) => last + 1,
+        _ => position,
     };
-    refusal.places.contains(&place).then_some(place)
+    refusal.positions.contains(&position).then_some(position)
 }
 
 fn merge(order: &[usize], chosen: &[(usize, usize)]) -> Vec<usize> {
     let mut merged = Vec::with_capacity(order.len() + chosen.len());
     let mut chosen = chosen.iter().peekable();
-    for place in 0..=order.len() {
-        while let Some((_, call)) = chosen.next_if(|(at, _)| *at == place) {
+    for position in 0..=order.len() {
+        while let Some((_, call)) = chosen.next_if(|(at, _)| *at == position) {
             merged.push(*call);
         }
-        merged.extend(order.get(place));
+        merged.extend(order.get(position));
     }
     merged
 }

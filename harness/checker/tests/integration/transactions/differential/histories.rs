@@ -102,20 +102,20 @@ pub fn all(count: u32, keys: [u64; 2], visit: &mut dyn FnMut(&[Txn])) {
     }
 }
 
-/// Visits all results of the reads from this place on. That of the read at this place may become longer.
-fn fill(txns: &mut [Txn], place: usize, visit: &mut dyn FnMut(&[Txn])) {
-    if place == 2 * txns.len() {
+/// Visits all results of the reads from this position on. That of the read at this position may become longer.
+fn fill(txns: &mut [Txn], position: usize, visit: &mut dyn FnMut(&[Txn])) {
+    if position == 2 * txns.len() {
         return visit(txns);
     }
-    fill(txns, place + 1, visit);
-    let Some(Op::Read(key, seen)) = txns[place / 2].ops.get(place % 2).cloned() else { return };
+    fill(txns, position + 1, visit);
+    let Some(Op::Read(key, seen)) = txns[position / 2].ops.get(position % 2).cloned() else { return };
     let values: Vec<u64> =
         txns.iter().flat_map(|txn| txn.written(key)).filter(|value| !seen.contains(value)).collect();
     for value in values.into_iter().filter(|_| is_list(key) || seen.is_empty()) {
-        txns[place / 2].ops[place % 2] = Op::Read(key, [seen.as_slice(), &[value]].concat());
-        fill(txns, place, visit);
+        txns[position / 2].ops[position % 2] = Op::Read(key, [seen.as_slice(), &[value]].concat());
+        fill(txns, position, visit);
     }
-    txns[place / 2].ops[place % 2] = Op::Read(key, seen);
+    txns[position / 2].ops[position % 2] = Op::Read(key, seen);
 }
 
 /// A history of a database in which a transaction misses each of the last commits with some chance. With 0 it is legal.

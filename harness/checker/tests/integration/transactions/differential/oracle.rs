@@ -60,7 +60,7 @@ struct Execution<'a> {
 }
 
 impl Execution<'_> {
-    fn place(&self, txn: usize) -> Option<usize> {
+    fn position(&self, txn: usize) -> Option<usize> {
         self.order.iter().position(|other| *other == txn)
     }
 
@@ -135,15 +135,13 @@ impl Execution<'_> {
                 seen.iter().all(|value| state.contains(value))
             }
         };
-        let was_current = |place, (key, last): (u64, Option<u64>)| {
-            (0..=place).any(|commits| self.state(commits, key).last().copied() == last)
+        let was_current = |position, (key, last): (u64, Option<u64>)| {
+            (0..=position).any(|commits| self.state(commits, key).last().copied() == last)
         };
         self.all.iter().flat_map(Txn::reads).all(exists)
-            && self
-                .order
-                .iter()
-                .enumerate()
-                .all(|(place, txn)| self.external(*txn).0.into_iter().all(|read| was_current(place, read)))
+            && self.order.iter().enumerate().all(|(position, txn)| {
+                self.external(*txn).0.into_iter().all(|read| was_current(position, read))
+            })
     }
 
     fn happened_before(&self, one: usize, other: usize) -> bool {
@@ -159,19 +157,19 @@ impl Execution<'_> {
     }
 
     fn satisfies(&self, Level(base, order): Level) -> bool {
-        self.order.iter().enumerate().all(|(place, &txn)| {
+        self.order.iter().enumerate().all(|(position, &txn)| {
             let misses_none = |commits: usize| !self.order[commits..].iter().any(|other| self.precedes(*other, txn, order));
             let is_snapshot = |commits: usize| {
-                let is_unchanged = |op: &Op| !matches!(op, Op::Write(key, _) if self.state(commits, *key) != self.state(place, *key));
+                let is_unchanged = |op: &Op| !matches!(op, Op::Write(key, _) if self.state(commits, *key) != self.state(position, *key));
                 let is_read = |(key, last): (u64, Option<u64>)| self.state(commits, key).last().copied() == last;
                 misses_none(commits) && self.all[txn].ops.iter().all(is_unchanged) && self.external(txn).0.into_iter().all(is_read)
             };
             let (_, sees_own, foresees) = self.external(txn);
             match base {
-                _ if !misses_none(place) || !sees_own || foresees && base > Base::ReadUncommitted => false,
+                _ if !misses_none(position) || !sees_own || foresees && base > Base::ReadUncommitted => false,
                 Base::ReadUncommitted | Base::ReadCommitted => true,
-                Base::Serializable => is_snapshot(place),
-                Base::SnapshotIsolation => (0..=place).any(is_snapshot),
+                Base::Serializable => is_snapshot(position),
+                Base::SnapshotIsolation => (0..=position).any(is_snapshot),
                 _ => self.reads_newest(txn, Level(base, order)),
             }
         })
@@ -187,7 +185,8 @@ impl Execution<'_> {
                 }
                 _ => self.happened_before(other, txn),
             };
-            let newer = &self.order[from.and_then(|from| self.place(from)).map_or(0, |place| place + 1)..];
+            let newer =
+                &self.order[from.and_then(|from| self.position(from)).map_or(0, |position| position + 1)..];
             !newer.iter().any(|other| self.all[*other].written(*key).next().is_some() && is_visible(*other))
         })
     }

@@ -6,8 +6,8 @@ use crate::plan::Mode;
 
 const SEEDS: [u64; 3] = [1, 2, 3];
 
-fn all(complaint: Option<(&str, Verdict)>) -> Summary {
-    let runs = SEEDS.iter().map(|seed| run("sim", *seed, 0.9, complaint)).collect();
+fn all(checked: Option<(&str, Verdict)>) -> Summary {
+    let runs = SEEDS.iter().map(|seed| run("sim", *seed, 0.9, checked)).collect();
     summary(vec![cell("sim", Mode::Sim, &SEEDS)], runs)
 }
 
@@ -112,7 +112,7 @@ fn a_violation_in_a_further_round_fails() {
 fn a_checker_that_a_new_violation_leaves_undecided_is_no_further_finding() {
     let mut both = run("sim", 1, 0.9, Some(("linearizable", Verdict::Invalid)));
     let undecided = run("sim", 2, 0.9, Some(("stats", Verdict::Unknown)));
-    both.result.complaints.extend(undecided.result.complaints.clone());
+    both.result.not_valid.extend(undecided.result.not_valid.clone());
     let concerns = |runs, baseline| {
         compare(&summary(vec![cell("sim", Mode::Sim, &SEEDS)], runs), &[], &baseline, None).concerns.len()
     };

@@ -1,6 +1,6 @@
-//! What a Byzantine replica does. It signs its lies, but it has only its own keys.
+//! What a Byzantine replica does. It signs its false messages, but it has only its own keys.
 
-use ordalia_node::byzantine::{Lie, Strategy};
+use ordalia_node::byzantine::{Behaviour, Strategy};
 use ordalia_vocabulary::kv::KvAnswer;
 
 use crate::pbft::view_change::change_vote;
@@ -8,25 +8,25 @@ use crate::pbft::votes::{Certificate, NULL, Phase, Vote};
 use crate::pbft::{Message, Pbft, ViewChange};
 
 impl Pbft {
-    /// `None` leaves the lie to the harness, which drops, delays and repeats messages.
-    pub(crate) fn false_messages(&self, lie: Lie, message: &Message) -> Option<Vec<Message>> {
-        Some(match (lie.strategy, message) {
+    /// `None` leaves the message to the harness, which drops, delays and repeats messages.
+    pub(crate) fn false_messages(&self, behaviour: Behaviour, message: &Message) -> Option<Vec<Message>> {
+        Some(match (behaviour.strategy, message) {
             (Strategy::Silent | Strategy::Delay | Strategy::Replay, _) => return None,
-            (Strategy::Equivocate, _) => self.equivocate(lie, message),
+            (Strategy::Equivocate, _) => self.equivocate(behaviour, message),
             // As the primary it says nothing, so that there is a view change.
             (Strategy::Forge, Message::PrePrepare(..)) => Vec::new(),
             (Strategy::Forge, Message::ViewChange(change)) => {
                 vec![Message::ViewChange(Box::new(self.forge(change)))]
             }
             (Strategy::Collude, Message::Reply(id, Ok(KvAnswer::ReadOk { .. }))) => {
-                vec![Message::Reply(*id, Ok(KvAnswer::ReadOk { value: "a lie".into() }))]
+                vec![Message::Reply(*id, Ok(KvAnswer::ReadOk { value: "bogus".into() }))]
             }
             (Strategy::Random | Strategy::Flip, Message::Status(_) | Message::Reply(..)) => return None,
             (Strategy::Random | Strategy::Flip, Message::Vote(signed)) => {
-                vec![Message::Vote(self.keys.sign(garble(signed.vote, lie)))]
+                vec![Message::Vote(self.keys.sign(garble(signed.vote, behaviour)))]
             }
             (Strategy::Random | Strategy::Flip, Message::PrePrepare(signed, request)) => {
-                vec![Message::PrePrepare(self.keys.sign(garble(signed.vote, lie)), request.clone())]
+                vec![Message::PrePrepare(self.keys.sign(garble(signed.vote, behaviour)), request.clone())]
             }
             (Strategy::Random | Strategy::Flip, Message::State(proof, _)) => {
                 vec![Message::State(proof.clone(), self.machine.clone())]
@@ -36,15 +36,19 @@ impl Pbft {
     }
 
     /// Tells half of the replicas that each number has the null request, and commits at once to each what it told it.
-    fn equivocate(&self, lie: Lie, message: &Message) -> Vec<Message> {
+    fn equivocate(&self, behaviour: Behaviour, message: &Message) -> Vec<Message> {
         let told = |phase, vote: Vote| {
-            self.keys.sign(Vote { phase, digest: if lie.deceives() { NULL } else { vote.digest }, ..vote })
+            self.keys.sign(Vote {
+                phase,
+                digest: if behaviour.deceives() { NULL } else { vote.digest },
+                ..vote
+            })
         };
         match message {
             Message::PrePrepare(signed, request) => vec![
                 Message::PrePrepare(
                     told(Phase::Prepare, signed.vote),
-                    request.clone().filter(|_| !lie.deceives()),
+                    request.clone().filter(|_| !behaviour.deceives()),
                 ),
                 Message::Vote(told(Phase::Commit, signed.vote)),
             ],
@@ -80,8 +84,8 @@ impl Pbft {
     }
 }
 
-fn garble(mut vote: Vote, lie: Lie) -> Vote {
-    let bits = if lie.strategy == Strategy::Flip { 1 } else { u64::from(lie.random >> 23) };
-    *[&mut vote.view, &mut vote.sequence, &mut vote.digest[0]][lie.random as usize % 3] ^= bits;
+fn garble(mut vote: Vote, behaviour: Behaviour) -> Vote {
+    let bits = if behaviour.strategy == Strategy::Flip { 1 } else { u64::from(behaviour.random >> 23) };
+    *[&mut vote.view, &mut vote.sequence, &mut vote.digest[0]][behaviour.random as usize % 3] ^= bits;
     vote
 }

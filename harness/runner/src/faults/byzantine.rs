@@ -24,11 +24,12 @@ pub(super) fn end(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome 
             return Outcome::failed(&error);
         }
     }
-    let has_lied = |node: &&NodeId| world.order_files[node].with_extension(order.fault.to_string()).exists();
-    let liars: Vec<&NodeId> = nodes.iter().filter(has_lied).collect();
+    let has_confirmed =
+        |node: &&NodeId| world.order_files[node].with_extension(order.fault.to_string()).exists();
+    let confirmed: Vec<&NodeId> = nodes.iter().filter(has_confirmed).collect();
     Outcome {
-        effective: (!liars.is_empty()).then_some(true),
-        evidence: json!({ "lied": liars }),
+        effective: (!confirmed.is_empty()).then_some(true),
+        evidence: json!({ "byzantine": confirmed }),
         error: None,
     }
 }

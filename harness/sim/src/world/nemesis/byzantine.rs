@@ -1,0 +1,29 @@
+//! Byzantine faults. Of two that overlap on a node, the later one replaces the earlier one.
+
+use ordalia_node::NodeId;
+use ordalia_node::byzantine::{Filter, Order};
+
+use crate::world::World;
+use ordalia_nemesis::Outcome;
+
+impl World<'_> {
+    pub(super) fn begin_byzantine(&mut self, nodes: &[NodeId], order: Order) -> Outcome {
+        for id in nodes {
+            self.remove_filter(*id, |_| true);
+            self.node(*id).byzantine = Some(Filter::new(order));
+        }
+        Outcome::default()
+    }
+
+    pub(super) fn end_byzantine(&mut self, nodes: &[NodeId], fault: u64) -> Outcome {
+        nodes.iter().for_each(|id| self.remove_filter(*id, |order| order.fault == fault));
+        Outcome::on(&self.injectors.byzantine.remove(&fault).unwrap_or_default(), "byzantine")
+    }
+
+    fn remove_filter(&mut self, id: NodeId, is_meant: impl Fn(Order) -> bool) {
+        let removed = self.node(id).byzantine.take_if(|filter| is_meant(filter.order));
+        if let Some(filter) = removed.filter(|filter| filter.messages > 0) {
+            self.injectors.byzantine.entry(filter.order.fault).or_default().push(id);
+        }
+    }
+}
