@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
 use ordalia_generator::{WorkloadInfo, unsupported};
-use ordalia_history::Value;
 use ordalia_node::{Claim, Node, NodeInfo, Topology};
 use ordalia_report::Section;
 use ordalia_sim::Simulate;
@@ -185,11 +184,6 @@ impl Catalog {
     /// The checkers of properties: those for all histories, and those of the workloads.
     pub fn checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
         PROPERTIES.iter().chain(self.workloads.iter().flat_map(|workload| workload.checkers))
-    }
-
-    /// The checkers of properties under their present names. Former names are accepted, but not shown.
-    pub fn listed_checkers(&self) -> impl Iterator<Item = &'static CheckerInfo> {
-        self.checkers().filter(|info| (info.make)(&Value::Null).name() == info.name)
     }
 
     /// The name, requests, options and bugs of every target.

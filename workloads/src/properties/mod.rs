@@ -119,12 +119,9 @@ pub(crate) static MEMBERSHIP: &[CheckerInfo] = &[CheckerInfo {
     make: |_| Box::new(Membership::default()),
 }];
 
-/// The checker of elections. `office` is its former name, which the command line still accepts.
-pub(crate) static ELECTION: &[CheckerInfo] = &[
-    CheckerInfo {
-        name: "leadership",
-        about: "a read of the leader returns a client that was the leader during the read",
-        make: |_| Box::new(Leadership),
-    },
-    CheckerInfo { name: "office", about: "the former name of `leadership`", make: |_| Box::new(Leadership) },
-];
+/// The checker of elections.
+pub(crate) static ELECTION: &[CheckerInfo] = &[CheckerInfo {
+    name: "leadership",
+    about: "a read of the leader returns a client that was the leader during the read",
+    make: |_| Box::new(Leadership),
+}];

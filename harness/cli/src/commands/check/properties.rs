@@ -61,7 +61,7 @@ pub fn named(
     args: &CheckArgs,
     initial: Option<&Value>,
 ) -> Result<Vec<Box<dyn Checker>>, Failure> {
-    let names = || std::iter::once(LINEARIZABLE).chain(catalog.listed_checkers().map(|checker| checker.name));
+    let names = || std::iter::once(LINEARIZABLE).chain(catalog.checkers().map(|checker| checker.name));
     let make = |name: &String| {
         let info = catalog.checkers().find(|checker| checker.name == name);
         let info = info.ok_or_else(|| Failure::usage(unknown("checker", name, names())))?;
