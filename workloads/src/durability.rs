@@ -19,8 +19,8 @@ use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
 use serde_json::json;
 
 use crate::Register;
-use crate::properties::averages::mean;
-use crate::settings::{paced, reads_value, request_key};
+use crate::shared::averages::mean;
+use crate::shared::settings::{paced, reads_value, request_key};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "durability";

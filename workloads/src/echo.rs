@@ -9,7 +9,7 @@ use ordalia_history::{Outcome, Value};
 use ordalia_node::Body;
 use serde::{Deserialize, Serialize};
 
-use crate::settings::paced;
+use crate::shared::settings::paced;
 
 /// The name on the command line. The only operation and the only request have the same name.
 pub(crate) const NAME: &str = "echo";

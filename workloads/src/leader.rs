@@ -19,9 +19,9 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::leader::{LeaderAnswer, LeaderRequest};
 use serde_json::json;
 
-use crate::properties::averages::mean;
-use crate::properties::outages::Outages;
-use crate::settings::paced;
+use crate::shared::averages::mean;
+use crate::shared::outages::Outages;
+use crate::shared::settings::paced;
 
 /// The name on the command line. The only operation has the same name.
 pub(crate) const NAME: &str = "leader";

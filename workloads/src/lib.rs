@@ -1,40 +1,30 @@
-//! The workloads: what clients invoke on a target, and how the results are checked. Each workload is a module.
-//! [`properties`] holds the checkers that belong to single workloads.
+//! The workloads: what clients invoke on a target, and how the results are checked. Each workload is a module
+//! with its requests, its generator, its own checkers and its section of the report.
 
-mod counter;
+mod coordination;
 mod detection;
 mod durability;
 mod echo;
-mod election;
-mod events;
 mod kafka;
-mod keys;
 mod leader;
 mod lock;
 mod lookup;
 mod mutex;
-mod nodes;
 mod payments;
-mod presence;
-pub mod properties;
-mod queue;
 mod read_write;
 mod register;
 mod replicated;
-pub mod sections;
-mod sensors;
-mod sequence;
+pub mod sensors;
 mod set;
-mod settings;
+mod shared;
 mod store;
-mod synced;
 mod transactions;
-mod tree;
 mod unique_ids;
-mod versions;
-mod watch;
 mod word_count;
 
+use coordination::{
+    counter, election, events, nodes, presence, queue, sequence, synced, tree, versions, watch,
+};
 pub use counter::Counter;
 pub use detection::Detection;
 pub use durability::Durability;
@@ -47,6 +37,7 @@ pub use lookup::Lookup;
 pub use mutex::Mutex;
 pub use nodes::Nodes;
 use ordalia_generator::WorkloadInfo;
+use ordalia_report::Section;
 pub use payments::Payments;
 pub use presence::Presence;
 pub use queue::Queue;
@@ -124,7 +115,7 @@ pub static ALL: &[WorkloadInfo] = &[
         about: "a read after a sync on the same node must see all writes acknowledged before the sync",
         make: |settings| Box::new(Synced::new(settings)),
         requires: synced::REQUIRES,
-        checkers: properties::SYNCED,
+        checkers: synced::CHECKERS,
     },
     WorkloadInfo {
         name: lock::NAME,
@@ -138,7 +129,7 @@ pub static ALL: &[WorkloadInfo] = &[
         about: "clients are elected and resign; each epoch has one leader, and epochs increase",
         make: |settings| Box::new(Election::new(settings)),
         requires: election::REQUIRES,
-        checkers: properties::ELECTION,
+        checkers: election::CHECKERS,
     },
     WorkloadInfo {
         name: leader::NAME,
@@ -166,35 +157,35 @@ pub static ALL: &[WorkloadInfo] = &[
         about: "persistent watches report every change, in order",
         make: |settings| Box::new(Watch::new(settings)),
         requires: watch::REQUIRES,
-        checkers: properties::WATCH,
+        checkers: watch::CHECKERS,
     },
     WorkloadInfo {
         name: events::NAME,
         about: "watches report every change once and in order, also when a node is created again",
         make: |settings| Box::new(Events::new(settings)),
         requires: events::REQUIRES,
-        checkers: properties::EVENTS,
+        checkers: events::CHECKERS,
     },
     WorkloadInfo {
         name: presence::EPHEMERAL,
         about: "ephemeral nodes exist while their session is open, and are removed soon after it ends",
         make: |settings| Box::new(Presence::ephemeral(settings)),
         requires: presence::EPHEMERAL_REQUIRES,
-        checkers: properties::EPHEMERAL,
+        checkers: presence::EPHEMERAL_CHECKERS,
     },
     WorkloadInfo {
         name: presence::MEMBERSHIP,
         about: "a group lists the members that joined and did not leave, while their sessions are open",
         make: |settings| Box::new(Presence::membership(settings)),
         requires: presence::MEMBERSHIP_REQUIRES,
-        checkers: properties::MEMBERSHIP,
+        checkers: presence::MEMBERSHIP_CHECKERS,
     },
     WorkloadInfo {
         name: sensors::NAME,
         about: "sensors pass a barrier round by round while their configuration changes",
         make: |settings| Box::new(Sensors::new(settings)),
         requires: sensors::REQUIRES,
-        checkers: properties::SENSORS,
+        checkers: sensors::checkers::ALL,
     },
     WorkloadInfo {
         name: echo::NAME,
@@ -386,6 +377,9 @@ pub static ALL: &[WorkloadInfo] = &[
         checkers: &[],
     },
 ];
+
+/// The sections that workloads add to the report of a run, in the order in which it shows them.
+pub static SECTIONS: &[Section] = &[sensors::rounds::SECTION];
 
 /// The workload with this name.
 pub fn find(name: &str) -> Option<&'static WorkloadInfo> {

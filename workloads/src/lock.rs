@@ -14,8 +14,8 @@ use ordalia_node::Body;
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
 use rand_chacha::ChaCha8Rng;
 
-use crate::keys::{Keys, key, owner, rng};
-use crate::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
+use crate::shared::keys::{Keys, key, owner, rng};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "lock";

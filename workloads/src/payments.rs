@@ -16,8 +16,8 @@ use ordalia_node::Body;
 use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
 use serde_json::json;
 
-use crate::properties::averages::mean;
-use crate::settings::{lenient_stats, paced};
+use crate::shared::averages::mean;
+use crate::shared::settings::{lenient_stats, paced};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "payments";

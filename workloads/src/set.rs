@@ -13,8 +13,8 @@ use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, 
 use ordalia_node::Body;
 
 use crate::Register;
-use crate::properties::outages::overlaps;
-use crate::settings::{paced, reads_value};
+use crate::shared::outages::overlaps;
+use crate::shared::settings::{paced, reads_value};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "set";

@@ -17,9 +17,9 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::keys::{Keys, key, rng};
-use crate::properties::Translated;
-use crate::settings::{paced, reads_value, request_key};
+use crate::shared::keys::{Keys, key, rng};
+use crate::shared::settings::{paced, reads_value, request_key};
+use crate::shared::translated::Translated;
 
 /// The names on the command line. The second is also the name of its operation.
 pub(crate) const STORE: &str = "store";

@@ -6,7 +6,7 @@ use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
 
-use crate::settings::{lenient_stats, paced};
+use crate::shared::settings::{lenient_stats, paced};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "unique-ids";

@@ -16,8 +16,8 @@ use ordalia_vocabulary::word_count::{CountWords, Counts};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::keys::rng;
-use crate::settings::{MIN_TIMEOUT, lenient_stats, paced};
+use crate::shared::keys::rng;
+use crate::shared::settings::{MIN_TIMEOUT, lenient_stats, paced};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "word-count";

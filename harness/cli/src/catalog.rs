@@ -57,7 +57,7 @@ pub fn catalog() -> Catalog {
         .mixed(SENSORS_ON_ZOOKEEPER);
     let targets = ordalia_external::shipped().fold(targets, Catalog::system);
     let workloads = ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload);
-    ordalia_workloads::sections::ALL.iter().copied().fold(workloads, Catalog::section)
+    ordalia_workloads::SECTIONS.iter().copied().fold(workloads, Catalog::section)
 }
 
 const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {

@@ -14,7 +14,7 @@ use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::time;
 
 use super::queries::{Query, monitored, queries};
-use crate::properties::outages::Outages;
+use crate::shared::outages::Outages;
 
 pub(super) struct Accuracy;
 

@@ -16,7 +16,7 @@ use ordalia_history::verdict::text::{duration, time};
 use ordalia_history::{FaultEffect, FaultWindow};
 
 use super::queries::{Query, monitored, queries};
-use crate::properties::outages::Outages;
+use crate::shared::outages::Outages;
 
 /// A real process runs a little before the end of its kill is recorded.
 const RESTART_NS: u64 = 250_000_000;

@@ -15,7 +15,7 @@ use ordalia_node::{Body, Key};
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
 use serde_json::json;
 
-use crate::settings::paced;
+use crate::shared::settings::paced;
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "detection";

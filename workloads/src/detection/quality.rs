@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use ordalia_checker::{Measured, Metric, Unit};
 
 use super::queries::{Query, monitored, queries};
-use crate::properties::averages::{mean, quantile_ms};
-use crate::properties::outages::Outages;
+use crate::shared::averages::{mean, quantile_ms};
+use crate::shared::outages::Outages;
 
 /// What one observer believes of one node, compared with the truth.
 #[derive(Clone, Copy, PartialEq, Eq)]

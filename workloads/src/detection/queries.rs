@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value};
 
-use crate::properties::outages::{Outages, overlaps};
+use crate::shared::outages::{Outages, overlaps};
 
 /// Messages and writes that a fault has delayed are still under way for this time after its end.
 const LINGER_NS: u64 = 2_000_000_000;

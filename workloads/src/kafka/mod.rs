@@ -27,8 +27,8 @@ use rand_chacha::ChaCha8Rng;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::keys::rng;
-use crate::settings::{lenient_stats, paced};
+use crate::shared::keys::rng;
+use crate::shared::settings::{lenient_stats, paced};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "kafka";

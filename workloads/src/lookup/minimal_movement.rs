@@ -8,8 +8,8 @@ use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Sc
 use ordalia_history::{Operation, Outcome};
 
 use super::REPAIR_NS;
-use crate::properties::averages::mean;
-use crate::properties::outages::Outages;
+use crate::shared::averages::mean;
+use crate::shared::outages::Outages;
 
 pub(super) struct MinimalMovement;
 

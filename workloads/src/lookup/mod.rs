@@ -14,8 +14,8 @@ use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::keys::{key, rng};
-use crate::settings::{paced, request_key};
+use crate::shared::keys::{key, rng};
+use crate::shared::settings::{paced, request_key};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "lookup";

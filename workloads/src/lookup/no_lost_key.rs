@@ -7,7 +7,7 @@ use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::REPAIR_NS;
-use crate::properties::outages::overlaps;
+use crate::shared::outages::overlaps;
 
 pub(super) struct NoLostKey;
 

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::Operation;
 
-use crate::properties::averages::mean;
-use crate::properties::outages::{Outages, overlaps};
+use crate::shared::averages::mean;
+use crate::shared::outages::{Outages, overlaps};
 
 /// The time after a crash or a restart by which the balancer has noticed it.
 const NOTICED_NS: u64 = 500_000_000;

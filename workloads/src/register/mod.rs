@@ -15,7 +15,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
-use crate::settings::{paced, reads_value, request_key};
+use crate::shared::settings::{paced, reads_value, request_key};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "register";

@@ -8,7 +8,7 @@ use ordalia_node::Body;
 use serde_json::json;
 
 use super::{REQUIRES, Register};
-use crate::settings::{key_text, lenient_stats, reads_value};
+use crate::shared::settings::{key_text, lenient_stats, reads_value};
 
 /// A variant of the workload `register`.
 #[derive(Clone, Copy, Debug)]

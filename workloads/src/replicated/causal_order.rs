@@ -13,7 +13,7 @@ use ordalia_checker::wording::{at, events, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
-use crate::properties::outages::Outages;
+use crate::shared::outages::Outages;
 
 pub(super) struct CausalOrder;
 

@@ -25,8 +25,8 @@ use ordalia_vocabulary::replicated::{Addition, ReplicaAnswer, ReplicaRequest};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::keys::rng;
-use crate::settings::{has_elements, paced};
+use crate::shared::keys::rng;
+use crate::shared::settings::{has_elements, paced};
 
 /// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
 const USUAL_RATE: f64 = 50.0;

@@ -6,7 +6,7 @@ use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::Operation;
 use ordalia_vocabulary::replicated::LEARN;
 
-use crate::properties::averages::mean;
+use crate::shared::averages::mean;
 
 /// The metrics of the updates that the nodes report with [`LEARN`].
 pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {

@@ -4,7 +4,9 @@
 //! Most sampling periods are short. Some are longer than the session timeout, so that a sensor that sends no heartbeats
 //! while it samples loses its session. Some values are malformed, and no sensor may use them.
 
+pub mod checkers;
 mod plan;
+pub(crate) mod rounds;
 
 use std::time::Duration;
 
@@ -15,8 +17,7 @@ use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use plan::Plan;
 
-use crate::properties;
-use crate::settings::key_text;
+use crate::shared::settings::key_text;
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "sensors";
@@ -136,13 +137,13 @@ impl Workload for Sensors {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats { min_answered: 1, min_ok: 1, ..Stats::default() };
         vec![
-            Box::new(properties::BarrierSafety),
-            Box::new(properties::OneLeader),
-            Box::new(properties::Means),
-            Box::new(properties::PassesCounted::default()),
-            Box::new(properties::Configuration { bound: ARRIVAL }),
-            Box::new(properties::SessionsKept::default()),
-            Box::new(properties::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
+            Box::new(checkers::BarrierSafety),
+            Box::new(checkers::OneLeader),
+            Box::new(checkers::Means),
+            Box::new(checkers::PassesCounted::default()),
+            Box::new(checkers::Configuration { bound: ARRIVAL }),
+            Box::new(checkers::SessionsKept::default()),
+            Box::new(checkers::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
             Box::new(stats.expecting(["configure", "counter_read"]).sparing(["configuration_read"])),
             Box::new(Availability::default()),
             Box::new(Recovery::default()),

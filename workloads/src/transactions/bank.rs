@@ -9,8 +9,8 @@ use rand::RngExt;
 use serde_json::json;
 
 use super::{REQUIRES, read, results};
-use crate::keys::rng;
-use crate::settings::{lenient_stats, paced};
+use crate::shared::keys::rng;
+use crate::shared::settings::{lenient_stats, paced};
 
 const READ: Op = Op { f: "read", key: None, value: Value::Null };
 

@@ -15,7 +15,7 @@ use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
 use plan::{Plan, read};
 use serde_json::json;
 
-use crate::settings::paced;
+use crate::shared::settings::paced;
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = Txn::TYPES;

@@ -7,7 +7,7 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 use super::Pattern;
-use crate::keys::rng;
+use crate::shared::keys::rng;
 
 /// The usual number of keys in use, the most steps of a transaction, and the most writes of a key.
 const KEYS: u64 = 8;

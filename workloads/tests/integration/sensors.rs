@@ -4,7 +4,7 @@
 
 use ordalia_checker::{Budget, Checker, History, Judgement, Verdict};
 use ordalia_history::{Event, EventType, Process};
-use ordalia_workloads::properties::{Configuration, PassesCounted, Progress, SessionsKept};
+use ordalia_workloads::sensors::checkers::{Configuration, PassesCounted, Progress, SessionsKept};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 

@@ -98,7 +98,7 @@ fn damaged_lines(whole: &str, hostile: &[Value]) -> Vec<(String, String)> {
 /// Reads all files of a run, as the commands for stored runs do.
 fn read(directory: &RunDirectory) -> Result<(), Box<dyn Error>> {
     let info = info_of(directory).map_err(|failure| failure.to_string())?;
-    ordalia::report::Reporter { sections: ordalia_workloads::sections::ALL, ..Default::default() }
+    ordalia::report::Reporter { sections: ordalia_workloads::SECTIONS, ..Default::default() }
         .draw(directory)?;
     ordalia::report::Reporter::default().summary(directory);
     metrics_of(directory)?;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::{Budget, Checker, History, Verdict};
 use ordalia_history::EventType;
-use ordalia_workloads::properties;
+use ordalia_workloads::sensors::checkers;
 
 use crate::play::Play;
 
@@ -21,7 +21,7 @@ fn rounds_of(sensors: u16, for_ms: u64, period_ms: u64, least: usize) {
     let full = sizes.iter().filter(|(_, size)| *size == usize::from(sensors)).count();
     assert!(full >= least, "{full} rounds with all sensors; passes by round: {sizes:?}");
     let history = History::new(events).unwrap();
-    for property in [&properties::BarrierSafety as &dyn Checker, &properties::OneLeader, &properties::Means] {
+    for property in [&checkers::BarrierSafety as &dyn Checker, &checkers::OneLeader, &checkers::Means] {
         let judgement = property.check(&history, &Budget::default());
         assert_eq!(judgement.valid, Verdict::Valid, "{}: {judgement:?}", property.name());
     }

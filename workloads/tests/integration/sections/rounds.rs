@@ -6,7 +6,7 @@ use ordalia_history::verdict::{Budget, Checker, History, Judgement, TestVerdict,
 use ordalia_history::{Event, EventType};
 use ordalia_report::Reporter;
 use ordalia_store::record::{RunDirectory, write_json};
-use ordalia_workloads::properties;
+use ordalia_workloads::sensors::checkers;
 use serde_json::{Value, json};
 
 use crate::sections::synthetic;
@@ -20,7 +20,7 @@ fn drawn(events: &[Event], verdict: Option<&TestVerdict>) -> (String, String, Op
         write_json(&run.verdict(), verdict).unwrap();
     }
     let page = fs::read_to_string(
-        Reporter { sections: ordalia_workloads::sections::ALL, ..Reporter::default() }.draw(&run).unwrap(),
+        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.draw(&run).unwrap(),
     )
     .unwrap();
     let file = |run: &RunDirectory, name: &str| fs::read_to_string(run.report().join(name)).ok();
@@ -124,7 +124,7 @@ fn only_violations_in_the_details_are_marked() {
 fn findings_of_a_checker_are_marked() {
     let events = synthetic::five();
     let history = History::new(events.clone()).unwrap();
-    let means = properties::Means.check(&history, &Budget::default());
+    let means = checkers::Means.check(&history, &Budget::default());
     assert_eq!(means.valid, Verdict::Invalid, "{:?}", means.reasons());
     let verdict = TestVerdict::compose([("means".to_owned(), means)].into());
     let (page, marked, _) = drawn(&events, Some(&verdict));
@@ -246,6 +246,6 @@ fn plots_to_look_at() {
         if let Some(verdict) = verdict {
             write_json(&run.verdict(), &verdict).unwrap();
         }
-        Reporter { sections: ordalia_workloads::sections::ALL, ..Reporter::default() }.draw(&run).unwrap();
+        Reporter { sections: ordalia_workloads::SECTIONS, ..Reporter::default() }.draw(&run).unwrap();
     }
 }

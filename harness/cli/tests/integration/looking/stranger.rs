@@ -223,7 +223,7 @@ fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
         "harness/store/src/metrics",
         "harness/store/src/campaign",
         "harness/cli/src/serve",
-        "workloads/src/sections",
+        "workloads/src/sensors/rounds",
     ] {
         sources(&Path::new(ROOT).join(directory), &mut all);
     }

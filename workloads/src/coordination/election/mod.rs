@@ -1,0 +1,171 @@
+//! Elections: clients campaign, lead for a while, resign, and ask for the leader.
+//!
+//! A client loses its leadership when its session ends. But a client that resigned successfully was the leader until
+//! then: nobody else was elected in between, and no read named another leader. Each epoch has one leader, and epochs
+//! increase with every leader.
+//!
+//! These leaders are clients. The workload `leader` is about the node that leads the cluster.
+
+mod leadership;
+
+use std::time::Duration;
+
+use ordalia_checker::models::{self, LeaseLock};
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, Value};
+use ordalia_node::Body;
+use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{Keys, key, owner, rng};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "election";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["campaign", "resign", "leader"];
+
+/// The checker of elections.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "leadership",
+    about: "a read of the leader returns a client that was the leader during the read",
+    make: |_| Box::new(leadership::Leadership),
+}];
+
+/// The percentage of reads by clients that do not lead.
+const ASKING: u32 = 75;
+/// The percentage of resignations by clients that lead.
+const RESIGNING: u32 = 40;
+
+/// The generators and checkers of the workload `election`.
+#[derive(Clone, Debug)]
+pub struct Election {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Election {
+    /// A workload with these settings: one election for every two clients.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        let elections = (settings.threads as u64).div_ceil(2).max(1);
+        Self { settings: *settings, keys: Keys::new(elections, 400, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    /// The number of operations so far.
+    done: u64,
+    /// The election that the client won, if it still leads as far as it knows, and the epoch.
+    leads: Option<(Value, Value)>,
+}
+
+impl Client {
+    fn observe(&mut self, last: &Event) {
+        match (&*last.f, last.kind) {
+            ("campaign", EventType::Ok) => self.leads = last.key.clone().zip(last.value.get(0).cloned()),
+            // A failed resignation is repeated, unless the leadership was lost.
+            ("resign", EventType::Fail) if !is_gone(last) => {}
+            ("resign", _) | (_, EventType::Info) => self.leads = None,
+            _ => {}
+        }
+    }
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last {
+            self.observe(last);
+        }
+        self.done += 1;
+        let number = self.keys.draw(self.done, &mut self.rng);
+        let choice = self.rng.random_range(0..100);
+        let (f, key, value) = match &self.leads {
+            Some((election, epoch)) if choice < RESIGNING => ("resign", election.clone(), epoch.clone()),
+            Some((election, _)) => ("leader", election.clone(), Value::Null),
+            None if choice < ASKING => ("leader", key(number), Value::Null),
+            None => ("campaign", key(number), Value::Null),
+        };
+        Some(Op { f, key: Some(key), value })
+    }
+}
+
+impl Workload for Election {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn least_timeout(&self) -> Duration {
+        MIN_TIMEOUT
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client = move |thread| Client {
+            rng: rng(settings.seed, thread),
+            keys: keys.clone(),
+            done: 0,
+            leads: None,
+        };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Reads the leaders of the elections used last.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let last = self.keys.last();
+        let ask = |number| Op { f: "leader", key: Some(key(number)), value: Value::Null };
+        Box::new(generators::ops(last.clone().chain(last.rev()).map(ask)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        let (key, owner) = (request_key(op), owner(process));
+        Body::of(&match op.f {
+            "campaign" => RecipeRequest::Campaign { key, owner },
+            "resign" => RecipeRequest::Resign { key, owner },
+            _ => RecipeRequest::Leader { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        use RecipeAnswer::{Elected, Leads, Resigned};
+        match (op.f, reply.answer()) {
+            ("campaign", Some(Elected { epoch })) => Completion::ok(json!([epoch, request.get("owner")])),
+            ("resign", Some(Resigned)) => Completion::ok(op.value.clone()),
+            ("leader", Some(Leads { leader })) => Completion::ok(
+                leader.map_or(Value::Null, |Leadership { owner, epoch }| json!([epoch, owner])),
+            ),
+            ("leader", _) => Completion::unread(op, reply),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            models::Leader.checker(),
+            Box::new(LeaseLock::new("campaign", "resign").named("epochs")),
+            Box::new(leadership::Leadership),
+            Box::new(
+                lenient_stats().expecting(["campaign", "resign", "leader"]).observing(&["campaign"], |one| {
+                    one.f == "resign" || one.f == "leader" && !one.output.is_null()
+                }),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,238 @@
+//! Watches over nodes that are removed and created again: every change must be reported once, in order.
+//!
+//! Each client has a session, watches the nodes in use, changes them, and asks for its events. From time to time it
+//! closes its session and opens another one.
+
+mod checker;
+
+use std::collections::BTreeSet;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, Value};
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{Keys, rng};
+use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, paced};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "events";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &[
+    "open_session",
+    "close_session",
+    "heartbeat",
+    "events",
+    "create",
+    "set",
+    "remove",
+    "exists",
+    "unwatch",
+    "WATCH",
+];
+
+/// The checker of watches on nodes that are created again.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "events",
+    about: "a watch reports every change of a node once, in order, also when the node is created again",
+    make: |_| Box::new(checker::Events),
+}];
+
+/// For how many operations a client keeps its session.
+const SESSION_OPERATIONS: u64 = 80;
+
+/// How many operations each client invokes at the end, on average.
+const FINAL_OPERATIONS: u64 = 40;
+
+/// How long a request waits for an event. It is shorter than any client timeout.
+const WAIT_MS: u64 = 50;
+
+/// The generators and checkers of the workload `events`.
+#[derive(Clone, Debug)]
+pub struct Events {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Events {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Keys::new(3, 300, settings) }
+    }
+
+    fn clients(&self, keys: Keys) -> impl Generator + use<> {
+        let seed = self.settings.seed;
+        let client = move |thread| Client {
+            rng: rng(seed, thread),
+            keys: keys.clone(),
+            thread,
+            done: 0,
+            session: None,
+        };
+        generators::per_client(client)
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    thread: Thread,
+    /// The number of operations so far.
+    done: u64,
+    session: Option<Session>,
+}
+
+/// The session of a client.
+struct Session {
+    number: u64,
+    /// The number of the last event received.
+    seen: u64,
+    /// The nodes that the session has watched.
+    watched: BTreeSet<String>,
+    /// For how many more operations the session is used.
+    left: u64,
+}
+
+impl Session {
+    fn new(number: u64) -> Self {
+        Self { number, seen: 0, watched: BTreeSet::new(), left: SESSION_OPERATIONS }
+    }
+
+    /// Remembers the result of a successful operation.
+    fn observe(&mut self, last: &Event) {
+        match &*last.f {
+            "watch" => self.watched.extend(last.key.as_ref().and_then(Value::as_str).map(str::to_owned)),
+            "poll" => {
+                let newest = last.value.as_array().and_then(|events| events.last()?.get("number")?.as_u64());
+                self.seen = newest.unwrap_or(self.seen);
+            }
+            _ => {}
+        }
+    }
+}
+
+impl Client {
+    fn observe(&mut self, last: &Event) {
+        let is_ok = last.kind == EventType::Ok;
+        let has_ended =
+            last.error.as_ref().is_some_and(|error| error.kind == ErrorCode::SessionExpired.name());
+        if last.f == "open" && is_ok {
+            self.session = last.value.as_u64().map(Session::new);
+        } else if last.f == "close" || has_ended {
+            self.session = None;
+        } else if let Some(session) = self.session.as_mut().filter(|_| is_ok) {
+            session.observe(last);
+        }
+    }
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last {
+            self.observe(last);
+        }
+        let path = format!("/e-k{}", self.keys.draw(self.done, &mut self.rng));
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        let Some(session) = &mut self.session else {
+            return Some(Op { f: "open", key: None, value: Value::Null });
+        };
+        session.left = session.left.saturating_sub(1);
+        let value = json!(format!("{}.{}", self.thread, self.done));
+        let (f, value) = match choice {
+            _ if session.left == 0 => ("close", json!([session.number])),
+            _ if !session.watched.contains(&path) => ("watch", json!([session.number])),
+            0..40 => ("poll", json!([session.number, session.seen])),
+            40..60 => ("create", value),
+            60..75 => ("write", value),
+            75..90 => ("remove", Value::Null),
+            90..97 => ("next", Value::Null),
+            _ => ("unwatch", json!([session.number])),
+        };
+        let is_keyed = !matches!(f, "poll" | "close");
+        Some(Op { f, key: is_keyed.then(|| path.into()), value })
+    }
+}
+
+impl Workload for Events {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        paced(&self.settings, self.clients(self.keys.begin()))
+    }
+
+    /// Runs the operations of the load with new sessions, so that some events are certainly checked.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let operations = FINAL_OPERATIONS * self.settings.threads as u64;
+        Box::new(generators::limit(operations, self.clients(self.keys.clone())))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    /// Processes with odd numbers get their events with heartbeats, and the others wait for them.
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        use CoordinationRequest as Ask;
+        let path = key_text(op);
+        let number = |at: usize| op.value.get(at).and_then(Value::as_u64).unwrap_or_default();
+        Body::of(&match op.f {
+            "open" => Ask::OpenSession { timeout_ms: SESSION_TIMEOUT_MS },
+            "close" => Ask::CloseSession { session: number(0) },
+            "watch" => Ask::Exists { path, watch: Some(WatchMode::Persistent), session: Some(number(0)) },
+            "unwatch" => Ask::Unwatch { session: number(0), path },
+            "poll" if process % 2 == 1 => Ask::Heartbeat { session: number(0), seen: number(1) },
+            "poll" => Ask::Events { session: number(0), after: number(1), wait_ms: WAIT_MS },
+            "create" => {
+                let (value, mode) = (op.value.clone(), CreateMode::Persistent);
+                Ask::Create { path, value, mode, session: None, seq: None }
+            }
+            "write" => Ask::Set { path, value: op.value.clone(), version: None, session: None, seq: None },
+            "remove" => Ask::Remove { path, version: None, session: None, seq: None },
+            _ => Ask::SimpleWatch { path, wait_ms: Some(WAIT_MS) },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        use CoordinationAnswer::{
+            Alive, Created, Existence, Removed, SessionClosed, SessionOpened, SetDone, Unwatched,
+        };
+        match (op.f, reply.answer()) {
+            ("open", Some(SessionOpened { session })) => Completion::ok(session.into()),
+            ("watch", Some(Existence { stat })) => Completion::ok(json!(stat.map(|stat| stat.version))),
+            ("poll" | "next", Some(Alive { events })) => Completion::ok(json!(events)),
+            ("poll" | "next", _) => Completion::unread(op, reply),
+            ("create", Some(Created { stat, .. })) => Completion::ok(json!([stat.version, stat.created])),
+            ("write", Some(SetDone { stat })) => Completion::ok(json!([stat.version, stat.modified])),
+            ("remove", Some(Removed)) | ("unwatch", Some(Unwatched)) | ("close", Some(SessionClosed)) => {
+                Completion::ok(op.value.clone())
+            }
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let stats = Stats::default()
+            .expecting(["poll", "create", "write", "remove"])
+            .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
+        vec![
+            Box::new(checker::Events),
+            Box::new(stats.sparing(["open", "close", "watch", "unwatch", "next"])),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,221 @@
+//! Nodes of a tree that are created, removed and created again. Each node must be linearizable.
+//!
+//! Some nodes are ephemeral. Their clients close the sessions later, when another client may have removed the node and
+//! created it again: then the new node must stay. Some nodes are replaced in a `multi`. Half of these are refused after
+//! their writes, and must leave nothing behind.
+
+use std::collections::VecDeque;
+
+use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, OpError, Operation, Outcome, Value};
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{Keys, key, rng};
+use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, paced, reads_value};
+use crate::shared::translated::Translated;
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "nodes";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] =
+    &["open_session", "close_session", "create", "remove", "multi", "get", "GET", "DELETE"];
+
+/// The generators and checkers of the workload `nodes`.
+#[derive(Clone, Debug)]
+pub struct Nodes {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Nodes {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Keys::new(4, 150, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    thread: Thread,
+    /// The number of operations so far.
+    done: u64,
+    /// An open session without a node.
+    session: Option<u64>,
+    /// The operations that close the other sessions. Each has created one node.
+    closes: VecDeque<Op>,
+}
+
+impl Client {
+    fn observe(&mut self, last: &Event) {
+        match (&*last.f, last.kind) {
+            ("open", EventType::Ok) => self.session = last.value.as_u64(),
+            ("create", EventType::Ok | EventType::Info) if last.value.get(1).is_some_and(Value::is_u64) => {
+                self.session = None;
+                self.closes.push_back(Op { f: "close", key: last.key.clone(), value: last.value.clone() });
+            }
+            _ => {}
+        }
+    }
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last {
+            self.observe(last);
+        }
+        let key = key(self.keys.draw(self.done, &mut self.rng));
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        // Every value is written only once, so a read identifies the write that it saw.
+        let fresh = format!("{}.{}", self.thread, self.done);
+        let (f, value) = match choice {
+            0..10 if self.session.is_none() => return Some(Op { f: "open", key: None, value: Value::Null }),
+            10..20 if !self.closes.is_empty() => return self.closes.pop_front(),
+            0..50 => ("read", Value::Null),
+            50..75 => ("create", json!([fresh, self.session])),
+            75..88 => ("remove", Value::Null),
+            // A new node has version 0, so every second `multi` is refused.
+            _ => ("replace", json!([fresh, self.done % 2])),
+        };
+        Some(Op { f, key: Some(key), value })
+    }
+}
+
+impl Workload for Nodes {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client = move |thread| Client {
+            rng: rng(settings.seed, thread),
+            keys: keys.clone(),
+            thread,
+            done: 0,
+            session: None,
+            closes: VecDeque::new(),
+        };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Reads the nodes used last, forwards and backwards.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let last = self.keys.last();
+        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
+        Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    /// Processes with odd numbers use the simple forms.
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        use CoordinationRequest as Ask;
+        let path = format!("/n-{}", key_text(op));
+        let value = op.value.get(0).cloned().unwrap_or_default();
+        let number = op.value.get(1).and_then(Value::as_u64);
+        let is_simple = process % 2 == 1;
+        Body::of(&match op.f {
+            "open" => Ask::OpenSession { timeout_ms: SESSION_TIMEOUT_MS },
+            "close" => Ask::CloseSession { session: number.unwrap_or_default() },
+            "create" => {
+                let mode = if number.is_some() { CreateMode::Ephemeral } else { CreateMode::Persistent };
+                Ask::Create { path, value, mode, session: number, seq: None }
+            }
+            "replace" => {
+                let ops = vec![
+                    WriteOp::Remove { path: path.clone(), version: None },
+                    WriteOp::Create { path: path.clone(), value, mode: CreateMode::Persistent },
+                    WriteOp::Check { path, version: number },
+                ];
+                Ask::Multi { ops, session: None, seq: None }
+            }
+            "remove" if is_simple => Ask::SimpleDelete { path },
+            "remove" => Ask::Remove { path, version: None, session: None, seq: None },
+            _ if is_simple => Ask::SimpleGet { path },
+            _ => Ask::Get { path, watch: None, session: None },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        use CoordinationAnswer::{Created, Got, MultiDone, Removed, SessionClosed, SessionOpened};
+        match (op.f, reply.answer()) {
+            ("open", Some(SessionOpened { session })) => Completion::ok(session.into()),
+            ("read", Some(Got { value, .. })) => Completion::ok(value),
+            ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
+            ("read", _) => Completion::unread(op, reply),
+            ("create", Some(Created { .. }))
+            | ("remove", Some(Removed))
+            | ("replace", Some(MultiDone { .. }))
+            | ("close", Some(SessionClosed)) => Completion::ok(op.value.clone()),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let (translate, checker) = (in_words_of_kv, models::Kv::default().checker());
+        let stats = Stats::default()
+            .expecting(["read", "create", "remove"])
+            .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
+        vec![
+            Box::new(Translated { name: "linearizable", translate, checker }),
+            Box::new(stats.sparing(["open", "close", "replace"])),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+/// The history of each node in the words of a key-value store.
+fn in_words_of_kv(all: &[Operation]) -> Vec<Operation> {
+    all.iter().flat_map(translate).collect()
+}
+
+fn translate(one: &Operation) -> Vec<Operation> {
+    let value = one.input.get(0).cloned().unwrap_or_default();
+    let with = |f: &str, input| Operation { f: f.into(), input, ..one.clone() };
+    match one.f.as_str() {
+        "read" => vec![one.clone()],
+        "remove" => vec![with("delete", Value::Null)],
+        "replace" => vec![with("put", value)],
+        "create" => {
+            let exists =
+                one.error.as_ref().is_some_and(|error| error.kind == ErrorCode::KeyAlreadyExists.name());
+            let error = if exists { precondition_failed() } else { one.error.clone() };
+            vec![Operation { error, ..with("cas", json!([null, value])) }]
+        }
+        "close" => {
+            // It removes the node if this is still there, so afterwards the node is not there.
+            let cas = with("cas", json!([value, null]));
+            let removal =
+                Operation { outcome: Outcome::Info, completed_ns: None, complete_index: None, ..cas.clone() };
+            let absence = Operation { outcome: Outcome::Fail, error: precondition_failed(), ..cas };
+            match one.outcome {
+                Outcome::Ok => vec![removal, absence],
+                Outcome::Info => vec![removal],
+                Outcome::Fail => Vec::new(),
+            }
+        }
+        _ => Vec::new(),
+    }
+}
+
+/// The error that shows the checker that the key had another value.
+fn precondition_failed() -> Option<OpError> {
+    Some(OpError::new(ErrorCode::PreconditionFailed.name()))
+}

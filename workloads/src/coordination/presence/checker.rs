@@ -1,0 +1,349 @@
+//! The common part of `ephemeral` and `membership`: an owner is present while its session is open.
+//!
+//! An owner is present at a key after a successful entry, while its session is open and it does not leave. The history
+//! shows when an agent opened or lost a session (`session` events with `owner` and `state`). If an agent crashed, it
+//! only shows when the owner's next session was opened. So a missing owner is a violation only if its session was
+//! certainly open after the list: the owner entered again in the same session, or the event of the session's end
+//! reports how long it had been silent (`silent_ms`). An owner that is still listed is a violation only if every
+//! session with which it may have entered has certainly ended.
+//!
+//! The lists of a key are checked in one pass in time order, together with the spans in which owners were present.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
+use ordalia_checker::{Findings, Judgement, Message, View, message, wording};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
+
+use crate::shared::operations::{ended, number, quiet, seconds, text};
+
+/// The names of the operations, and the time limits.
+pub(super) struct Presence {
+    pub(super) enter: &'static str,
+    pub(super) leave: Option<&'static str>,
+    pub(super) list: &'static str,
+    /// How long an owner may be listed after the end of its session.
+    pub(super) bound: Duration,
+    /// The session timeout.
+    pub(super) timeout: Duration,
+}
+
+/// The owner of an operation: a member of its value, or the value itself.
+fn owner(operation: &Operation) -> Option<&str> {
+    operation.input.as_str().or_else(|| text(operation, "owner"))
+}
+
+/// The owners that a list returned, as an array or as an object with one.
+fn owners(list: &Operation) -> Option<BTreeSet<&str>> {
+    let list = list.output.as_array().or_else(|| list.output.get("owners").and_then(Value::as_array))?;
+    list.iter().map(Value::as_str).collect()
+}
+
+/// An owner, and the agent that has its session.
+type OwnerAt<'a> = (&'a str, Option<&'a str>);
+
+/// The sessions of all owners.
+#[derive(Default)]
+struct Sessions<'a> {
+    /// The times at which a session of an owner was opened, or ended (`true`).
+    changes: BTreeMap<&'a str, Vec<(u64, bool)>>,
+    /// For each owner and agent: positions in the history, and until when the session before each position was
+    /// certainly open.
+    open_until: BTreeMap<OwnerAt<'a>, Vec<(u64, u64)>>,
+}
+
+impl<'a> Sessions<'a> {
+    /// An agent answers `enter` only while the session is open. With clock faults, `silent_ms` is not reliable.
+    fn of(operations: &'a [Operation], enter: &str, faults: &[FaultWindow]) -> Self {
+        let mut sessions = Self::default();
+        let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
+        // Position, time at which the session was open, and whether this is the session's last event.
+        let mut signs: BTreeMap<_, Vec<(u64, u64, bool)>> = BTreeMap::new();
+        for one in operations.iter().filter(|one| one.outcome != Outcome::Fail) {
+            let sign = if one.f == "session" {
+                let Some(who) = text(one, "owner") else { continue };
+                let is_over = matches!(text(one, "state"), Some("expired" | "closed"));
+                sessions.changes.entry(who).or_default().push((one.invoked_ns, is_over));
+                let silent = number(one, "silent_ms").filter(|_| is_over && !clocks);
+                // Ten percent more, because clocks may be slow.
+                let alive = silent.map(|ms| one.invoked_ns.saturating_sub(ms.saturating_mul(1_100_000)));
+                Some((who, one.invoke_index, alive.unwrap_or(0), true))
+            } else {
+                let entered = (one.f == enter && one.outcome == Outcome::Ok).then(|| owner(one)).flatten();
+                entered.zip(one.complete_index).map(|(who, at)| (who, at, one.invoked_ns, false))
+            };
+            if let Some((who, at, alive, is_last)) = sign {
+                signs.entry((who, one.node.as_deref())).or_default().push((at, alive, is_last));
+            }
+        }
+        for (who, mut signs) in signs {
+            signs.sort_unstable();
+            let mut known = 0;
+            let open_until = signs.into_iter().rev().map(|(at, alive, is_last)| {
+                known = if is_last { alive } else { alive.max(known) };
+                (at, known)
+            });
+            let mut open_until: Vec<(u64, u64)> = open_until.collect();
+            open_until.reverse();
+            sessions.open_until.insert(who, open_until);
+        }
+        sessions
+    }
+
+    /// Until when the session of an entry was certainly open.
+    fn session_open_until(&self, who: &str, entry: &Operation) -> u64 {
+        let open_until = self.open_until.get(&(who, entry.node.as_deref())).map_or(&[][..], Vec::as_slice);
+        let next = open_until.partition_point(|(at, _)| Some(*at) <= entry.complete_index);
+        open_until.get(next).map_or(0, |(_, alive)| *alive)
+    }
+}
+
+/// The entries and leaves of one owner at one key, in order of invocation.
+#[derive(Default)]
+struct Moves<'a> {
+    enters: Vec<&'a Operation>,
+    leaves: Vec<&'a Operation>,
+}
+
+/// A span in which an owner was certainly present.
+struct Stay<'a> {
+    who: &'a str,
+    entered: &'a Operation,
+    from: u64,
+    until: u64,
+}
+
+/// Why an owner must be gone.
+#[derive(Clone, Copy)]
+enum Why<'a> {
+    Left(&'a Operation),
+    Over(u64),
+    Renewed(u64),
+}
+
+/// The time by which an owner must be gone, and why; `None` if it may still be present.
+type Gone<'a> = Option<(u64, Why<'a>)>;
+
+/// A list and its result.
+struct Observation<'a> {
+    list: &'a Operation,
+    seen: BTreeSet<&'a str>,
+    done: u64,
+}
+
+impl Presence {
+    pub(super) fn judge(&self, seen: &View<'_>) -> Judgement {
+        let mut findings = Findings::of(&["missing", "lingering", "made-up"]);
+        let faults = fault_windows(seen.events);
+        let sessions = Sessions::of(&seen.operations, self.enter, &faults);
+        let (mut lists, mut judged) = (0, 0);
+        for of in by_key(&seen.operations) {
+            let mut moves: BTreeMap<&str, Moves<'_>> = BTreeMap::new();
+            for one in &of.operations {
+                let Some(who) = owner(one).filter(|_| one.outcome != Outcome::Fail) else { continue };
+                if one.f == self.enter {
+                    moves.entry(who).or_default().enters.push(one);
+                } else if self.leave.is_some_and(|leave| one.f == leave) {
+                    moves.entry(who).or_default().leaves.push(one);
+                }
+            }
+            let observations = self.observations(&of, &mut findings);
+            lists += observations.len();
+            let stays = moves.iter().flat_map(|(who, own)| stays(who, own, &sessions)).collect();
+            judged += self.check_missing(of.key, &observations, stays, &mut findings);
+            judged += self.check_seen(of.key, &observations, &moves, &sessions, &faults, &mut findings);
+        }
+        if lists == 0 {
+            findings.unknown("nothing", || format!("no {} was ok", self.list));
+        } else if judged == 0 {
+            findings.unknown("unjudged", || {
+                format!("no result of {} could be checked: no owner was certainly present or gone", self.list)
+            });
+        }
+        findings.detail("looks", lists);
+        findings.detail("judged", judged);
+        findings.conclude()
+    }
+
+    /// The successful lists of a key, in order of invocation.
+    fn observations<'a>(&self, of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
+        let mut observations = Vec::new();
+        let lists = of.operations.iter().copied();
+        for list in lists.filter(|one| one.f == self.list && one.outcome == Outcome::Ok) {
+            match owners(list).zip(list.completed_ns) {
+                Some((seen, done)) => observations.push(Observation { list, seen, done }),
+                None => findings.unknown("unsupported", || {
+                    let (event, f) = (list.invoke_index, self.list);
+                    message!("{}: expected {f} to complete with a list of owners", wording::event(event))
+                }),
+            }
+        }
+        observations
+    }
+
+    /// Checks the owners that must be listed, and returns how many there were.
+    fn check_missing(
+        &self,
+        key: Option<&Value>,
+        observations: &[Observation<'_>],
+        mut stays: Vec<Stay<'_>>,
+        findings: &mut Findings,
+    ) -> usize {
+        stays.sort_by_key(|stay| stay.from);
+        let mut pending = stays.iter().peekable();
+        let mut present: Vec<&Stay<'_>> = Vec::new();
+        let mut judged = 0;
+        for observation in observations {
+            let begin = observation.list.invoked_ns;
+            while let Some(stay) = pending.next_if(|stay| stay.from < begin) {
+                present.push(stay);
+            }
+            present.retain(|stay| stay.until > begin);
+            for stay in present.iter().filter(|stay| stay.until > observation.done) {
+                judged += 1;
+                if !observation.seen.contains(stay.who) {
+                    findings.broken("missing", || {
+                        let (of, what, then) = (of_key(key), wrong(observation.list), ended(stay.entered));
+                        let (who, when, until) = (stay.who, seconds(observation.done), seconds(stay.until));
+                        let enter = self.enter;
+                        message!("{}{} did not show {who} at {when}, which was present from {enter} {} until at least {until}", of, what, then)
+                    });
+                }
+            }
+        }
+        judged
+    }
+
+    /// Checks the owners that must not be listed any more, and returns how many there were.
+    fn check_seen(
+        &self,
+        key: Option<&Value>,
+        observations: &[Observation<'_>],
+        moves: &BTreeMap<&str, Moves<'_>>,
+        sessions: &Sessions<'_>,
+        faults: &[FaultWindow],
+        findings: &mut Findings,
+    ) -> usize {
+        let ends: BTreeMap<&str, Vec<(u64, Gone<'_>)>> =
+            moves.iter().map(|(who, own)| (*who, self.ends(who, own, sessions))).collect();
+        let (mut went, mut came) = (Vec::new(), Vec::new());
+        for own in ends.values() {
+            for (at, (_, gone)) in own.iter().enumerate() {
+                let back = own.get(at + 1).map(|(entered, _)| *entered);
+                if let Some((gone, _)) = gone.filter(|(gone, _)| back.is_none_or(|back| back > *gone)) {
+                    went.push(gone);
+                    came.extend(back);
+                }
+            }
+        }
+        went.sort_unstable();
+        came.sort_unstable();
+        let bound = nanos(self.bound);
+        let mut judged = 0usize;
+        for observation in observations {
+            let begin = observation.list.invoked_ns;
+            let calm = quiet(faults, begin.saturating_sub(bound), begin);
+            if calm {
+                let away = went.partition_point(|gone| *gone < begin);
+                judged += away.saturating_sub(came.partition_point(|back| *back <= observation.done));
+            }
+            for who in &observation.seen {
+                let own = ends.get(who).map_or(&[][..], Vec::as_slice);
+                let begun = own.partition_point(|(entered, _)| *entered <= observation.done);
+                let Some((_, gone)) = begun.checked_sub(1).and_then(|last| own.get(last)) else {
+                    let (list, enter) = (wrong(observation.list), self.enter);
+                    findings.broken("made-up", || {
+                        message!("{}{} showed {who}, which never invoked {enter}", of_key(key), list)
+                    });
+                    continue;
+                };
+                if let Some((by, why)) = gone.filter(|(by, _)| calm && *by < begin) {
+                    findings.broken("lingering", || {
+                        let (of, list, when) = (of_key(key), wrong(observation.list), seconds(begin));
+                        let (why, by) = (why.to_message(), seconds(by));
+                        message!(
+                            "{}{} still showed {who} at {when}, although {}; expected it to be gone by {by}",
+                            of,
+                            list,
+                            why
+                        )
+                    });
+                }
+            }
+        }
+        judged
+    }
+
+    /// For each entry of an owner: its start, and by when this entry and all earlier ones must be gone.
+    fn ends<'a>(&self, who: &str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<(u64, Gone<'a>)> {
+        // For each successful leave, the one among it and the later ones that completed first.
+        let mut leaves: Vec<(u64, u64, &Operation)> = Vec::new();
+        for one in own.leaves.iter().rev().filter(|one| one.outcome == Outcome::Ok) {
+            let Some(done) = one.completed_ns else { continue };
+            let first = leaves.last().filter(|(_, first, _)| *first < done);
+            let (done, by) = first.map_or((done, *one), |(_, first, by)| (*first, *by));
+            leaves.push((one.invoked_ns, done, by));
+        }
+        leaves.reverse();
+        let changes = sessions.changes.get(who).map_or(&[][..], Vec::as_slice);
+        let end = |entry: &Operation| -> Gone<'a> {
+            // An entry of unknown outcome may take effect at any time.
+            let entered = entry.completed_ns.filter(|_| entry.outcome == Outcome::Ok)?;
+            let left = leaves.get(leaves.partition_point(|(begun, ..)| *begun <= entered));
+            let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
+            let change = changes.get(changes.partition_point(|(time, _)| *time <= entered));
+            let over = change.map(|(time, is_over)| {
+                let bound = time.saturating_add(nanos(self.bound));
+                match is_over {
+                    true => (bound, Why::Over(*time)),
+                    false => (bound.saturating_add(nanos(self.timeout)), Why::Renewed(*time)),
+                }
+            });
+            [left, over].into_iter().flatten().min_by_key(|(by, _)| *by)
+        };
+        let mut last = Some((0, Why::Over(0)));
+        let until = own.enters.iter().map(|entry| {
+            last = last.zip(end(entry)).map(|(last, end)| if last.0 > end.0 { last } else { end });
+            (entry.invoked_ns, last)
+        });
+        until.collect()
+    }
+}
+
+impl Why<'_> {
+    fn to_message(self) -> Message {
+        match self {
+            Self::Left(leave) => message!("it had left {}", ended(leave)),
+            Self::Over(time) => message!("its session had ended at {}", at(time)),
+            Self::Renewed(time) => message!("it had a new session from {}", at(time)),
+        }
+    }
+}
+
+/// The spans in which an owner was certainly present: from each successful entry until its session ended or it may have
+/// left. A leave of unknown outcome may take effect at any time.
+fn stays<'a>(who: &'a str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<Stay<'a>> {
+    let mut latest = 0;
+    let leaves = own.leaves.iter().map(|one| {
+        let done = one.completed_ns.filter(|_| one.outcome == Outcome::Ok).unwrap_or(u64::MAX);
+        latest = done.max(latest);
+        (one.invoked_ns, latest)
+    });
+    let leaves: Vec<(u64, u64)> = leaves.collect();
+    let mut stays: Vec<Stay<'_>> = Vec::new();
+    for entered in own.enters.iter().filter(|one| one.outcome == Outcome::Ok) {
+        let Some(from) = entered.completed_ns else { continue };
+        let left = leaves.get(leaves.partition_point(|(_, done)| *done < entered.invoked_ns));
+        let until = sessions.session_open_until(who, entered).min(left.map_or(u64::MAX, |(begun, _)| *begun));
+        // An owner that entered again in the same session was present the whole time.
+        if until > from && stays.last().is_none_or(|stay| stay.until != until) {
+            stays.push(Stay { who, entered, from, until });
+        }
+    }
+    stays
+}
+
+fn nanos(span: Duration) -> u64 {
+    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
+}

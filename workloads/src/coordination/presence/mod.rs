@@ -1,0 +1,211 @@
+//! Ephemeral nodes and group membership: both exist while a session is open, and end soon after it.
+//!
+//! These two workloads differ only in the names of their operations, and in that members can leave. A client uses one
+//! owner's name for some dozens of operations, then a new one. Nobody uses the old name any more, so its session ends,
+//! and its nodes or memberships must be removed.
+
+mod checker;
+mod ephemeral;
+mod membership;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, Value};
+use ordalia_node::Body;
+use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::sensors::checkers::SessionsKept;
+use crate::shared::keys::{key, owner, rng};
+use crate::shared::settings::{has_elements, paced, request_key};
+
+/// The names of these workloads on the command line.
+pub(crate) const EPHEMERAL: &str = "ephemeral";
+pub(crate) const MEMBERSHIP: &str = "membership";
+
+/// The types of request that a target must support.
+pub(crate) const EPHEMERAL_REQUIRES: &[&str] = &["hold", "holders"];
+pub(crate) const MEMBERSHIP_REQUIRES: &[&str] = &["join", "leave", "members"];
+
+/// The checker of ephemeral nodes.
+pub(crate) static EPHEMERAL_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "ephemeral",
+    about: "an ephemeral node exists while its session is open, and is removed soon after it ends",
+    make: |_| Box::new(ephemeral::Ephemeral::default()),
+}];
+
+/// The checker of groups.
+pub(crate) static MEMBERSHIP_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "membership",
+    about: "a group lists the members that joined and did not leave, while their sessions are open",
+    make: |_| Box::new(membership::Membership::default()),
+}];
+
+/// The number of groups.
+const GROUPS: u64 = 3;
+
+/// For how many operations a client keeps a name: minimum and maximum.
+const NAME_OPERATIONS: (u64, u64) = (20, 60);
+
+/// How often each group is read at the end, and the pause between reads. Together this is longer than a node may exist
+/// after its session.
+const FINAL_READS: u64 = 8;
+const PAUSE_NS: u64 = 1_000_000_000;
+
+/// The generators and checkers of the workloads `ephemeral` and `membership`.
+#[derive(Clone, Copy, Debug)]
+pub struct Presence {
+    settings: WorkloadSettings,
+    names: OperationNames,
+}
+
+/// The names of the operations.
+#[derive(Clone, Copy, Debug)]
+struct OperationNames {
+    name: &'static str,
+    requires: &'static [&'static str],
+    enter: &'static str,
+    list: &'static str,
+    /// The operation that leaves, and its percentage.
+    leave: Option<(&'static str, u32)>,
+}
+
+impl Presence {
+    /// The workload `ephemeral`.
+    pub fn ephemeral(settings: &WorkloadSettings) -> Self {
+        let names = OperationNames {
+            name: EPHEMERAL,
+            requires: EPHEMERAL_REQUIRES,
+            enter: "hold",
+            list: "holders",
+            leave: None,
+        };
+        Self { settings: *settings, names }
+    }
+
+    /// The workload `membership`.
+    pub fn membership(settings: &WorkloadSettings) -> Self {
+        let names = OperationNames {
+            name: MEMBERSHIP,
+            requires: MEMBERSHIP_REQUIRES,
+            enter: "join",
+            list: "members",
+            leave: Some(("leave", 20)),
+        };
+        Self { settings: *settings, names }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    names: OperationNames,
+    /// The number of the current name, and for how many more operations it is used.
+    name: u64,
+    left: u64,
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, _: Option<&Event>) -> Option<Op> {
+        if self.left == 0 {
+            self.name += 1;
+            self.left = self.rng.random_range(NAME_OPERATIONS.0..=NAME_OPERATIONS.1);
+        }
+        self.left -= 1;
+        let group = self.rng.random_range(0..GROUPS);
+        let choice: u32 = self.rng.random_range(0..100);
+        let OperationNames { enter, list, leave, .. } = self.names;
+        let f = match leave {
+            Some((leave, share)) if choice < share => leave,
+            _ if choice < 60 => enter,
+            _ => list,
+        };
+        let value = if f == list { Value::Null } else { self.name.into() };
+        Some(Op { f, key: Some(key(group)), value })
+    }
+}
+
+impl Workload for Presence {
+    fn name(&self) -> &'static str {
+        self.names.name
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        self.names.requires
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let Self { settings, names } = *self;
+        let client = move |thread| Client { rng: rng(settings.seed, thread), names, name: 0, left: 0 };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Reads the groups until no member may be left.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let list = self.names.list;
+        let round = move || -> Vec<Box<dyn Generator>> {
+            let lists =
+                (0..GROUPS).map(move |group| Op { f: list, key: Some(key(group)), value: Value::Null });
+            vec![Box::new(generators::ops(lists)), Box::new(generators::sleep(PAUSE_NS))]
+        };
+        Box::new(generators::phases((0..FINAL_READS).flat_map(|_| round()).collect()))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        let key = request_key(op);
+        let owner = format!("{}.{}", owner(process), op.value);
+        Body::of(&match op.f {
+            "hold" => RecipeRequest::Hold { key, owner },
+            "holders" => RecipeRequest::Holders { key },
+            "join" => RecipeRequest::Join { key, owner },
+            "leave" => RecipeRequest::Leave { key, owner },
+            _ => RecipeRequest::Members { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        use RecipeAnswer::{Held, Holding, Joined, Left, MembersAre};
+        let owner = request.get("owner");
+        let completion = match (op.f, reply.answer()) {
+            ("hold", Some(Held { session })) => Completion::ok(json!({"owner": owner, "session": session})),
+            ("join", Some(Joined)) | ("leave", Some(Left)) => Completion::ok(json!({"owner": owner})),
+            ("holders", Some(Holding { owners })) | ("members", Some(MembersAre { owners })) => {
+                Completion::ok(json!(owners))
+            }
+            ("holders" | "members", _) => Completion::unread(op, reply),
+            _ => Completion::unanswered(op, reply),
+        };
+        // A failed operation also belongs to its owner.
+        match owner.filter(|_| completion.error.is_some()) {
+            Some(owner) => Completion { value: json!({"owner": owner}), ..completion },
+            None => completion,
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        let OperationNames { enter, list, leave, .. } = self.names;
+        let property: Box<dyn Checker> = match leave {
+            None => Box::new(ephemeral::Ephemeral::default()),
+            Some(_) => Box::new(membership::Membership::default()),
+        };
+        let expected = [enter, list].into_iter().chain(leave.map(|(leave, _)| leave));
+        vec![
+            property,
+            Box::new(SessionsKept::default()),
+            Box::new(
+                Stats::default()
+                    .expecting(expected)
+                    .observing(&["hold", "join", "leave"], |one| has_elements(&one.output)),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,139 @@
+//! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
+
+use ordalia_checker::{Availability, Checker, Recovery, Stats, models, properties};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, OpError, Value};
+use ordalia_node::{Body, ErrorCode, Refusal};
+use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{Keys, key, rng};
+use crate::shared::settings::{paced, request_key};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "queue";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["enqueue", "dequeue"];
+
+/// The percentage of enqueues. It is below 50, so that queues stay short and are sometimes empty.
+const ENQUEUES: u32 = 48;
+
+/// The error of a dequeue from an empty queue. The checkers use it as an observation.
+const EMPTY: &str = "empty";
+
+/// The generators and checkers of the workload `queue`.
+#[derive(Clone, Debug)]
+pub struct Queue {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Queue {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Keys::shaped(4, 100, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    thread: usize,
+    /// The number of operations so far.
+    done: u64,
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, _: Option<&Event>) -> Option<Op> {
+        let number = self.keys.draw(self.done, &mut self.rng);
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        if choice >= ENQUEUES {
+            return Some(dequeue(number));
+        }
+        let value = json!(format!("{}.{}", self.thread, self.done));
+        Some(Op { f: "enqueue", key: Some(key(number)), value })
+    }
+}
+
+fn dequeue(number: u64) -> Op {
+    Op { f: "dequeue", key: Some(key(number)), value: Value::Null }
+}
+
+/// Drains the queues of one thread: each is dequeued until it is empty.
+struct Drain {
+    left: std::iter::StepBy<std::ops::Range<u64>>,
+    current: Option<u64>,
+}
+
+impl ClientGenerator for Drain {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        let is_empty = |last: &Event| last.error.as_ref().is_some_and(|error| error.kind == EMPTY);
+        if self.current.is_none() || last.is_some_and(|last| last.kind == EventType::Fail && is_empty(last)) {
+            self.current = self.left.next();
+        }
+        self.current.map(dequeue)
+    }
+}
+
+impl Workload for Queue {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client =
+            move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), thread, done: 0 };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Drains all queues.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let (used, threads) = (self.keys.used().end, self.settings.threads.max(1));
+        let drain = move |thread| Drain { left: (thread as u64..used).step_by(threads), current: None };
+        Box::new(generators::per_client(drain))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let key = request_key(op);
+        Body::of(&match op.f {
+            "enqueue" => RecipeRequest::Enqueue { key, value: op.value.clone() },
+            _ => RecipeRequest::Dequeue { key },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        match (op.f, reply.answer(), reply) {
+            ("enqueue", Some(RecipeAnswer::Enqueued), _) => Completion::ok(op.value.clone()),
+            ("dequeue", Some(RecipeAnswer::Dequeued { value }), _) => Completion::ok(value),
+            ("dequeue", _, Reply::Refused(Refusal { code: ErrorCode::KeyDoesNotExist, text })) => {
+                Completion::fail(Value::Null, OpError::with_text(EMPTY, text))
+            }
+            (.., reply) => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            models::FifoQueue::default().checker(),
+            Box::new(properties::TotalQueue { crashed_take: true, ..properties::TotalQueue::default() }),
+            Box::new(
+                Stats::default()
+                    .expecting(["enqueue", "dequeue"])
+                    .observing(&["enqueue"], |one| one.f == "dequeue"),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

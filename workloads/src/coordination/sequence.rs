@@ -1,0 +1,207 @@
+//! Sequential nodes that are created and removed. Their numbers never repeat and never go back, and a list has exactly
+//! the nodes that are there.
+//!
+//! Most nodes are removed soon, the newest first, so that no node is left with the last number.
+
+use std::collections::HashSet;
+
+use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, Operation, Outcome, Value};
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use crate::shared::keys::{Keys, key, rng};
+use crate::shared::settings::{has_elements, key_text, paced};
+use crate::shared::translated::Translated;
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "sequence";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["create", "remove", "children", "SET", "LIST"];
+
+/// The generators and checkers of the workload `sequence`.
+#[derive(Clone, Debug)]
+pub struct Sequence {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Sequence {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        // The time to check a set grows exponentially with the operations that change it at once.
+        let parents = (settings.threads as u64 / 3).max(4);
+        Self { settings: *settings, keys: Keys::new(parents, 150, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    /// The number of operations so far.
+    done: u64,
+    /// The operation that creates a missing parent.
+    parent: Option<Op>,
+    /// The operations that remove the nodes of this thread, the newest last.
+    removals: Vec<Op>,
+}
+
+impl Client {
+    fn observe(&mut self, last: &Event) {
+        let is_absent =
+            last.error.as_ref().is_some_and(|error| error.kind == ErrorCode::KeyDoesNotExist.name());
+        let key = last.key.clone();
+        match (&*last.f, last.kind) {
+            ("create", EventType::Ok) => {
+                self.removals.push(Op { f: "remove", key, value: last.value.clone() });
+            }
+            ("create", EventType::Fail) if is_absent => {
+                self.parent = Some(Op { f: "parent", key, value: Value::Null });
+            }
+            _ => {}
+        }
+    }
+}
+
+fn list(number: u64) -> Op {
+    Op { f: "list", key: Some(key(number)), value: Value::Null }
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last {
+            self.observe(last);
+        }
+        let number = self.keys.draw(self.done, &mut self.rng);
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        Some(match choice {
+            _ if self.parent.is_some() => return self.parent.take(),
+            0..40 if !self.removals.is_empty() => return self.removals.pop(),
+            40..60 => list(number),
+            _ => Op { f: "create", key: Some(key(number)), value: Value::Null },
+        })
+    }
+}
+
+impl Workload for Sequence {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client = move |thread| Client {
+            rng: rng(settings.seed, thread),
+            keys: keys.clone(),
+            done: 0,
+            parent: None,
+            removals: Vec::new(),
+        };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Lists the nodes used last.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let last = self.keys.last();
+        Box::new(generators::ops(last.clone().chain(last.rev()).map(list)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    /// Processes with odd numbers use the simple form of a list.
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        use CoordinationRequest as Ask;
+        let path = format!("/q-{}", key_text(op));
+        Body::of(&match op.f {
+            "parent" => Ask::SimpleSet { path, value: Value::Null },
+            "create" => {
+                let (path, mode) = (format!("{path}/"), CreateMode::Sequential);
+                Ask::Create { path, value: Value::Null, mode, session: None, seq: None }
+            }
+            "remove" => {
+                let path = format!("{path}/{:010}", op.value.as_u64().unwrap_or_default());
+                Ask::Remove { path, version: None, session: None, seq: None }
+            }
+            _ if process % 2 == 1 => Ask::SimpleList { path },
+            _ => Ask::Children { path, watch: None, session: None },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        use CoordinationAnswer::{Created, Listing, Removed, SetDone};
+        let number = |path: &str| path.rsplit('/').next()?.parse::<u64>().ok();
+        match (op.f, reply.answer()) {
+            ("create", Some(Created { path, .. })) => match number(&path) {
+                Some(number) => Completion::ok(number.into()),
+                None => Completion::unanswered(op, reply),
+            },
+            ("list", Some(Listing { names, .. })) => {
+                Completion::ok(names.iter().filter_map(|name| number(name)).collect())
+            }
+            ("list", _) => Completion::unread(op, reply),
+            ("remove", Some(Removed)) | ("parent", Some(SetDone { .. })) => Completion::ok(op.value.clone()),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        // The first number is 0, and a counter returns its value after the change.
+        let (numbers, nodes) = (models::Counter::new(-1).checker(), models::Set::default().checker());
+        vec![
+            Box::new(Translated { name: "numbers", translate: in_words_of_a_counter, checker: numbers }),
+            Box::new(Translated { name: "lists", translate: in_words_of_a_set, checker: nodes }),
+            Box::new(
+                Stats::default()
+                    .expecting(["create", "remove", "list"])
+                    .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
+                    .sparing(["parent"]),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}
+
+/// Each node increments the counter of its parent.
+fn in_words_of_a_counter(all: &[Operation]) -> Vec<Operation> {
+    let created = all.iter().filter(|one| one.f == "create");
+    created.map(|one| Operation { f: "increment".into(), ..one.clone() }).collect()
+}
+
+/// A parent is the set of the numbers of its children. If a creation has an unknown outcome, its number is unknown too,
+/// and is left out of all lists. So is a node whose removal has an unknown outcome, because each of them would double the
+/// time of the check.
+fn in_words_of_a_set(all: &[Operation]) -> Vec<Operation> {
+    let created = all.iter().filter(|one| one.f == "create" && one.outcome == Outcome::Ok);
+    let mut known: HashSet<(Option<&Value>, &Value)> =
+        created.map(|one| (one.key.as_ref(), &one.output)).collect();
+    for removal in all.iter().filter(|one| one.f == "remove" && one.outcome == Outcome::Info) {
+        known.remove(&(removal.key.as_ref(), &removal.input));
+    }
+    let translate = |one: &Operation| match one.f.as_str() {
+        "create" if known.contains(&(one.key.as_ref(), &one.output)) => {
+            Some(Operation { f: "add".into(), input: one.output.clone(), ..one.clone() })
+        }
+        "remove" if one.outcome == Outcome::Ok => Some(one.clone()),
+        "list" if one.outcome == Outcome::Ok => {
+            let listed = one.output.as_array().into_iter().flatten();
+            let output = listed.filter(|number| known.contains(&(one.key.as_ref(), *number))).cloned();
+            Some(Operation { f: "read".into(), output: output.collect(), ..one.clone() })
+        }
+        _ => None,
+    };
+    all.iter().filter_map(translate).collect()
+}

@@ -1,0 +1,119 @@
+//! `synced`: a read after a sync on the same node sees all writes acknowledged before the sync.
+//!
+//! Source: `sync` in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.3 and §4.4: the server applies all writes that were
+//! committed before, so that a fast local read after it is not stale.
+//!
+//! Assumptions: `write`, which completes with the key's new version (versions increase with every write), `sync`, and
+//! `read`, which completes with `[value, version]`, or with null if nothing was written yet. Without this property
+//! clients of a service with local reads cannot get a fresh value.
+//!
+//! A read is checked if the previous operation of its process was a successful `sync` and both were answered by the
+//! same node. The version read must be at least that of every write of the key that was acknowledged before the sync
+//! began. A node loses what it has applied when its process ends, so a sync and read that overlap with a kill or a disk
+//! fault are not checked. Agents may send the two operations to different members.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::wording::{by_key, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
+
+use crate::shared::operations::{begun, ended};
+
+/// Checks that reads after a sync are fresh.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Synced;
+
+/// The writes of one key by completion time, each with the write of the highest version up to then.
+type Written<'a> = Vec<(u64, u64, &'a Operation)>;
+
+impl Checker for Synced {
+    fn name(&self) -> &str {
+        "synced"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["stale"]);
+        let faults = fault_windows(seen.events);
+        let before = before(&seen.operations);
+        let mut judged = 0_u64;
+        for of in by_key(&seen.operations) {
+            let written = written(&of.operations);
+            for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
+                let sync = before.get(&read.invoke_index).filter(|sync| fits(sync, read, &faults));
+                let Some(sync) = sync else { continue };
+                judged += 1;
+                check_read(of.key, sync, read, &written, &mut findings);
+            }
+        }
+        if judged == 0 {
+            findings.unknown("nothing", || "no read followed a sync at the same node".to_owned());
+        }
+        findings.detail("judged", judged);
+        findings.conclude()
+    }
+}
+
+/// The previous operation of the same process, by the invocation's event.
+fn before(operations: &[Operation]) -> BTreeMap<u64, &Operation> {
+    let mut last = BTreeMap::new();
+    let mut before = BTreeMap::new();
+    for one in operations {
+        if let Some(earlier) = last.insert(one.process, one) {
+            before.insert(one.invoke_index, earlier);
+        }
+    }
+    before
+}
+
+/// Whether a read after a sync can be checked.
+fn fits(sync: &Operation, read: &Operation, faults: &[FaultWindow]) -> bool {
+    let loses_state = |fault: &&FaultWindow| fault.has(FaultEffect::EndsProcess);
+    let during = |fault: &FaultWindow| {
+        let end = read.completed_ns.unwrap_or(u64::MAX);
+        fault.start_ns <= end && fault.end_ns.is_none_or(|healed| healed >= sync.invoked_ns)
+    };
+    sync.f == "sync"
+        && sync.outcome == Outcome::Ok
+        && sync.node.is_some()
+        && sync.node == read.node
+        && !faults.iter().filter(loses_state).any(during)
+}
+
+fn written<'a>(operations: &[&'a Operation]) -> Written<'a> {
+    let ok = operations.iter().filter(|one| one.f == "write" && one.outcome == Outcome::Ok);
+    let mut written: Written<'a> =
+        ok.filter_map(|one| Some((one.completed_ns?, one.output.as_u64()?, *one))).collect();
+    written.sort_by_key(|(time, version, _)| (*time, *version));
+    for at in 1..written.len() {
+        if written[at].1 < written[at - 1].1 {
+            (written[at].1, written[at].2) = (written[at - 1].1, written[at - 1].2);
+        }
+    }
+    written
+}
+
+fn check_read(
+    key: Option<&Value>,
+    sync: &Operation,
+    read: &Operation,
+    written: &Written<'_>,
+    findings: &mut Findings,
+) {
+    let known = written.partition_point(|(time, ..)| *time < sync.invoked_ns).checked_sub(1);
+    let Some((_, version, write)) = known.and_then(|at| written.get(at)) else { return };
+    let seen = read.output.get(1).and_then(Value::as_u64);
+    if seen.is_some_and(|seen| seen >= *version) {
+        return;
+    }
+    findings.broken("stale", || {
+        let (of, what, node) = (of_key(key), wrong(read), read.node.as_deref().unwrap_or("a node"));
+        let found = seen.map_or("nothing".to_owned(), |seen| format!("version {seen}"));
+        let (synced, wrote) = (begun(sync), ended(write));
+        message!("{}{} found {found} at {node}, which had answered a sync begun {}; version {version} had been acknowledged {}", of, what, synced, wrote)
+    });
+}

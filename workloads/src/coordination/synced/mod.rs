@@ -1,0 +1,161 @@
+//! Reads after a `sync`: a node that serves reads locally must have applied all writes that were acknowledged before
+//! the sync.
+//!
+//! Clients either write, or sync with their node and then read from it. Sometimes one asks the leader to transfer its
+//! leadership, because a new leader must know all earlier writes before it answers a sync. With `--reads local` all
+//! nodes must accept clients themselves (`--ensemble` at least the number of nodes), because an agent may send the sync
+//! and the read to different members.
+
+mod checker;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, Value};
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{key, rng};
+use crate::shared::settings::{key_text, paced, reads_value};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "synced";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["get", "sync", "SET", "transfer"];
+
+/// The checker of reads after a sync.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "synced",
+    about: "a read after a sync on the same node sees all writes acknowledged before the sync",
+    make: |_| Box::new(checker::Synced),
+}];
+
+/// The number of keys.
+const KEYS: u64 = 4;
+
+/// The percentages of writes and transfers; the others are a sync with a read.
+const WRITES: u32 = 40;
+const TRANSFERS: u32 = 1;
+
+/// How often each key is read at the end.
+const FINAL_READS: u64 = 2;
+
+/// The generators and checkers of the workload `synced`.
+#[derive(Clone, Copy, Debug)]
+pub struct Synced {
+    settings: WorkloadSettings,
+}
+
+impl Synced {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    thread: usize,
+    /// The number of operations so far.
+    done: u64,
+}
+
+fn sync() -> Op {
+    Op { f: "sync", key: None, value: Value::Null }
+}
+
+fn read(number: u64) -> Op {
+    Op { f: "read", key: Some(key(number)), value: Value::Null }
+}
+
+/// Whether the last operation was a successful sync. A read follows it.
+fn is_synced(last: &Event) -> bool {
+    last.f == "sync" && last.kind == EventType::Ok
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        self.done += 1;
+        let number = self.rng.random_range(0..KEYS);
+        let choice = self.rng.random_range(0..100);
+        Some(match last {
+            Some(last) if is_synced(last) => read(number),
+            _ if choice < WRITES => {
+                let value = json!(format!("{}.{}", self.thread, self.done));
+                Op { f: "write", key: Some(key(number)), value }
+            }
+            _ if choice >= 100 - TRANSFERS => Op { f: "transfer", key: None, value: Value::Null },
+            _ => sync(),
+        })
+    }
+}
+
+impl Workload for Synced {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let settings = self.settings;
+        let client = move |thread| Client { rng: rng(settings.seed, thread), thread, done: 0 };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Reads every key once more, each after a sync.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let ops = (0..KEYS * FINAL_READS).flat_map(|number| [sync(), read(number % KEYS)]);
+        Box::new(generators::on_threads(|thread| thread == 0, generators::ops(ops)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let path = || format!("/s/{}", key_text(op));
+        if op.f == "transfer" {
+            return Body::of(&KvRequest::Transfer { to: None });
+        }
+        Body::of(&match op.f {
+            "write" => CoordinationRequest::SimpleSet { path: path(), value: op.value.clone() },
+            "sync" => CoordinationRequest::Sync {},
+            _ => CoordinationRequest::Get { path: path(), watch: None, session: None },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        use CoordinationAnswer::{Got, SetDone, Synced};
+        if op.f == "transfer" && reply.answer() == Some(KvAnswer::TransferOk) {
+            return Completion::ok(Value::Null);
+        }
+        match (op.f, reply.answer()) {
+            ("write", Some(SetDone { stat })) => Completion::ok(stat.version.into()),
+            ("sync", Some(Synced { zxid })) => Completion::ok(zxid.into()),
+            ("read", Some(Got { value, stat })) => Completion::ok(vec![value, stat.version.into()].into()),
+            // A key that was never written does not exist: its value is null.
+            ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
+            ("sync" | "read", _) => Completion::unread(op, reply),
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(checker::Synced),
+            Box::new(
+                Stats::default()
+                    .expecting(["write", "sync", "read"])
+                    .observing(&["write"], reads_value)
+                    .sparing(["transfer"]),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,181 @@
+//! Registers with versions: nodes of the tree that are read, set, and set at a given version.
+//!
+//! A cas uses the version that its thread saw last, so it mostly succeeds unless another thread wrote in between. Every
+//! second cas is sent in a `multi`, which must compare versions in the same way. Half of these first write and then
+//! compare, so a refusal comes half-way, and must leave nothing behind.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
+use ordalia_history::{Event, EventType, Value};
+use ordalia_node::{Body, ErrorCode};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::shared::keys::{Keys, key, rng};
+use crate::shared::settings::{key_text, paced, reads_value};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "versions";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["get", "set", "multi", "SET"];
+
+/// The percentages of reads and writes; the others are cas.
+const READS: u32 = 40;
+const WRITES: u32 = 30;
+
+/// The generators and checkers of the workload `versions`.
+#[derive(Clone, Debug)]
+pub struct Versions {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Versions {
+    /// Creates the workload with these settings.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Keys::shaped(8, 300, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    shape: LoadShape,
+    keys: Keys,
+    thread: usize,
+    /// The number of operations so far.
+    done: u64,
+    /// The last version seen of each object.
+    seen: BTreeMap<String, u64>,
+    /// The object whose version the client saw last.
+    latest: Option<Value>,
+}
+
+impl Client {
+    fn observe(&mut self, last: &Event) {
+        let version = match &*last.f {
+            "read" => last.value.get(1),
+            _ => Some(&last.value),
+        };
+        let seen = version.filter(|_| last.kind == EventType::Ok).and_then(Value::as_u64);
+        if let Some((name, version)) = last.key.as_ref().and_then(Value::as_str).zip(seen) {
+            self.seen.insert(name.to_owned(), version);
+            self.latest.clone_from(&last.key);
+        }
+    }
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
+        if let Some(last) = last {
+            self.observe(last);
+        }
+        let number = self.keys.draw(self.done, &mut self.rng);
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        // Every value is written only once, so a read identifies the write that it saw.
+        let value = self.shape.padded(json!(format!("{}.{}", self.thread, self.done)));
+        // With many objects or many clients, older versions are mostly unknown or outdated.
+        let key = self.latest.take_if(|_| choice >= READS + WRITES).unwrap_or_else(|| key(number));
+        let known = key.as_str().and_then(|name| self.seen.get(name)).copied();
+        let (f, value) = match known {
+            _ if choice < READS => ("read", Value::Null),
+            Some(version) if choice >= READS + WRITES => ("cas", json!([version, value])),
+            _ => ("write", value),
+        };
+        Some(Op { f, key: Some(key), value })
+    }
+}
+
+impl Workload for Versions {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client = move |thread| Client {
+            rng: rng(settings.seed, thread),
+            shape: settings.shape,
+            keys: keys.clone(),
+            thread,
+            done: 0,
+            seen: BTreeMap::new(),
+            latest: None,
+        };
+        paced(&settings, generators::per_client(client))
+    }
+
+    /// Reads the objects used last, forwards and backwards.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let last = self.keys.last();
+        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
+        Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        let path = format!("/r/{}", key_text(op));
+        let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
+        Body::of(&match op.f {
+            "write" => CoordinationRequest::SimpleSet { path, value: op.value.clone() },
+            "cas" if argument(0).as_u64().is_some_and(|version| version % 2 == 1) => {
+                let (value, version) = (argument(1), argument(0).as_u64());
+                let ops = match version.filter(|version| version % 4 == 3) {
+                    Some(before) => vec![
+                        WriteOp::Set { path: path.clone(), value, version: None },
+                        WriteOp::Check { path, version: Some(before.saturating_add(1)) },
+                    ],
+                    None => vec![WriteOp::Set { path, value, version }],
+                };
+                CoordinationRequest::Multi { ops, session: None, seq: None }
+            }
+            "cas" => CoordinationRequest::Set {
+                path,
+                value: argument(1),
+                version: argument(0).as_u64(),
+                session: None,
+                seq: None,
+            },
+            _ => CoordinationRequest::Get { path, watch: None, session: None },
+        })
+    }
+
+    fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {
+        use CoordinationAnswer::{Got, MultiDone, SetDone};
+        match (op.f, reply.answer()) {
+            ("read", Some(Got { value, stat })) => Completion::ok(vec![value, stat.version.into()].into()),
+            // A node that was never set does not exist: its value is null.
+            ("read", _) if reply.refusal() == Some(ErrorCode::KeyDoesNotExist) => Completion::ok(Value::Null),
+            ("read", _) => Completion::unread(op, reply),
+            ("write" | "cas", Some(SetDone { stat })) => Completion::ok(stat.version.into()),
+            ("cas", Some(MultiDone { results })) => match results.as_slice() {
+                [SetDone { stat }, ..] => Completion::ok(stat.version.into()),
+                _ => Completion::unanswered(op, reply),
+            },
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            models::VersionedRegister::default().checker(),
+            Box::new(
+                Stats::default()
+                    .expecting(["read", "write", "cas"])
+                    .observing(&["write", "cas"], reads_value),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

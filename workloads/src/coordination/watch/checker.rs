@@ -1,0 +1,220 @@
+//! `watch`: a persistent watch reports every change, in order.
+//!
+//! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and persistent watches of ZooKeeper 3.6.
+//!
+//! Assumptions: `watch_log` with an owner, which completes with the versions that the owner's watch of the key has
+//! reported since the first such operation set it; writes (`write`, `set`, `cas`) of the key, which complete with the
+//! version (a number, `{"version": n}`, or `[value, n]`); and `session` events of the agents with owner and state.
+//! Then:
+//! - the versions in each log increase by one;
+//! - a later log of the same owner, node and session continues the earlier one;
+//! - if there was no fault for the time limit before a log, the log has all writes that were acknowledged before this
+//!   time, and that began after an earlier log of the session.
+//!
+//! Without this property a client waits for ever for a change that has already happened.
+//!
+//! When a session ends, or an agent opens another one, the watch starts again, and later logs are independent of
+//! earlier ones. Writes of unknown outcome may be reported or not.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_checker::wording::{OfKey, by_key, describe, listed, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
+
+use crate::shared::operations::{ended, quiet, seconds, text};
+
+/// Checks the logs of watches.
+#[derive(Clone, Copy, Debug)]
+pub struct Watch {
+    /// How soon a change must be reported when there is no fault.
+    pub bound: Duration,
+}
+
+impl Default for Watch {
+    /// Uses a bound of five seconds.
+    fn default() -> Self {
+        Self { bound: Duration::from_secs(5) }
+    }
+}
+
+/// For each owner: the nodes and times at which a session began or ended.
+type Sessions<'a> = BTreeMap<&'a str, Vec<(Option<&'a str>, u64)>>;
+
+/// The result of one `watch_log`.
+struct Log<'a> {
+    operation: &'a Operation,
+    owner: &'a str,
+    versions: Vec<u64>,
+}
+
+impl Checker for Watch {
+    fn name(&self) -> &str {
+        "watch"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["out-of-order", "rewritten", "lost"]);
+        let faults = fault_windows(seen.events);
+        let mut sessions = Sessions::new();
+        for one in seen.operations.iter().filter(|one| one.f == "session") {
+            if let Some(who) = text(one, "owner") {
+                sessions.entry(who).or_default().push((one.node.as_deref(), one.invoked_ns));
+            }
+        }
+        let (mut logs, mut judged) = (0, 0);
+        for of in by_key(&seen.operations) {
+            let all = logs_of(&of, &mut findings);
+            logs += all.len();
+            judged += self.check_key(&of, &all, &sessions, &faults, &mut findings);
+        }
+        if logs == 0 {
+            findings.unknown("nothing", || "no log of a watch was read".to_owned());
+        } else if judged == 0 {
+            findings.unknown("unjudged", || {
+                "no acknowledged write is known to be later than the start of a watch".to_owned()
+            });
+        }
+        findings.detail("logs", logs);
+        findings.detail("writes_judged", judged);
+        findings.conclude()
+    }
+}
+
+fn logs_of<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
+    let mut logs = Vec::new();
+    for operation in of.operations.iter().filter(|one| one.f == "watch_log" && one.outcome == Outcome::Ok) {
+        let list = operation
+            .output
+            .as_array()
+            .or_else(|| operation.output.get("versions").and_then(Value::as_array));
+        let versions: Option<Vec<u64>> = list.and_then(|list| list.iter().map(Value::as_u64).collect());
+        let owner = operation.input.as_str().or_else(|| text(operation, "owner"));
+        match versions.zip(owner) {
+            Some((versions, owner)) => logs.push(Log { operation, owner, versions }),
+            None => {
+                let event = operation.invoke_index;
+                findings.unknown("unsupported", || {
+                    message!(
+                        "{}: watch expected watch_log with an owner to complete with a list of versions",
+                        wording::event(event)
+                    )
+                });
+            }
+        }
+    }
+    logs
+}
+
+/// The version that a write created.
+fn version(write: &Operation) -> Option<u64> {
+    let output = &write.output;
+    output
+        .as_u64()
+        .or_else(|| output.get("version").and_then(Value::as_u64))
+        .or_else(|| output.get(1).and_then(Value::as_u64))
+}
+
+impl Watch {
+    /// Checks the logs of a key, and returns how many writes they had to contain.
+    fn check_key(
+        &self,
+        of: &OfKey<'_>,
+        logs: &[Log<'_>],
+        sessions: &Sessions<'_>,
+        faults: &[FaultWindow],
+        findings: &mut Findings,
+    ) -> usize {
+        let writes: Vec<(&Operation, u64)> = of
+            .operations
+            .iter()
+            .filter(|one| matches!(one.f.as_str(), "write" | "set" | "cas") && one.outcome == Outcome::Ok)
+            .filter_map(|one| Some((*one, version(one)?)))
+            .collect();
+        // The first and the last log of each watch. The first log set the watch.
+        let mut watches: BTreeMap<(&str, Option<&str>), (&Log<'_>, &Log<'_>)> = BTreeMap::new();
+        let mut judged = 0;
+        for log in logs {
+            if let Some(pair) = log.versions.windows(2).find(|pair| pair[0].checked_add(1) != Some(pair[1])) {
+                findings.broken("out-of-order", || {
+                    message!(
+                        "{}{} of {} has version {} directly after {}",
+                        of_key(of.key),
+                        wrong(log.operation),
+                        log.owner,
+                        pair[1],
+                        pair[0]
+                    )
+                });
+            }
+            let at = (log.owner, log.operation.node.as_deref());
+            let changes = sessions.get(log.owner).map_or(&[][..], Vec::as_slice);
+            let known = watches.get(&at).copied().filter(|(_, last)| {
+                let until = log.operation.completed_ns.unwrap_or(u64::MAX);
+                last.operation.completed_ns.is_some_and(|end| end < log.operation.invoked_ns)
+                    && !changes.iter().any(|(node, time)| {
+                        // A session of the owner at another node does not matter.
+                        let elsewhere = node.is_some() && at.1.is_some() && *node != at.1;
+                        !elsewhere && *time >= last.operation.invoked_ns && *time <= until
+                    })
+            });
+            let Some((first, last)) = known else {
+                watches.insert(at, (log, log));
+                continue;
+            };
+            if !log.versions.starts_with(&last.versions) {
+                findings.broken("rewritten", || {
+                    message!(
+                        "{}{} of {} does not continue {}, which had the versions {}",
+                        of_key(of.key),
+                        wrong(log.operation),
+                        log.owner,
+                        describe(last.operation),
+                        listed(last.versions.iter().map(u64::to_string))
+                    )
+                });
+            }
+            judged += self.check_complete(of, (first, log), &writes, faults, findings);
+            watches.insert(at, (first, log));
+        }
+        judged
+    }
+
+    fn check_complete(
+        &self,
+        of: &OfKey<'_>,
+        (first, log): (&Log<'_>, &Log<'_>),
+        writes: &[(&Operation, u64)],
+        faults: &[FaultWindow],
+        findings: &mut Findings,
+    ) -> usize {
+        let bound = u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX);
+        let begin = log.operation.invoked_ns;
+        let due = begin.saturating_sub(bound);
+        if !quiet(faults, due, begin) {
+            return 0;
+        }
+        let set = first.operation.completed_ns.unwrap_or(u64::MAX);
+        let reported: std::collections::HashSet<u64> = log.versions.iter().copied().collect();
+        let required = || {
+            writes.iter().filter(|(write, _)| {
+                write.invoked_ns > set && write.completed_ns.is_some_and(|end| end <= due)
+            })
+        };
+        let lost: Vec<&(&Operation, u64)> =
+            required().filter(|(_, version)| !reported.contains(version)).collect();
+        if let Some((write, number)) = lost.first() {
+            findings.broken("lost", || {
+                let (key, since, written) = (of_key(of.key), seconds(set), ended(write));
+let others = listed(lost[1..].iter().map(|(_, version)| version.to_string()));
+message!("{}a change was never reported: {} lacks version {number}, written {}, although the watch was set by {since}{}", key, wrong(log.operation), written, if lost.len() > 1 { message!("; also missing: {}", others) } else { Message::default() })
+});
+        }
+        required().count()
+    }
+}

@@ -1,0 +1,163 @@
+//! Watches: clients write to a few nodes, and read the logs of their persistent watches on these nodes.
+//!
+//! In the final phase every client first waits until it is connected to its own node again, because another node has
+//! other watches. It reads the logs, so that its watches are certainly set, and writes. Then it reads the logs once per
+//! second for a while: this keeps its session open and leaves time for the last changes to be reported.
+
+mod checker;
+
+use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_history::{Event, Value};
+use ordalia_node::Body;
+use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
+use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use serde_json::json;
+
+use crate::sensors::checkers::SessionsKept;
+use crate::shared::keys::{Keys, key, owner, rng};
+use crate::shared::settings::{has_elements, key_text, paced, request_key};
+
+/// The name of the workload on the command line.
+pub(crate) const NAME: &str = "watch";
+
+/// The types of request that a target must support.
+pub(crate) const REQUIRES: &[&str] = &["watch_log", "SET"];
+
+/// The checker of persistent watches.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: "watch",
+    about: "a persistent watch reports every change, in order",
+    make: |_| Box::new(checker::Watch::default()),
+}];
+
+/// The percentage of writes.
+const WRITES: u32 = 35;
+
+/// How often each client reads its logs at the end, and the pause between reads. Together this is longer than a change
+/// may take to be reported.
+const FINAL_READS: u64 = 8;
+const PAUSE_NS: u64 = 1_000_000_000;
+
+/// The generators and checkers of the workload `watch`.
+#[derive(Clone, Debug)]
+pub struct Watch {
+    settings: WorkloadSettings,
+    keys: Keys,
+}
+
+impl Watch {
+    /// A workload with these settings. Each node has few operations, because every log lists all its changes.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, keys: Keys::new(3, 400, settings) }
+    }
+}
+
+/// Generates the operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    keys: Keys,
+    thread: usize,
+    /// The number of operations so far.
+    done: u64,
+}
+
+impl ClientGenerator for Client {
+    fn next(&mut self, _: Option<&Event>) -> Option<Op> {
+        let number = self.keys.draw(self.done, &mut self.rng);
+        let choice = self.rng.random_range(0..100);
+        self.done += 1;
+        if choice >= WRITES {
+            return Some(read_log(number));
+        }
+        let value = json!(format!("{}.{}", self.thread, self.done));
+        Some(Op { f: "write", key: Some(key(number)), value })
+    }
+}
+
+fn read_log(number: u64) -> Op {
+    Op { f: "watch_log", key: Some(key(number)), value: Value::Null }
+}
+
+/// The write of a thread after all have read their logs, to one of the last nodes.
+fn last_write(last: std::ops::Range<u64>, thread: Thread) -> Op {
+    let number = last.start + thread as u64 % last.end.saturating_sub(last.start).max(1);
+    Op { f: "write", key: Some(key(number)), value: json!(format!("{thread}.last")) }
+}
+
+impl Workload for Watch {
+    fn name(&self) -> &'static str {
+        NAME
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        REQUIRES
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        let (settings, keys) = (self.settings, self.keys.begin());
+        let client =
+            move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), thread, done: 0 };
+        paced(&settings, generators::per_client(client))
+    }
+
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        let last = self.keys.last();
+        Box::new(generators::each_thread(move |thread| {
+            let round = |last: std::ops::Range<u64>| -> Vec<Box<dyn Generator>> {
+                vec![Box::new(generators::ops(last.map(read_log))), Box::new(generators::sleep(PAUSE_NS))]
+            };
+            let mut phases: Vec<Box<dyn Generator>> = vec![Box::new(generators::sleep(PAUSE_NS))];
+            phases.extend(round(last.clone()));
+            phases.push(Box::new(generators::ops(std::iter::once(last_write(last.clone(), thread)))));
+            phases.extend((0..FINAL_READS).flat_map(|_| round(last.clone())));
+            generators::phases(phases)
+        }))
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.request_of(op, 0)
+    }
+
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        match op.f {
+            "write" => Body::of(&CoordinationRequest::SimpleSet {
+                path: format!("/w/{}", key_text(op)),
+                value: op.value.clone(),
+            }),
+            _ => Body::of(&RecipeRequest::WatchLog { key: request_key(op), owner: owner(process) }),
+        }
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        if op.f == "write" {
+            return match reply.answer() {
+                Some(CoordinationAnswer::SetDone { stat }) => Completion::ok(stat.version.into()),
+                _ => Completion::unanswered(op, reply),
+            };
+        }
+        match reply.answer() {
+            Some(RecipeAnswer::Seen { versions }) => {
+                Completion::ok(json!({"owner": request.get("owner"), "versions": versions}))
+            }
+            _ => Completion::unanswered(op, reply),
+        }
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(checker::Watch::default()),
+            Box::new(SessionsKept::default()),
+            Box::new(
+                Stats::default()
+                    .expecting(["write", "watch_log"])
+                    .observing(&["write"], |one| has_elements(&one.output["versions"])),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,61 @@
+//! `fairness`: measures how long clients wait for a lock, and in which order they get it. It is never invalid.
+//!
+//! An acquire is *overtaken* if one for the same lock began later and succeeded earlier. The fairness is Jain's index
+//! (Jain, Chiu, Hawe, DEC-TR-301, 1984) of the mean waiting times at the nodes: 100 % if they are equal.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Scope, Unit, Verdict, View};
+use ordalia_history::{Operation, Outcome};
+
+use crate::shared::averages::{mean, quantile_ms};
+
+/// Measures the entries into critical sections.
+#[derive(Clone, Copy, Debug)]
+pub struct Fairness;
+
+impl Checker for Fairness {
+    fn name(&self) -> &str {
+        "fairness"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
+
+    fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+        Judgement::new(Verdict::Valid)
+    }
+
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+        let entries: Vec<&Operation> = run.load("acquire").filter(|one| one.outcome == Outcome::Ok).collect();
+        let wait_ms = |q| quantile_ms(entries.iter().filter_map(|one| one.latency_ns()), q);
+        let messages = run.messages_per(entries.len(), |sent| sent.operation);
+        vec![
+            Metric::cost("messages_per_entry", "messages per entry", Unit::Count, messages),
+            Metric::cost("wait_p50_ms", "p50 waiting time", Unit::Milliseconds, wait_ms(0.5)),
+            Metric::cost("wait_p99_ms", "p99 waiting time", Unit::Milliseconds, wait_ms(0.99)),
+            Metric::quality("fairness", "fairness between nodes", Unit::Fraction, jain(&entries)),
+            Metric::cost("overtaken", "entries that were overtaken", Unit::Fraction, overtaken(&entries)),
+        ]
+    }
+}
+
+fn jain(entries: &[&Operation]) -> f64 {
+    let mut by_node: BTreeMap<_, Vec<f64>> = BTreeMap::new();
+    for one in entries {
+        by_node.entry(&one.node).or_default().extend(one.latency_ns().map(|ns| ns as f64));
+    }
+    let waits = || by_node.values().map(|waits| mean(waits.iter().copied()));
+    mean(waits()).powi(2) / mean(waits().map(|wait| wait * wait))
+}
+
+/// `entries` are in order of invocation.
+fn overtaken(entries: &[&Operation]) -> f64 {
+    let mut earliest_later = std::collections::HashMap::new();
+    mean(entries.iter().rev().map(|one| {
+        let earliest = earliest_later.entry(&one.key).or_insert(one.complete_index);
+        *earliest = one.complete_index.min(*earliest);
+        *earliest < one.complete_index
+    }))
+}

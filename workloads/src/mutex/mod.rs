@@ -1,0 +1,200 @@
+//! `mutex` and `deadlock`: all clients compete for a few locks, and work for some milliseconds while they hold one.
+//!
+//! In `mutex` one client is slow now and then, so that leases run out. In `deadlock` a client often takes a second lock
+//! while it holds the first, in any order.
+
+mod fairness;
+
+use std::time::Duration;
+
+use ordalia_checker::models::LeaseLock;
+use ordalia_checker::{Availability, Checker, Recovery};
+use ordalia_generator::{
+    Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
+};
+use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_node::Body;
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+
+use crate::shared::keys::{key, rng};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats};
+use crate::{Lock, lock};
+
+/// The names of these workloads on the command line.
+pub(crate) const MUTEX: &str = "mutex";
+pub(crate) const DEADLOCK: &str = "deadlock";
+
+/// The longest usual work in the critical section.
+const WORK_NS: u64 = 20_000_000;
+/// The work of the slow client, and how often it is slow.
+const SLOW_WORK_NS: u64 = 450_000_000;
+const SLOW_EVERY_NS: u64 = 4_000_000_000;
+/// A lock that its client has abandoned is free after this time. Each acquire that times out before may abandon it again.
+const ABANDONED_NS: u64 = 4_000_000_000;
+/// The usual number of locks, and the most: with more of them, clients would not compete.
+const LOCKS: u64 = 2;
+const MOST_LOCKS: u64 = 8;
+
+/// The workload. Its requests are those of [`Lock`].
+#[derive(Clone, Debug)]
+pub struct Mutex {
+    settings: WorkloadSettings,
+    takes_two: bool,
+    lock: Lock,
+}
+
+impl Mutex {
+    /// The workload `mutex`.
+    pub fn new(settings: &WorkloadSettings) -> Self {
+        Self { settings: *settings, takes_two: false, lock: Lock::new(settings) }
+    }
+
+    /// The workload `deadlock`.
+    pub fn with_deadlocks(settings: &WorkloadSettings) -> Self {
+        Self { takes_two: true, ..Self::new(settings) }
+    }
+}
+
+/// The operations of one thread.
+struct Client {
+    rng: ChaCha8Rng,
+    locks: u64,
+    takes_two: bool,
+    /// The mean time between a release and the next acquire. Releases are never delayed by the rate.
+    rest_ns: u64,
+    /// When the client is slow next, in nanoseconds.
+    slow_ns: u64,
+    /// When the client's next operation is due, in nanoseconds.
+    due_ns: u64,
+    /// The process with the open operation.
+    open: Option<Process>,
+    /// The releases of the locks that it holds.
+    releases: Vec<Op>,
+    /// The lock that the client takes next, if that is a second one.
+    second: Option<u64>,
+}
+
+impl Client {
+    fn op(&mut self) -> Op {
+        let acquire = |number| Op { f: "acquire", key: Some(key(number)), value: Value::Null };
+        if let Some(release) = self.releases.last() {
+            return self
+                .second
+                .take()
+                .map_or_else(|| release.clone(), |second| Op { value: SECOND.into(), ..acquire(second) });
+        }
+        let [first, second] = [(); 2].map(|()| self.rng.random_range(0..self.locks));
+        self.second = (self.takes_two && first != second).then_some(second);
+        acquire(first)
+    }
+
+    /// Takes the result of an operation, and returns the time until the next one.
+    fn on_completion(&mut self, event: &Event, now_ns: u64) -> u64 {
+        match (&*event.f, event.kind) {
+            // The thread continues as a new process, which holds nothing.
+            (_, EventType::Info) => self.releases.clear(),
+            ("acquire", EventType::Ok) => {
+                self.releases.push(Op { f: "release", key: event.key.clone(), value: event.value.clone() });
+                if now_ns >= self.slow_ns {
+                    self.slow_ns = now_ns + SLOW_EVERY_NS;
+                    return SLOW_WORK_NS;
+                }
+            }
+            ("release", kind) if kind == EventType::Ok || is_gone(event) => drop(self.releases.pop()),
+            _ => {}
+        }
+        let longest_ns = if self.releases.is_empty() { self.rest_ns.saturating_mul(2) } else { WORK_NS };
+        self.rng.random_range(0..=longest_ns)
+    }
+}
+
+/// The argument of an acquire by a client that holds a lock already.
+const SECOND: &str = "second";
+
+impl Generator for Client {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        match context.free.first().filter(|_| self.open.is_none()) {
+            None => Next::Pending { until: None },
+            Some(_) if context.time < self.due_ns => Next::Pending { until: Some(self.due_ns) },
+            Some(thread) => Next::Op { op: self.op(), thread: *thread, intended: context.time },
+        }
+    }
+
+    fn update(&mut self, context: &Context<'_>, event: &Event) {
+        if event.kind == EventType::Invoke {
+            self.open = Some(event.process);
+        } else if self.open.take_if(|open| *open == event.process).is_some() {
+            self.due_ns = context.time.saturating_add(self.on_completion(event, context.time));
+        }
+    }
+}
+
+impl Workload for Mutex {
+    fn name(&self) -> &'static str {
+        if self.takes_two { DEADLOCK } else { MUTEX }
+    }
+
+    fn requires(&self) -> &'static [&'static str] {
+        lock::REQUIRES
+    }
+
+    fn least_timeout(&self) -> Duration {
+        MIN_TIMEOUT
+    }
+
+    fn load(&self) -> Box<dyn Generator> {
+        if self.settings.is_idle() {
+            return Box::new(generators::idle());
+        }
+        let Self { settings, takes_two, .. } = *self;
+        // An entry is two operations.
+        let rest_ns = settings.rate.map_or(0, |rate| (2e9 * settings.threads as f64 / rate) as u64);
+        Box::new(generators::each_thread(move |thread| Client {
+            rng: rng(settings.seed, thread),
+            locks: settings.shape.keys_or(LOCKS + u64::from(takes_two)).min(MOST_LOCKS),
+            takes_two,
+            rest_ns,
+            slow_ns: if thread == 0 && !takes_two { SLOW_EVERY_NS / 2 } else { u64::MAX },
+            due_ns: 0,
+            open: None,
+            releases: Vec::new(),
+            second: None,
+        }))
+    }
+
+    /// Takes the first lock twice, so that even a run that was never available has enough answers.
+    fn final_phase(&self, _: u64) -> Box<dyn Generator> {
+        Box::new(generators::then(generators::sleep(ABANDONED_NS), lock::take_each([0, 0].into_iter())))
+    }
+
+    fn keeps_node(&self, op: &Op) -> bool {
+        op.f == "release" || op.value == SECOND
+    }
+
+    fn request(&self, op: &Op) -> Body {
+        self.lock.request(op)
+    }
+
+    fn request_of(&self, op: &Op, process: u64) -> Body {
+        self.lock.request_of(op, process)
+    }
+
+    fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {
+        self.lock.complete(op, request, reply)
+    }
+
+    fn checkers(&self) -> Vec<Box<dyn Checker>> {
+        vec![
+            Box::new(LeaseLock::new("acquire", "release")),
+            Box::new(fairness::Fairness),
+            Box::new(
+                lenient_stats()
+                    .expecting(["acquire", "release"])
+                    .observing(&["acquire"], |one| one.f == "release"),
+            ),
+            Box::new(Availability::default()),
+            Box::new(Recovery::default()),
+        ]
+    }
+}

@@ -1,0 +1,206 @@
+//! `barrier-safety`: no sensor passes the barrier before its round is released, and a release has the values of all
+//! expected sensors.
+//!
+//! Source: the barrier in the sensors' documents; double barriers in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.4.
+//!
+//! Assumptions: the node events `measure`, `wait`, `release` and `session`; the invocation of a release is recorded
+//! before the release leaves its node; rounds are released one after the other; a sensor measures only as a member with
+//! its own session. Then:
+//! - a sensor passes round r only after a release of r began that did not fail;
+//! - no sensor begins to measure round r + 1 before a release of r began;
+//! - a sensor that measured r goes on to a later round only after it passed r, unless its session ended;
+//! - a release has a value of each sensor that takes part in the round and was a member without interruption.
+//!
+//! Without this property a mean lacks some measurements, or the sensors are in different rounds.
+//!
+//! A release of unknown outcome may have taken effect, so sensors may pass after it. A release may omit a sensor whose
+//! session ended, and the sensor learns of this late, or never if it crashed. So a missing value is a violation only if
+//! the session was certainly open during the round, whatever happened to earlier sessions; see `attendance.rs`. So the last
+//! round, and sensors without later events, cannot be checked. Rounds that may have been released before the history begins are
+//! not checked.
+
+use ordalia_checker::wording::{events, node, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_history::{Operation, Outcome, Value};
+
+use super::attendance::Attendance;
+use super::node_events::{Location, NodeEvents, Step, name, sensor};
+use crate::shared::operations::{begun, ended, seconds};
+
+/// Checks the barrier.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BarrierSafety;
+
+impl Checker for BarrierSafety {
+    fn name(&self) -> &str {
+        "barrier-safety"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["early-pass", "early-start", "unpassed", "left-out"]);
+        let node_events = NodeEvents::of(&seen.operations);
+        check_passes(&node_events, &mut findings);
+        check_starts(&node_events, &mut findings);
+        check_own_passes(&node_events, &mut findings);
+        check_values(&node_events, &mut findings);
+        let passes = node_events.steps.iter().filter(|step| step.is("wait", Outcome::Ok)).count();
+        let released = node_events.releases.values().flatten().filter(|one| one.outcome == Outcome::Ok);
+        let together = released.clone().filter(|one| expected(one).nth(1).is_some()).count();
+        if released.clone().count() == 0 {
+            findings.unknown("no-release", || "no release was ok".to_owned());
+        } else if together == 0 {
+            findings.unknown("alone", || "no release expected two sensors or more".to_owned());
+        }
+        if passes == 0 {
+            findings.unknown("no-pass", || "no sensor passed a barrier".to_owned());
+        }
+        findings.detail("releases", released.count());
+        findings.detail("passes", passes);
+        findings.conclude()
+    }
+}
+
+/// The sensors that a release expects.
+fn expected(release: &Operation) -> impl Iterator<Item = &str> {
+    release.input.get("expected").and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
+}
+
+fn has_value(release: &Operation, sensor: &str) -> bool {
+    release.input.get("values").and_then(|values| values.get(sensor)).is_some()
+}
+
+fn check_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+    // The last measurement of each round.
+    let mut last = std::collections::BTreeMap::<u64, Step<'_>>::new();
+    for step in node_events.steps.iter().filter(|step| step.is("measure", Outcome::Ok)) {
+        let known = last.entry(step.round).or_insert(*step);
+        if known.operation.completed_ns < step.operation.completed_ns {
+            *known = *step;
+        }
+    }
+    for step in node_events
+        .steps
+        .iter()
+        .filter(|step| step.is("wait", Outcome::Ok) && node_events.on_record(step.round))
+    {
+        let passed = step.operation.completed_ns.unwrap_or(u64::MAX);
+        let release = node_events.first_release(step.round);
+        if release.is_some_and(|release| release.invoked_ns <= passed) {
+            continue;
+        }
+        findings.broken_at("early-pass", &[step.location()], || {
+            let (round, who, when) = (step.round, step.sensor, ended(step.operation));
+            let late = last.get(&round).filter(|other| other.operation.completed_ns.unwrap_or(0) > passed);
+            let before = late.map_or(Message::default(), |other| {
+                message!("; {} wrote its measurement only {}", other.sensor, ended(other.operation))
+            });
+            let never = || "its release is not in the history".into();
+            let by =
+                release.map_or_else(never, |one| message!("{} began the release {}", name(one), begun(one)));
+            message!(
+                "round {round}: {who} passed the barrier {}, before it was released{}; {}",
+                when,
+                before,
+                by
+            )
+            .with([wrong(step.operation)])
+        });
+    }
+}
+
+fn check_starts(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+    for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
+        let Some(before) = step.round.checked_sub(1).filter(|before| node_events.on_record(*before)) else {
+            continue;
+        };
+        let release = node_events.first_release(before);
+        if release.is_some_and(|release| release.invoked_ns <= step.operation.invoked_ns) {
+            continue;
+        }
+        findings.broken_at("early-start", &[step.location()], || {
+            let (round, who, when) = (step.round, step.sensor, begun(step.operation));
+            let never = || "it was never released".into();
+            let by =
+                release.map_or_else(never, |one| message!("{} released it only {}", name(one), begun(one)));
+            message!(
+                "round {round}: {who} began to measure {}, before round {before} was released; {}",
+                when,
+                by
+            )
+            .with([wrong(step.operation)])
+        });
+    }
+}
+
+fn check_own_passes(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+    // The last measurement of each sensor that it must follow with a pass.
+    let mut bound = std::collections::BTreeMap::<&str, Step<'_>>::new();
+    for step in &node_events.steps {
+        let operation = step.operation;
+        if operation.f == "wait" {
+            // An open or failed wait means that the session or the process ended.
+            bound.remove(step.sensor);
+        }
+        if operation.f != "measure" {
+            continue;
+        }
+        if let Some(last) = bound.remove(step.sensor) {
+            let kept = node_events.unbroken(step.sensor, last.operation.invoked_ns, operation.invoked_ns);
+            if step.round > last.round && kept {
+                findings.broken_at("unpassed", &[last.location()], || {
+                    let (who, round, later) = (step.sensor, last.round, step.round);
+                    let (now, then) = (begun(operation), ended(last.operation));
+                    message!("round {round}: {who}, which had measured {}, began round {later} {} without having passed", then, now).with([wrong(operation)])
+                });
+            }
+        }
+        if operation.outcome == Outcome::Ok {
+            bound.insert(step.sensor, *step);
+        }
+    }
+}
+
+fn check_values(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+    let attendance = Attendance::of(node_events);
+    for (round, releases) in &node_events.releases {
+        for release in releases {
+            let mut omitted = attendance.sensors(*round);
+            omitted.extend(expected(release));
+            omitted.retain(|who| !has_value(release, who));
+            for who in omitted {
+                let is_listed = expected(release).any(|name| name == who);
+                if attendance.had_to_be_awaited(*round, release, who, is_listed) {
+                    let (own, location) = (
+                        attendance.written(*round, who),
+                        Location { round: Some(*round), sensor: Some(who) },
+                    );
+                    findings.broken_at("left-out", &[location], || {
+                        left_out(node_events, *round, release, who, own)
+                    });
+                }
+            }
+        }
+    }
+}
+
+fn left_out(
+    node_events: &NodeEvents<'_>,
+    round: u64,
+    release: &Operation,
+    who: &str,
+    own: Option<&Step<'_>>,
+) -> Message {
+    let wrote = own.map_or("it wrote none".into(), |step| match step.operation.completed_ns {
+        Some(time) => message!("written at {}{}", seconds(time), events(step.operation)),
+        None => "it wrote none".into(),
+    });
+    let first = node_events.steps.iter().find(|step| step.round == round && step.is("wait", Outcome::Ok));
+    let passed = first
+        .map_or(Message::default(), |step| message!("; {} passed {}", step.sensor, ended(step.operation)));
+    let (leader, when) = (sensor(release).unwrap_or("the leader"), begun(release));
+    message!("round {round}: {leader} released it {} without the measurement of {who} ({}), whose session was open the whole time{}", when, wrote, passed).with([wrong(release), node(who)])
+}

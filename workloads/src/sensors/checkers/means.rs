@@ -1,0 +1,298 @@
+//! `means`: the mean of exactly the round's measurements is recorded, once per round.
+//!
+//! Source: the sensors' documents; the sink of this test records every HTTP call.
+//!
+//! Assumptions: the node events `measure` (completes with the value), `post` and `release` (invoked with the `values`
+//! by sensor), and the event `posted` of the sink, whose `first` is false for a repetition that it did not record
+//! again. Then:
+//! - the mean of each post is that of its own values, and each value was measured by the sensor in this round, in a
+//!   measurement that did not fail and began before the post;
+//! - the mean of each first record is that of the values of a release of the round that did not fail; if the history
+//!   has no such release, of a post of the round;
+//! - each round has at most one first record, and a successful post has one;
+//! - a leader releases a round with values only after it has tried to post the mean, unless a post was acknowledged. So
+//!   posting is tried again after a takeover, even if the sink happens to have the mean: the new leader cannot know that.
+//!
+//! Without this property users see means that nobody measured, or a round counts twice.
+//!
+//! A measurement of unknown outcome may have written a value that is not in the history; then the value is not checked.
+//! Neither are rounds from before the history begins. A post of unknown outcome may be recorded or not. The record of a
+//! failed post may be missing, because each post is repeated only once.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::wording::{events, expected, found, listed, show, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use ordalia_history::{Operation, Outcome, Value};
+
+use super::node_events::{Location, NodeEvents, location, name};
+use crate::shared::operations::{begun, field, number};
+
+/// The relative difference of two means that counts as equal, because the order of a sum changes its last digits.
+const TOLERANCE: f64 = 1e-9;
+
+/// Checks the means that the sink recorded.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Means;
+
+/// The measurements that did not fail, by round and sensor.
+type Measured<'a> = BTreeMap<(u64, &'a str), Vec<&'a Operation>>;
+
+impl Checker for Means {
+    fn name(&self) -> &str {
+        "means"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&[
+            "wrong-mean",
+            "wrong-value",
+            "recorded-twice",
+            "unrecorded",
+            "unposted",
+            "post-skipped",
+        ]);
+        let node_events = NodeEvents::of(&seen.operations);
+        let mut measured = Measured::new();
+        for step in node_events.steps.iter().filter(|step| step.operation.f == "measure") {
+            if step.operation.outcome != Outcome::Fail {
+                measured.entry((step.round, step.sensor)).or_default().push(step.operation);
+            }
+        }
+        let named = |f: &'static str| seen.operations.iter().filter(move |one| one.f == f);
+        let mut posts: BTreeMap<u64, Vec<&Operation>> = BTreeMap::new();
+        for post in named("post") {
+            check_post(post, &mut findings);
+            if let Some(round) = number(post, "round") {
+                posts.entry(round).or_default().push(post);
+            }
+        }
+        let sources = named("post").chain(node_events.releases.values().flatten().copied());
+        let unknown: usize =
+            sources.map(|one| check_values(one, &node_events, &measured, &mut findings)).sum();
+        let records = check_records(named("posted"), &node_events, &posts, &mut findings);
+        check_kept(&records, &node_events, &posts, &mut findings);
+        check_posted(&records, &node_events, &posts, named("lead"), &mut findings);
+        if records.is_empty() {
+            findings.unknown("nothing", || "the sink recorded no mean".to_owned());
+        }
+        findings.detail("rounds_recorded", records.len());
+        findings.detail("values_unknown", unknown);
+        findings.conclude()
+    }
+}
+
+/// The values of a post or a release.
+fn values(operation: &Operation) -> impl Iterator<Item = (&str, &Value)> {
+    let values = field(operation, "values").and_then(Value::as_object).into_iter().flatten();
+    values.map(|(sensor, value)| (sensor.as_str(), value))
+}
+
+fn mean(operation: &Operation) -> Option<f64> {
+    let numbers: Option<Vec<f64>> = values(operation).map(|(_, value)| value.as_f64()).collect();
+    let numbers = numbers.filter(|numbers| !numbers.is_empty())?;
+    Some(numbers.iter().sum::<f64>() / numbers.len() as f64)
+}
+
+fn near(one: f64, other: f64) -> bool {
+    (one - other).abs() <= TOLERANCE * one.abs().max(other.abs()).max(1.0)
+}
+
+fn reported_mean(operation: &Operation) -> Option<f64> {
+    field(operation, "mean").and_then(Value::as_f64)
+}
+
+fn check_post(post: &Operation, findings: &mut Findings) {
+    let (Some(round), Some(reported), Some(right)) = (number(post, "round"), reported_mean(post), mean(post))
+    else {
+        let event = post.invoke_index;
+        return findings.unknown("unsupported", || {
+            message!("{}: means expected a post with a round, a mean and values", wording::event(event))
+        });
+    };
+    if !near(reported, right) {
+        findings.broken_at("wrong-mean", &[location(post)], || {
+            let (who, when, all) = (name(post), begun(post).with([wrong(post)]), shown(post));
+            message!(
+                "round {round}: {} posted the mean {reported} {}, but the mean of its values is {right}: {}",
+                who,
+                when,
+                all
+            )
+        });
+    }
+}
+
+/// Formats the values of an operation by sensor: `n4 20.5, n5 21`.
+fn shown(operation: &Operation) -> Message {
+    listed(values(operation).map(|(sensor, value)| message!("{sensor} {}", show(value))))
+}
+
+/// Compares the values with the measurements; returns how many cannot be checked.
+fn check_values(
+    of: &Operation,
+    node_events: &NodeEvents<'_>,
+    measured: &Measured<'_>,
+    findings: &mut Findings,
+) -> usize {
+    let Some(round) = number(of, "round")
+        .filter(|round| round.checked_sub(1).is_none_or(|before| node_events.on_record(before)))
+    else {
+        return 0;
+    };
+    let mut unknown = 0;
+    for (who, value) in values(of) {
+        let own = measured.get(&(round, who)).map_or(&[][..], Vec::as_slice);
+        let early: Vec<&&Operation> = own.iter().filter(|one| one.invoked_ns <= of.invoked_ns).collect();
+        if early.iter().any(|one| field(one, "value").is_some_and(|known| same(known, value))) {
+            continue;
+        }
+        if early.iter().any(|one| field(one, "value").is_none()) {
+            unknown += 1;
+            continue;
+        }
+        let locations = [Location { round: Some(round), sensor: Some(who) }, location(of)];
+        findings.broken_at("wrong-value", &locations, || {
+            let (leader, f, when, value) = (name(of), &of.f, begun(of).with([wrong(of)]), found(value));
+            let what = match own.last() {
+                Some(one) => message!(
+                    "which measured {} {}",
+                    field(one, "value").map_or("nothing".into(), expected),
+                    begun(one)
+                ),
+                None => "which measured nothing in that round".into(),
+            };
+            message!(
+                "round {round}: the {f} of {} {} has the value {} for {who}, {}",
+                leader,
+                when,
+                value,
+                what
+            )
+        });
+    }
+    unknown
+}
+
+fn same(one: &Value, other: &Value) -> bool {
+    one == other || one.as_f64().zip(other.as_f64()).is_some_and(|(one, other)| near(one, other))
+}
+
+/// Checks the first records, and returns them by round.
+fn check_records<'a>(
+    posted: impl Iterator<Item = &'a Operation>,
+    node_events: &NodeEvents<'_>,
+    posts: &BTreeMap<u64, Vec<&Operation>>,
+    findings: &mut Findings,
+) -> BTreeMap<u64, &'a Operation> {
+    let mut records: BTreeMap<u64, &Operation> = BTreeMap::new();
+    for record in
+        posted.filter(|one| one.outcome == Outcome::Ok && field(one, "first") != Some(&Value::Bool(false)))
+    {
+        let (Some(round), Some(reported)) = (number(record, "round"), reported_mean(record)) else {
+            let event = record.invoke_index;
+            findings.unknown("unsupported", || {
+                message!("{}: means expected a record with a round and a mean", wording::event(event))
+            });
+            continue;
+        };
+        if let Some(first) = records.get(&round) {
+            findings.broken_at("recorded-twice", &[location(record), location(first)], || {
+                let (who, earlier, now, then) = (name(record), name(first), begun(record).with([wrong(record)]), begun(first));
+                message!("round {round}: the mean that {} posted was recorded {}, but one by {} had already been recorded {}", who, now, earlier, then)
+            });
+        }
+        records.entry(round).or_insert(record);
+        let releases = node_events.releases.get(&round).map_or(&[][..], Vec::as_slice);
+        let own = posts.get(&round).map_or(&[][..], Vec::as_slice);
+        let sources = if releases.is_empty() { own } else { releases };
+        if sources.iter().any(|source| mean(source).is_none_or(|right| near(right, reported))) {
+            continue;
+        }
+        let Some(source) = sources.last() else {
+            if round.checked_sub(1).is_none_or(|before| node_events.on_record(before)) {
+                findings.broken_at("unposted", &[location(record)], || message!("round {round}: the mean {reported} of {} was recorded {}, but the history has no post of it", name(record), begun(record).with([wrong(record)])));
+            }
+            continue;
+        };
+        findings.broken_at("wrong-mean", &[location(record), location(source)], || {
+            let (f, leader, when, all) = (&source.f, name(source), begun(source), shown(source));
+            let right = mean(source).unwrap_or(f64::NAN);
+            message!("round {round}: {reported} was recorded {} as the mean, but the mean of the {f} by {} {} is {right}: {}", begun(record).with([wrong(record)]), leader, when, all)
+        });
+    }
+    records
+}
+
+/// Checks that each successful post is recorded.
+fn check_kept(
+    records: &BTreeMap<u64, &Operation>,
+    node_events: &NodeEvents<'_>,
+    posts: &BTreeMap<u64, Vec<&Operation>>,
+    findings: &mut Findings,
+) {
+    for (round, posts) in
+        posts.iter().filter(|(round, _)| !records.contains_key(*round) && !records.is_empty())
+    {
+        let status =
+            |post: &Operation| number(post, "status").is_none_or(|status| (200..300).contains(&status));
+        // The history must begin before the round's first post.
+        let is_complete = match round.checked_sub(1) {
+            Some(before) => {
+                *round == 1 && node_events.on_record(1)
+                    || node_events.first_release(before).is_some_and(|release| release.invoked_ns > 0)
+            }
+            None => node_events.on_record(0),
+        };
+        let mut posts = posts.iter().filter(|_| is_complete);
+        if let Some(post) = posts.find(|post| post.outcome == Outcome::Ok && status(post)) {
+            findings.broken_at("unrecorded", &[location(post)], || {
+                message!(
+                    "round {round}: the post of {} was accepted{}, but no mean of the round was recorded",
+                    name(post),
+                    events(post)
+                )
+            });
+        }
+    }
+}
+
+/// Checks that each leader has tried to post the mean of a round that it released, unless a post was acknowledged.
+fn check_posted<'a>(
+    records: &BTreeMap<u64, &Operation>,
+    node_events: &NodeEvents<'_>,
+    posts: &BTreeMap<u64, Vec<&Operation>>,
+    leads: impl Iterator<Item = &'a Operation>,
+    findings: &mut Findings,
+) {
+    let takeovers: BTreeMap<Option<u64>, &Operation> = leads
+        .filter(|lead| field(lead, "ended").is_none())
+        .map(|lead| (number(lead, "epoch"), lead))
+        .collect();
+    for (round, releases) in &node_events.releases {
+        let opening = round.checked_sub(1).and_then(|before| node_events.first_release(before));
+        for release in releases.iter().filter(|release| mean(release).is_some()) {
+            let epoch = number(release, "epoch");
+            // The history must begin before this leader could post.
+            let is_complete = opening.iter().chain(takeovers.get(&epoch)).any(|start| start.invoked_ns > 0);
+            let is_tried = |post: &&Operation| number(post, "epoch") == epoch || post.outcome == Outcome::Ok;
+            if is_complete && !posts.get(round).into_iter().flatten().any(is_tried) {
+                findings.broken_at("post-skipped", &[location(release)], || {
+                    skipped(*round, release, takeovers.get(&epoch).copied(), records.contains_key(round))
+                });
+            }
+        }
+    }
+}
+
+fn skipped(round: u64, release: &Operation, takeover: Option<&Operation>, is_recorded: bool) -> Message {
+    let since = takeover.map(|lead| message!(" since it took over {}", begun(lead))).unwrap_or_default();
+    let harm = if is_recorded { "no earlier post was acknowledged" } else { "the sink never recorded it" };
+    let what = message!("had not tried to post its mean{}; {harm}", since);
+    message!("round {round}: {} released it {}, but {}", name(release), begun(release), what)
+        .with([wrong(release)])
+}

@@ -1,0 +1,195 @@
+//! The events of sensors, their leader and agents, prepared for the checkers.
+//!
+//! Events of different nodes are ordered by time. A boundary is a time at which a sensor's session ended or may have
+//! ended: every `session` event, and every event with outcome `info`. When a process ends, its open events get this
+//! outcome.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::Message;
+use ordalia_checker::wording::{actor, node};
+use ordalia_history::{Operation, Outcome};
+use serde::Serialize;
+
+use crate::shared::operations::{number, text};
+
+/// The round and the sensor of a finding, as far as they are known. The plot of the rounds marks them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(super) struct Location<'a> {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) round: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) sensor: Option<&'a str>,
+}
+
+/// A `measure`, `wait` or `increment` event.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Step<'a> {
+    pub(super) sensor: &'a str,
+    pub(super) round: u64,
+    pub(super) operation: &'a Operation,
+}
+
+impl<'a> Step<'a> {
+    /// The round and the sensor of the step.
+    pub(super) fn location(&self) -> Location<'a> {
+        Location { round: Some(self.round), sensor: Some(self.sensor) }
+    }
+
+    pub(super) fn is(&self, f: &str, outcome: Outcome) -> bool {
+        self.operation.f == f && self.operation.outcome == outcome
+    }
+}
+
+/// The events of all sensors.
+#[derive(Debug, Default)]
+pub(super) struct NodeEvents<'a> {
+    /// All steps, in order of invocation.
+    pub(super) steps: Vec<Step<'a>>,
+    /// The releases of each round that did not fail, in order of invocation.
+    pub(super) releases: BTreeMap<u64, Vec<&'a Operation>>,
+    /// The start times of each sensor's steps, with their rounds, in order.
+    rounds: BTreeMap<&'a str, Vec<(u64, u64)>>,
+    /// The boundaries of each sensor, in order.
+    boundaries: BTreeMap<&'a str, Vec<u64>>,
+    /// The times by which each sensor's process had ended or may have ended, in order.
+    restarts: BTreeMap<&'a str, Vec<u64>>,
+    /// The last round that may have been released before the history begins.
+    before: Option<u64>,
+}
+
+impl<'a> NodeEvents<'a> {
+    pub(super) fn of(operations: &'a [Operation]) -> Self {
+        let mut node_events = Self::default();
+        for operation in operations {
+            let round = number(operation, "round");
+            let who = sensor(operation);
+            match (operation.f.as_str(), round, who) {
+                ("measure" | "wait" | "increment", Some(round), Some(sensor)) => {
+                    node_events.steps.push(Step { sensor, round, operation });
+                    node_events.rounds.entry(sensor).or_default().push((operation.invoked_ns, round));
+                }
+                ("release", Some(round), _) if operation.outcome != Outcome::Fail => {
+                    node_events.releases.entry(round).or_default().push(operation);
+                }
+                _ => {}
+            }
+            if let Some(who) = who {
+                node_events.boundaries.entry(who).or_default().extend(boundary(operation));
+            }
+        }
+        node_events.boundaries.values_mut().for_each(|times| times.sort_unstable());
+        node_events.restarts = restarts(operations);
+        node_events.before = node_events.released_before();
+        node_events
+    }
+
+    /// Finds the last round released before the history begins, from the first step of each sensor. A sensor that first
+    /// measures a round has passed the previous one. A sensor that first does another step may have passed the same
+    /// round.
+    fn released_before(&self) -> Option<u64> {
+        let first =
+            self.releases.iter().flat_map(|(round, of)| of.iter().map(|one| (one.invoked_ns, *round)));
+        let first = first.min();
+        let mut seen: BTreeMap<&str, Option<u64>> = BTreeMap::new();
+        for step in &self.steps {
+            if first.is_none_or(|(time, _)| step.operation.invoked_ns < time) {
+                let began = step.operation.f == "measure";
+                let known = if began { step.round.checked_sub(1) } else { Some(step.round) };
+                seen.entry(step.sensor).or_insert(known);
+            }
+        }
+        if seen.is_empty() {
+            first.and_then(|(_, round)| round.checked_sub(1))
+        } else {
+            seen.into_values().flatten().max()
+        }
+    }
+
+    /// Whether the history must hold the release of a round.
+    pub(super) fn on_record(&self, round: u64) -> bool {
+        self.before.is_none_or(|before| round > before)
+    }
+
+    /// The first release of a round.
+    pub(super) fn first_release(&self, round: u64) -> Option<&'a Operation> {
+        self.releases.get(&round).and_then(|of| of.first()).copied()
+    }
+
+    /// The round of the sensor's last step up to a time.
+    pub(super) fn round_at(&self, sensor: &str, time_ns: u64) -> Option<u64> {
+        let begun = self.rounds.get(sensor)?;
+        let at = begun.partition_point(|(time, _)| *time <= time_ns).checked_sub(1)?;
+        begun.get(at).map(|(_, round)| *round)
+    }
+
+    /// The sensor with its round at a time.
+    pub(super) fn location_at(&self, sensor: &'a str, time_ns: u64) -> Location<'a> {
+        Location { round: self.round_at(sensor, time_ns), sensor: Some(sensor) }
+    }
+
+    /// Whether the sensor has no boundary after one time and up to another.
+    pub(super) fn unbroken(&self, sensor: &str, after_ns: u64, until_ns: u64) -> bool {
+        let Some(times) = self.boundaries.get(sensor) else { return true };
+        let next = times.partition_point(|time| *time <= after_ns);
+        times.get(next).is_none_or(|time| *time > until_ns)
+    }
+
+    /// Whether the sensor's process may have ended after one time and up to another. It then lost its memory.
+    pub(super) fn restarted(&self, sensor: &str, after_ns: u64, until_ns: u64) -> bool {
+        let times = self.restarts.get(sensor).map_or(&[][..], Vec::as_slice);
+        let next = times.partition_point(|time| *time <= after_ns);
+        times.get(next).is_some_and(|time| *time <= until_ns)
+    }
+}
+
+/// A process ended when an event has the error `crashed`, or when a session was opened although the end of the earlier
+/// one was not observed.
+fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
+    let mut restarts: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
+    let mut is_over: BTreeMap<&str, bool> = BTreeMap::new();
+    for operation in operations {
+        let Some(who) = sensor(operation) else { continue };
+        let crashed = operation.error.as_ref().is_some_and(|error| error.kind == "crashed");
+        let ended = match (operation.f.as_str(), text(operation, "state")) {
+            ("session", Some("opened")) => {
+                (is_over.insert(who, false) != Some(true)).then_some(operation.invoked_ns)
+            }
+            ("session", _) => {
+                is_over.insert(who, true);
+                None
+            }
+            _ => operation.completed_ns.filter(|_| crashed),
+        };
+        restarts.entry(who).or_default().extend(ended);
+    }
+    restarts.values_mut().for_each(|times| times.sort_unstable());
+    restarts
+}
+
+fn boundary(operation: &Operation) -> Option<u64> {
+    match (operation.f.as_str(), operation.outcome) {
+        ("session", _) => Some(operation.invoked_ns),
+        (_, Outcome::Info) => operation.completed_ns,
+        _ => None,
+    }
+}
+
+pub(super) fn sensor(operation: &Operation) -> Option<&str> {
+    text(operation, "sensor")
+}
+
+/// The sensor's name, or that of the process if there is none.
+pub(super) fn name(operation: &Operation) -> Message {
+    sensor(operation).map_or_else(|| actor(operation), node)
+}
+
+/// The round and sensor of an event, as far as it has them.
+pub(super) fn location(operation: &Operation) -> Location<'_> {
+    Location { round: number(operation, "round"), sensor: sensor(operation) }
+}
+
+/// `, in round 12`, or nothing if the round is not known.
+pub(super) fn in_round(location: Location<'_>) -> String {
+    location.round.map_or(String::new(), |round| format!(", in round {round}"))
+}

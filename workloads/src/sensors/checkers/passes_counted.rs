@@ -1,0 +1,323 @@
+//! `passes-counted`: the sensors' counter equals the number of their passes.
+//!
+//! Source: the sensors' documents; the bounds are those of Jepsen's `checker/counter`.
+//!
+//! Assumptions: `increment` with sensor and round, which completes with the new `total`, and `counter_read` of the
+//! workload, which completes with the value. A pass is counted once, however often the increment is tried: a failed
+//! increment did not count it, and the error `key-already-exists` means that an earlier one did. Then:
+//! - each total and each value read is at least the number of passes that were certainly counted before the operation
+//!   began, and at most the number of passes that may have been counted by its end;
+//! - the totals of successful increments are distinct, and no pass has two of them;
+//! - a sensor that passed a round counts the pass before it measures a later round, also in another session.
+//!
+//! Without this property a pass is lost, or counted twice.
+//!
+//! An increment of unknown outcome may take effect at any later time. A sensor whose process ended has forgotten which
+//! pass it had to count. The history may begin when the counter is not 0: then we only check that all observations
+//! agree on some initial value, and cannot detect a pass lost before the first total. If the first release in the
+//! history is that of the first round (0 or 1) and all sensors begin with measuring, the counter began at 0.
+
+use std::collections::{BTreeMap, HashMap};
+
+use ordalia_checker::wording::wrong;
+use ordalia_checker::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
+use ordalia_history::{Operation, Outcome};
+
+use super::node_events::{Location, NodeEvents, Step, location, name, sensor};
+use crate::shared::operations::{begun, ended, number};
+
+/// Checks the counter.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct PassesCounted {
+    /// The initial value of the counter; `None` to derive it from the history.
+    pub initial: Option<u64>,
+}
+
+/// The increments of one pass.
+#[derive(Clone, Copy, Debug, Default)]
+struct Counting<'a> {
+    /// The start of the first increment that may have counted the pass.
+    begun_ns: Option<u64>,
+    /// The time from which the pass is known to be counted.
+    known_ns: Option<u64>,
+    /// The first successful increment.
+    counted_by: Option<&'a Operation>,
+}
+
+/// The increments of all passes, by sensor and round.
+type Passes<'a> = BTreeMap<(&'a str, u64), Counting<'a>>;
+
+/// A value of the counter, with the minimum and maximum number of passes counted at that time.
+struct Observation<'a> {
+    operation: &'a Operation,
+    seen: i128,
+    least: i128,
+    most: i128,
+}
+
+impl Checker for PassesCounted {
+    fn name(&self) -> &str {
+        "passes-counted"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { initial: self.initial.map(Into::into), ..Inputs::default() }
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["miscounted", "same-total", "counted-twice", "uncounted"]);
+        let node_events = NodeEvents::of(&seen.operations);
+        let passes = passes(&node_events, &mut findings);
+        let increments: Vec<&Operation> = seen
+            .operations
+            .iter()
+            .filter(|one| one.f == "increment" && one.outcome != Outcome::Fail)
+            .collect();
+        let observations = observations(&seen.operations, &passes);
+        self.check_observations(&node_events, &observations, &mut findings);
+        check_distinct(&increments, &mut findings);
+        check_counted(&node_events, &mut findings);
+        let ok = increments.iter().filter(|one| one.outcome == Outcome::Ok).count();
+        let read = observations.iter().any(|observation| observation.operation.f == "counter_read");
+        if ok == 0 {
+            findings.unknown("nothing", || "no increment was ok".to_owned());
+        }
+        if !read {
+            findings.unknown("unread", || "the counter was not read at the end".to_owned());
+        }
+        findings.detail("increments_ok", ok);
+        findings.detail("increments_unknown", increments.len() - ok);
+        findings.conclude()
+    }
+}
+
+/// Whether an increment was refused because an earlier one had counted the pass.
+fn is_known(increment: &Operation) -> bool {
+    increment.error.as_ref().is_some_and(|error| error.kind == "key-already-exists")
+}
+
+fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'a> {
+    let mut passes = Passes::new();
+    for step in node_events.steps.iter().filter(|step| step.operation.f == "increment") {
+        let (one, pass) = (step.operation, passes.entry((step.sensor, step.round)).or_default());
+        if one.outcome != Outcome::Fail {
+            pass.begun_ns = pass.begun_ns.or(Some(one.invoked_ns));
+        }
+        if one.outcome == Outcome::Ok || (is_known(one) && pass.begun_ns.is_some()) {
+            pass.known_ns = pass.known_ns.or(one.completed_ns);
+        }
+        if one.outcome != Outcome::Ok {
+            continue;
+        }
+        let Some(first) = pass.counted_by else {
+            pass.counted_by = Some(one);
+            continue;
+        };
+        findings.broken_at("counted-twice", &[step.location()], || {
+            let (who, round, then, now) = (step.sensor, step.round, ended(first), ended(one));
+            message!("round {round}: the pass of {who} was counted {}, and again {}", then, now)
+                .with([wrong(one)])
+        });
+    }
+    passes
+}
+
+/// All observed values of the counter.
+fn observations<'a>(operations: &'a [Operation], passes: &Passes<'a>) -> Vec<Observation<'a>> {
+    let mut begun: Vec<u64> = passes.values().filter_map(|pass| pass.begun_ns).collect();
+    let mut known: Vec<u64> = passes.values().filter_map(|pass| pass.known_ns).collect();
+    begun.sort_unstable();
+    known.sort_unstable();
+    let mut observations = Vec::new();
+    // Operations that were open when the history begins may have read the counter before unrecorded increments.
+    let is_valid = |one: &&Operation| one.outcome == Outcome::Ok && one.invoked_ns > 0;
+    for operation in operations.iter().filter(is_valid) {
+        let seen = match operation.f.as_str() {
+            "increment" => number(operation, "total"),
+            "counter_read" => operation.output.as_u64().or_else(|| number(operation, "value")),
+            _ => None,
+        };
+        let (Some(seen), Some(end)) = (seen, operation.completed_ns) else { continue };
+        let before = known.partition_point(|time| *time < operation.invoked_ns) as i128;
+        // An increment includes its own pass, which was not counted before.
+        let own = operation.f == "increment" && !is_counted_before(operation, passes);
+        let most = begun.partition_point(|time| *time <= end) as i128;
+        observations.push(Observation {
+            operation,
+            seen: i128::from(seen),
+            least: before + i128::from(own),
+            most,
+        });
+    }
+    observations
+}
+
+fn is_counted_before(increment: &Operation, passes: &Passes<'_>) -> bool {
+    let pass = sensor(increment).zip(number(increment, "round")).and_then(|pass| passes.get(&pass));
+    pass.and_then(|pass| pass.known_ns).is_some_and(|known| known < increment.invoked_ns)
+}
+
+impl PassesCounted {
+    /// Checks that all observations agree on some initial value of the counter.
+    fn check_observations(
+        &self,
+        node_events: &NodeEvents<'_>,
+        observations: &[Observation<'_>],
+        findings: &mut Findings,
+    ) {
+        let known = self.initial.map(i128::from).or_else(|| from_the_start(node_events).then_some(0));
+        let (mut low, mut high) = (known.unwrap_or(0), known.unwrap_or(i128::MAX));
+        let (mut low_by, mut high_by): (Option<&Observation<'_>>, Option<&Observation<'_>>) = (None, None);
+        let mut broken = 0;
+        for observation in observations {
+            let (from, to) = (observation.seen - observation.most, observation.seen - observation.least);
+            if from > high || to < low {
+                broken += 1;
+                let by = if from > high { high_by } else { low_by };
+                let near = if by.is_none() { before(observations, observation) } else { None };
+                let named = [Some(observation), by, near].into_iter().flatten();
+                let locations: Vec<Location<'_>> =
+                    named.map(|observation| location(observation.operation)).collect();
+                findings.broken_at("miscounted", &locations, || {
+                    let text = miscounted(observation, (low, low_by), (high, high_by));
+                    let last = |near: &Observation<'_>| {
+                        message!("; the last observation before it: {}", what(near.operation))
+                    };
+                    message!("{}{}", text, near.map_or(Message::default(), last))
+                });
+                continue;
+            }
+            if from > low {
+                (low, low_by) = (from, Some(observation));
+            }
+            if to < high {
+                (high, high_by) = (to, Some(observation));
+            }
+        }
+        if known.is_none() && broken == 0 {
+            findings.detail("initially_at_most", u64::try_from(high).ok());
+        }
+    }
+}
+
+/// The last total before a read of the counter.
+fn before<'a, 'b>(
+    observations: &'b [Observation<'a>],
+    read: &Observation<'_>,
+) -> Option<&'b Observation<'a>> {
+    let earlier = |observation: &&Observation<'_>| {
+        observation.operation.f == "increment"
+            && observation.operation.completed_ns.is_some_and(|end| end < read.operation.invoked_ns)
+    };
+    let earlier = observations.iter().filter(|_| read.operation.f != "increment").filter(earlier);
+    earlier.max_by_key(|observation| observation.operation.completed_ns)
+}
+
+/// Whether the history begins before all increments.
+fn from_the_start(node_events: &NodeEvents<'_>) -> bool {
+    let first = node_events.releases.values().flatten().min_by_key(|one| one.invoked_ns);
+    // After a release that was open when the history begins, sensors may already have passed.
+    let first = first.filter(|first| first.invoked_ns > 0);
+    let one = first.and_then(|first| number(first, "round")).is_some_and(|round| round <= 1);
+    let mut seen: BTreeMap<&str, &str> = BTreeMap::new();
+    for step in &node_events.steps {
+        seen.entry(step.sensor).or_insert(&step.operation.f);
+    }
+    one && seen.values().all(|f| *f == "measure") && node_events.on_record(1)
+}
+
+fn miscounted(
+    observation: &Observation<'_>,
+    low: (i128, Option<&Observation<'_>>),
+    high: (i128, Option<&Observation<'_>>),
+) -> Message {
+    let (least, most) = (observation.least + low.0, observation.most.saturating_add(high.0));
+    let by = if observation.seen < least { low.1 } else { high.1 };
+    let since = by.map_or(Message::default(), |by| {
+        message!(", since {} was {} {}", what(by.operation), by.seen, ended(by.operation))
+    });
+    let why = if observation.seen < least { "passes are lost" } else { "more than all passes" };
+    let expected =
+        if most >= i128::from(u64::MAX) { format!("{least} or more") } else { format!("{least} to {most}") };
+    let (seen, found) = (what(observation.operation), observation.seen);
+    message!("{} was {found} {}, expected {expected}{}: {why}", seen, ended(observation.operation), since)
+        .with([wrong(observation.operation)])
+}
+
+/// `round 12: the total of n5`, or the final read of the counter.
+fn what(operation: &Operation) -> Message {
+    match number(operation, "round").filter(|_| operation.f == "increment") {
+        Some(round) => message!("round {round}: the total of {}", name(operation)),
+        None => "the final read of the counter".into(),
+    }
+}
+
+fn check_distinct(increments: &[&Operation], findings: &mut Findings) {
+    let mut first: HashMap<u64, &Operation> = HashMap::new();
+    for one in increments.iter().filter(|one| one.outcome == Outcome::Ok) {
+        let Some(total) = number(one, "total") else {
+            let event = one.complete_index.unwrap_or(one.invoke_index);
+            findings.unknown("unsupported", || {
+                message!(
+                    "{}: passes-counted expected an increment to complete with its total",
+                    wording::event(event)
+                )
+            });
+            continue;
+        };
+        if let Some(earlier) = first.insert(total, one) {
+            findings.broken_at("same-total", &[location(one), location(earlier)], || {
+                let (this, other) = (what(one), what(earlier));
+                message!("{} was {total} {}, the same as {} {}", this, ended(one), other, ended(earlier))
+                    .with([wrong(one)])
+            });
+        }
+    }
+}
+
+/// A pass that its sensor has not counted yet.
+struct Owed<'a> {
+    pass: Step<'a>,
+    /// The last failed increment.
+    failed: Option<&'a Operation>,
+}
+
+/// Checks that each pass is counted before its sensor goes on to a later round.
+fn check_counted(node_events: &NodeEvents<'_>, findings: &mut Findings) {
+    let mut owed: BTreeMap<&str, Owed<'_>> = BTreeMap::new();
+    for step in &node_events.steps {
+        let one = step.operation;
+        match one.f.as_str() {
+            "wait" if one.outcome == Outcome::Ok => {
+                owed.insert(step.sensor, Owed { pass: *step, failed: None });
+            }
+            "increment" if one.outcome == Outcome::Fail => {
+                if let Some(owed) = owed.get_mut(step.sensor).filter(|owed| owed.pass.round == step.round) {
+                    owed.failed = Some(one);
+                }
+            }
+            // It was counted, or may have been.
+            "increment" => drop(owed.remove(step.sensor)),
+            "measure" => {
+                let Some(Owed { pass, failed }) = owed.remove(step.sensor) else { continue };
+                if node_events.restarted(step.sensor, pass.operation.invoked_ns, one.invoked_ns) {
+                    continue;
+                }
+                findings.broken_at("uncounted", &[pass.location()], || {
+                    let (who, round, next) = (pass.sensor, pass.round, step.round);
+                    let (then, now) = (ended(pass.operation), begun(one));
+                    let tried = failed.map_or(Message::default(), |failed| {
+                        let why = failed.error.as_ref().map_or("nothing", |error| &error.kind);
+                        message!("; its increment had failed {} with {why}", ended(failed))
+                    });
+                    message!("round {round}: {who} passed {} and began round {next} {} without counting its pass{}", then, now, tried)
+                });
+            }
+            _ => {}
+        }
+    }
+}

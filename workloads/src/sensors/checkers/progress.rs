@@ -1,0 +1,190 @@
+//! `progress`: new rounds are reached when there are no faults.
+//!
+//! Source: liveness after a heal, as in TigerBeetle's `vopr`: first safety under faults, then a healthy system must
+//! make progress.
+//!
+//! Assumptions: the node events `wait` and `release`, and all faults are in the history. A round is reached when a
+//! release of it or a pass through it is ok and no later round was reached before. After the last heal (without faults:
+//! from the first event) until the end of the test, a new round must be reached within each time limit. Without this
+//! property a barrier is safe because no sensor ever passes it.
+//!
+//! The time limit must be longer than the longest round, including its sampling period and the session timeout after
+//! which a crashed sensor is dropped. The verdict is unknown if the time after the last heal is too short, if a fault
+//! was never healed, or if there are too few rounds.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia_checker::wording::{at, listed, node};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_history::{Operation, Outcome, fault_windows};
+
+use super::node_events::{Location, NodeEvents, Step};
+use crate::shared::operations::{end_ns, number, seconds};
+
+/// Checks that new rounds are reached.
+#[derive(Clone, Copy, Debug)]
+pub struct Progress {
+    /// The longest time without a new round when there is no fault.
+    pub bound: Duration,
+    /// The minimum number of rounds for a verdict.
+    pub min_rounds: usize,
+}
+
+impl Default for Progress {
+    /// Allows ten seconds without a new round, and requires five rounds for a verdict.
+    fn default() -> Self {
+        Self { bound: Duration::from_secs(10), min_rounds: 5 }
+    }
+}
+
+/// The time at which a round was reached, and the round.
+type Reached = (u64, u64);
+
+impl Checker for Progress {
+    fn name(&self) -> &str {
+        "progress"
+    }
+
+    fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
+        true
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["stuck"]);
+        let reached = reached(&seen.operations);
+        let faults = fault_windows(seen.events);
+        let unhealed = faults.iter().find(|fault| fault.end_ns.is_none());
+        let begin = seen.operations.first().map_or(0, |first| first.invoked_ns);
+        let healed = faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(begin).max(begin);
+        if reached.len() < self.min_rounds {
+            let (count, least) = (reached.len(), self.min_rounds);
+            findings.unknown("too-few", || format!("expected at least {least} rounds, found {count}"));
+        }
+        if let Some(fault) = unhealed {
+            findings
+                .unknown("unhealed", || format!("the fault {} {} was never healed", fault.kind, fault.label));
+        } else {
+            let node_events = NodeEvents::of(&seen.operations);
+            self.check_gaps(&node_events, &reached, (healed, end_ns(&seen.operations)), &mut findings);
+        }
+        findings.detail("rounds", reached.len());
+        findings.conclude()
+    }
+}
+
+/// The newly reached rounds, by time.
+fn reached(operations: &[Operation]) -> Vec<Reached> {
+    let done = operations
+        .iter()
+        .filter(|one| matches!(one.f.as_str(), "release" | "wait") && one.outcome == Outcome::Ok);
+    let mut all: Vec<Reached> =
+        done.filter_map(|one| Some((one.completed_ns?, number(one, "round")?))).collect();
+    all.sort_unstable();
+    let mut highest = None;
+    all.retain(|(_, round)| {
+        let new = highest.is_none_or(|highest| *round > highest);
+        if new {
+            highest = Some(*round);
+        }
+        new
+    });
+    all
+}
+
+impl Progress {
+    fn check_gaps(
+        &self,
+        node_events: &NodeEvents<'_>,
+        reached: &[Reached],
+        (healed, end): (u64, u64),
+        findings: &mut Findings,
+    ) {
+        let bound = u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX);
+        let before = reached.iter().rev().find(|(time, _)| *time <= healed).map(|(_, round)| *round);
+        let (mut since, mut last, mut worst) = (healed, before, 0);
+        let ends =
+            reached.iter().filter(|(time, _)| *time > healed).map(|(time, round)| (*time, Some(*round)));
+        for (time, round) in ends.chain([(end, None)]) {
+            let gap = time.saturating_sub(since);
+            worst = worst.max(gap);
+            if gap > bound {
+                let steps = last_steps(node_events, since.saturating_add(bound));
+                findings.broken_at("stuck", &locations(&steps), || {
+                    let text = stuck(gap, bound, since, last, round, since == healed);
+                    let sensors =
+                        locations(&steps).into_iter().filter_map(|location| location.sensor).map(node);
+                    message!("{}{}", text, describe_steps(&steps)).with(sensors)
+                });
+            }
+            (since, last) = (time.max(since), round.or(last));
+        }
+        let moved = reached.iter().any(|(time, _)| *time > healed);
+        if !moved && worst <= bound {
+            let span = seconds(end.saturating_sub(healed));
+            findings.unknown("short", || {
+                format!("no round was reached after the last heal, but the test ended {span} later; expected at least {}", seconds(bound))
+            });
+        }
+        findings.detail("longest_gap_ns", worst);
+    }
+}
+
+/// The last step of a sensor, and whether it was still open.
+struct LastStep<'a> {
+    step: Step<'a>,
+    is_open: bool,
+}
+
+/// The last step of each sensor at a time.
+fn last_steps<'a>(node_events: &NodeEvents<'a>, time_ns: u64) -> BTreeMap<&'a str, LastStep<'a>> {
+    let begun = node_events.steps.iter().filter(|step| step.operation.invoked_ns <= time_ns);
+    let last = |step: &Step<'a>| {
+        let is_open = step.operation.completed_ns.is_none_or(|ended| ended > time_ns);
+        (step.sensor, LastStep { step: *step, is_open })
+    };
+    begun.map(last).collect()
+}
+
+/// The steps that were open, or if there are none, the last steps.
+fn locations<'a>(steps: &BTreeMap<&'a str, LastStep<'a>>) -> Vec<Location<'a>> {
+    let any = steps.values().any(|one| one.is_open);
+    steps.values().filter(|one| one.is_open || !any).map(|one| one.step.location()).collect()
+}
+
+/// `; by then n4, n6 waited in round 8, and n5 did nothing more after round 7`
+fn describe_steps(steps: &BTreeMap<&str, LastStep<'_>>) -> String {
+    let mut alike: BTreeMap<(u64, &str), Vec<&str>> = BTreeMap::new();
+    for (who, one) in steps {
+        let what = match (one.is_open, one.step.operation.f.as_str()) {
+            (true, "measure") => "measured in",
+            (true, "wait") => "waited in",
+            (true, _) => "counted its pass in",
+            (false, _) => "did nothing more after",
+        };
+        alike.entry((one.step.round, what)).or_default().push(who);
+    }
+    let parts =
+        alike.iter().rev().map(|((round, what), who)| format!("{} {what} round {round}", listed(who).text()));
+    let parts: Vec<String> = parts.collect();
+    if parts.is_empty() { String::new() } else { format!("; by then {}", parts.join(", and ")) }
+}
+
+fn stuck(gap: u64, bound: u64, since: u64, last: Option<u64>, next: Option<u64>, healed: bool) -> Message {
+    let from = match (healed, last) {
+        (true, _) => format!("from the start of the time without faults at {}", seconds(since)),
+        (false, Some(round)) => format!("after round {round} at {}", seconds(since)),
+        (false, None) => format!("after {}", seconds(since)),
+    };
+    let until = next.map_or("until the end of the test".to_owned(), |round| format!("until round {round}"));
+    message!(
+        "no round was reached for {} {from}, {until}; expected one within {}",
+        seconds(gap),
+        seconds(bound)
+    )
+    .with([at(since), at(since.saturating_add(gap))])
+}

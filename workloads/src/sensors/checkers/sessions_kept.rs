@@ -1,0 +1,119 @@
+//! `sessions-kept`: no session expires without a fault.
+//!
+//! Source: the sensors' documents, whose report admits that long periods lose the session; sessions as in Hunt et al.,
+//! *ZooKeeper*, USENIX ATC 2010, §2.3.
+//!
+//! Assumptions: the node event `session` with the state `opened`, `expired` or `closed`, and all faults are in the
+//! history. If a session expired and there had been no fault for twice the session timeout, its owner sent too few
+//! heartbeats. Without this property a sensor that only waits is dropped.
+//!
+//! A session must also not expire early, even during faults, because its owner still relies on it. If the event reports
+//! how long the owner had been silent (`silent_ms`, since it sent its last confirmed heartbeat), this must be at least
+//! the session timeout, less ten percent. With clock faults this time is not reliable and is not checked.
+//!
+//! The owner learns of the end of its session later, with its next heartbeat or answer; twice the timeout allows for
+//! this. A crashed node never reports it, and is not checked. If there are always faults, nothing can be checked: the
+//! verdict is unknown if no session was open during three timeouts without a fault.
+
+use std::time::Duration;
+
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
+
+use super::node_events::{Location, NodeEvents, in_round, sensor};
+use crate::shared::operations::{begun, end_ns, number, quiet, quiet_until, seconds, text};
+
+/// Checks that sessions expire only because of faults.
+#[derive(Clone, Copy, Debug)]
+pub struct SessionsKept {
+    /// The session timeout.
+    pub timeout: Duration,
+}
+
+impl Default for SessionsKept {
+    /// Assumes a session timeout of two seconds.
+    fn default() -> Self {
+        Self { timeout: Duration::from_secs(2) }
+    }
+}
+
+impl Checker for SessionsKept {
+    fn name(&self) -> &str {
+        "sessions-kept"
+    }
+
+    fn is_about_time(&self, finding: &ordalia_history::verdict::Finding) -> bool {
+        finding.kind == "lost"
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["lost", "early"]);
+        let faults = fault_windows(seen.events);
+        let timeout = u64::try_from(self.timeout.as_nanos()).unwrap_or(u64::MAX);
+        let sessions =
+            || seen.operations.iter().filter(|one| one.f == "session" && one.outcome == Outcome::Ok);
+        let state = |one: &Operation, name: &str| text(one, "state") == Some(name);
+        let clocks = faults.iter().any(|fault| fault.has(FaultEffect::MovesClock));
+        let node_events = NodeEvents::of(&seen.operations);
+        let expired: Vec<&Operation> = sessions().filter(|one| state(one, "expired")).collect();
+        for one in &expired {
+            let from = one.invoked_ns.saturating_sub(timeout.saturating_mul(2));
+            let location = sensor(one).map(|who| node_events.location_at(who, one.invoked_ns));
+            let location = location.unwrap_or(Location { round: None, sensor: None });
+            if quiet(&faults, from, one.invoked_ns) {
+                findings.broken_at("lost", &[location], || lost(one, location, from, &faults));
+            }
+            let silent = number(one, "silent_ms").filter(|_| !clocks).map(|ms| ms.saturating_mul(1_000_000));
+            if let Some(silent) = silent.filter(|silent| *silent < timeout - timeout / 10) {
+                findings.broken_at("early", &[location], || early(one, location, silent, timeout));
+            }
+        }
+        let opened = sessions().filter(|one| state(one, "opened")).map(|one| one.invoked_ns).min();
+        let rest = opened.and_then(|opened| quiet_until(&faults, opened, timeout.saturating_mul(3)));
+        let end = end_ns(&seen.operations);
+        if opened.is_none() {
+            findings.unknown("nothing", || "no session was opened".to_owned());
+        } else if rest.is_none_or(|rest| rest > end) {
+            findings.unknown("never-quiet", || {
+                format!("no session was open for {} without a fault", seconds(timeout.saturating_mul(3)))
+            });
+        }
+        findings.detail("expired", expired.len());
+        findings.conclude()
+    }
+}
+
+/// The owner of the session.
+fn owner(one: &Operation) -> &str {
+    text(one, "sensor").or_else(|| text(one, "owner")).or(one.node.as_deref()).unwrap_or("a client")
+}
+
+fn early(one: &Operation, location: Location<'_>, silent: u64, timeout: u64) -> Message {
+    let (who, when, round) = (owner(one), begun(one), in_round(location));
+    let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
+    let (silent, timeout) = (seconds(silent), seconds(timeout));
+    message!(
+        "{who} learned {}{round} that its session{session} had expired, {silent} after its last confirmed heartbeat; expected {timeout}",
+        when
+    )
+}
+
+fn lost(one: &Operation, location: Location<'_>, from: u64, faults: &[FaultWindow]) -> Message {
+    let who = owner(one);
+    let session = number(one, "session").map_or(String::new(), |session| format!(" {session}"));
+    let last = faults
+        .iter()
+        .filter_map(|fault| fault.end_ns.map(|end| (end, fault)))
+        .filter(|(end, _)| *end < from)
+        .max_by_key(|(end, _)| *end);
+    let since = last.map_or("there had been no fault".to_owned(), |(end, fault)| {
+        let label = if fault.label.is_empty() { &fault.kind } else { &fault.label };
+        format!("the last fault ({label}) was healed at {}", seconds(end))
+    });
+    let (when, round) = (begun(one), in_round(location));
+    message!("{who} learned {}{round} that its session{session} had expired, although {since}", when)
+}

@@ -1,0 +1,8 @@
+//! The parts of generators and checkers that several workloads use.
+
+pub(crate) mod averages;
+pub(crate) mod keys;
+pub(crate) mod operations;
+pub(crate) mod outages;
+pub(crate) mod settings;
+pub(crate) mod translated;
