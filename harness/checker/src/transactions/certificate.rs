@@ -33,6 +33,22 @@ enum Claim {
     Anomaly(String, String),
 }
 
+/// Why a [`Certificate`] proves nothing about a history.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum CertificateError {
+    /// The certificate is for another isolation level. It may be right for that one.
+    #[error("expected a proof for {expected}, found one for {found}; --level selects another")]
+    OtherLevel {
+        /// The level that was to be proved.
+        expected: Level,
+        /// The name of the level in the certificate.
+        found: String,
+    },
+    /// The proof is malformed, or does not hold in the history. The text names the step that fails.
+    #[error("{0}")]
+    Refuted(String),
+}
+
 fn demand(holds: bool, why: &str) -> Result<(), String> {
     if holds { Ok(()) } else { Err(why.to_owned()) }
 }
@@ -236,20 +252,19 @@ impl Certificate {
     ///
     /// # Errors
     /// Fails if the certificate proves nothing about this history and level.
-    pub fn verify(&self, history: &Transactions, level: Level) -> Result<Verdict, String> {
+    pub fn verify(&self, history: &Transactions, level: Level) -> Result<Verdict, CertificateError> {
         let analysis = Analysis::begin(history, level, &Budget::default());
         if self.level != analysis.level.to_string() {
-            return Err(format!(
-                "expected a proof for {}, found one for {}; --level selects another",
-                analysis.level, self.level
-            ));
+            return Err(CertificateError::OtherLevel { expected: analysis.level, found: self.level.clone() });
         }
-        match &self.proof {
+        let proved = match &self.proof {
             Claim::Execution(execution) => analysis.verify_execution(execution).map(|()| Verdict::Valid),
             Claim::Cycle(proof) => analysis.verify_proof(proof).map(|()| Verdict::Invalid),
-            Claim::Anomaly(name, level) => {
-                analysis.verify_anomaly(name, level.parse()?).map(|()| Verdict::Invalid)
-            }
-        }
+            Claim::Anomaly(name, level) => level
+                .parse()
+                .and_then(|level| analysis.verify_anomaly(name, level))
+                .map(|()| Verdict::Invalid),
+        };
+        proved.map_err(CertificateError::Refuted)
     }
 }

@@ -30,9 +30,9 @@ mod search;
 mod visibility;
 
 pub use analysis::Analysis;
-pub use certificate::Certificate;
+pub use certificate::{Certificate, CertificateError};
 pub use explanation::{Arrow, Example, Shown};
-pub use history::{Assumptions, Builder, Transactions};
+pub use history::{Assumptions, Builder, EventError, Transactions};
 pub use judgement::Isolation;
 pub use level::{Base, Level, Order};
 

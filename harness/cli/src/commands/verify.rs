@@ -100,7 +100,7 @@ fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> Hi
 fn of_transactions(text: &str, history: &Transactions, level: Level) -> anyhow::Result<Verdict> {
     let certificate: ordalia_checker::transactions::Certificate =
         serde_json::from_str(text).context("expected a certificate for transactions")?;
-    let verdict = certificate.verify(history, level).map_err(anyhow::Error::msg)?;
+    let verdict = certificate.verify(history, level).map_err(anyhow::Error::new)?;
     let does = if verdict == Verdict::Valid { "satisfies" } else { "violates" };
     writeln!(stdout(), "verified: the history {does} {}", certificate.level)?;
     Ok(verdict)

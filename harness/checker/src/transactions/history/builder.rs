@@ -13,6 +13,26 @@ use crate::transactions::{Id, NONE};
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
 const MOST_OPERATIONS: usize = 1 << 27;
 
+/// Why a [`Builder`] refuses an event or a transaction.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum EventError {
+    /// This process invokes a transaction before its last one has completed.
+    #[error("process {0} invokes a transaction while its last one is still open")]
+    AlreadyOpen(Process),
+    /// This process completes a transaction that it has not invoked.
+    #[error("process {0} completes a transaction that it has not invoked")]
+    NothingOpen(Process),
+    /// The event is an invocation, but earlier transactions had only completions.
+    #[error("expected invocations of all transactions or of none, but an earlier one has none")]
+    MixedInvocations,
+    /// The micro-operations are malformed, or differ from those of the invocation. The text says what was expected.
+    #[error("{0}")]
+    Malformed(String),
+    /// The history is too large for the checker.
+    #[error("expected at most {MOST_OPERATIONS} transactions and micro-operations")]
+    TooLarge,
+}
+
 /// Builds [`Transactions`] from events, one at a time.
 pub struct Builder {
     history: Transactions,
@@ -72,7 +92,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
-    pub fn of(events: &[Event]) -> Result<Transactions, (u64, String)> {
+    pub fn of(events: &[Event]) -> Result<Transactions, (u64, EventError)> {
         Self::default().finish_with(events)
     }
 
@@ -80,7 +100,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails with the index of the first event that [`push`](Self::push) refuses, and the reason.
-    pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, String)> {
+    pub fn finish_with(mut self, events: &[Event]) -> Result<Transactions, (u64, EventError)> {
         events.iter().try_for_each(|event| self.push(event.clone()).map_err(|why| (event.index, why)))?;
         Ok(self.finish())
     }
@@ -97,7 +117,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails if the event is malformed, or does not follow from the events before it.
-    pub fn push(&mut self, mut event: Event) -> Result<(), String> {
+    pub fn push(&mut self, mut event: Event) -> Result<(), EventError> {
         let (process, count) = (event.process, self.history.count());
         let invoked = self.open.remove(&process);
         if process == Process::Nemesis {
@@ -115,12 +135,9 @@ impl Builder {
             return Ok(());
         }
         match (event.kind, invoked) {
-            (EventType::Invoke, Some(_)) => {
-                Err(format!("process {process} invokes a transaction while its last one is still open"))
-            }
+            (EventType::Invoke, Some(_)) => Err(EventError::AlreadyOpen(process)),
             (EventType::Invoke, None) if count > 0 && !self.history.has_invocations => {
-                Err("expected invocations of all transactions or of none, but an earlier one has none"
-                    .to_owned())
+                Err(EventError::MixedInvocations)
             }
             (EventType::Invoke, None) => {
                 event.value.as_array().into_iter().flatten().try_for_each(|op| micro_op(op).map(drop))?;
@@ -130,9 +147,7 @@ impl Builder {
                 self.open.insert(process, (event, if is_tie { earlier } else { count }));
                 Ok(())
             }
-            (_, None) if self.history.has_invocations => {
-                Err(format!("process {process} completes a transaction that it has not invoked"))
-            }
+            (_, None) if self.history.has_invocations => Err(EventError::NothingOpen(process)),
             (_, None) => self.complete(&event, &event, 0),
             (kind, Some((mut invocation, after))) => {
                 if kind == EventType::Ok {
@@ -152,7 +167,7 @@ impl Builder {
     ///
     /// # Errors
     /// Fails if there are too many transactions.
-    pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), String> {
+    pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), EventError> {
         let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
         self.begin(Process::Client(txn.session), outcome)?;
         for op in txn.ops.iter().filter(|op| op.is_write || txn.is_committed) {
@@ -162,10 +177,10 @@ impl Builder {
         Ok(())
     }
 
-    fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, String> {
+    fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, EventError> {
         let (id, history) = (self.history.count(), &mut self.history);
         if history.ops.items() + history.txns.len() > MOST_OPERATIONS {
-            return Err(format!("expected at most {MOST_OPERATIONS} transactions and micro-operations"));
+            return Err(EventError::TooLarge);
         }
         let (process, last) = self.processes.entry(name).or_insert_with(|| {
             history.processes.push(name);
@@ -184,14 +199,14 @@ impl Builder {
         Ok(&mut history.txns[id as usize])
     }
 
-    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), String> {
+    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), EventError> {
         let outcome = match completion.kind {
             EventType::Ok if completion.value.is_array() => Outcome::Ok,
             EventType::Ok => {
-                return Err(format!(
-                    "expected a list of micro-operations, found {}",
-                    text::value(&completion.value)
-                ));
+                let found = text::value(&completion.value);
+                return Err(EventError::Malformed(format!(
+                    "expected a list of micro-operations, found {found}"
+                )));
             }
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,

@@ -5,7 +5,7 @@ mod builder;
 mod steps;
 
 use atoms::{Atom, Atoms};
-pub use builder::Builder;
+pub use builder::{Builder, EventError};
 use ordalia_history::verdict::text::{self, shorten};
 use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
 use serde_json::json;

@@ -4,6 +4,8 @@ use foldhash::HashMap;
 use ordalia_history::Value;
 use ordalia_history::verdict::text;
 
+use super::EventError::{self, Malformed};
+
 /// What a micro-operation does.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Verb {
@@ -15,9 +17,12 @@ pub(super) enum Verb {
 /// A micro-operation with its key and its value.
 type Step<'a> = (Verb, &'a Value, &'a Value);
 
-pub(super) fn micro_op(op: &Value) -> Result<Step<'_>, String> {
+pub(super) fn micro_op(op: &Value) -> Result<Step<'_>, EventError> {
     let wrong = || {
-        format!("expected [r key value], [w key value] or [append key element], found {}", text::value(op))
+        Malformed(format!(
+            "expected [r key value], [w key value] or [append key element], found {}",
+            text::value(op)
+        ))
     };
     let (name, key, value) = match op.as_array().map(Vec::as_slice) {
         Some([Value::String(name), key, value]) => (name, key, value),
@@ -43,7 +48,7 @@ pub(super) fn micro_op(op: &Value) -> Result<Step<'_>, String> {
 /// other writes. An invocation may leave out all of them, or the value of a write.
 ///
 /// The error describes the first difference.
-pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), String> {
+pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventError> {
     let (Some(invoked), Some(completed)) = (invoked.as_array(), completed.as_array()) else { return Ok(()) };
     let is_same = |(asked, done): (&Value, &Value)| match (asked, done) {
         (Value::Array(asked), Value::Array(done)) => match (&asked[..], &done[..]) {
@@ -64,12 +69,18 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), String> 
         let asked =
             [value, &Value::Null].into_iter().find_map(|value| open.get_mut(&(verb, key, value))?.pop());
         if asked.is_none() && verb != Verb::Read {
-            return Err(format!("expected only the writes of its invocation, found {}", text::value(done)));
+            return Err(Malformed(format!(
+                "expected only the writes of its invocation, found {}",
+                text::value(done)
+            )));
         }
     }
     let is_open = |asked: &&Value| micro_op(asked).is_ok_and(|asked| !open[&request(asked)].is_empty());
     invoked.iter().find(is_open).map_or(Ok(()), |asked| {
-        Err(format!("expected all micro-operations of its invocation, but {} is missing", text::value(asked)))
+        Err(Malformed(format!(
+            "expected all micro-operations of its invocation, but {} is missing",
+            text::value(asked)
+        )))
     })
 }
 

@@ -139,8 +139,8 @@ fn streamed(
         match streamed {
             _ if !is_certain && seen > LOOKED_AT => Err(String::new()),
             _ if builder.bytes() > most => Err(too_large(most)),
-            Streamed::Event(event) => builder.push(event),
-            Streamed::Txn(txn) => builder.push_session(txn),
+            Streamed::Event(event) => builder.push(event).map_err(|error| error.to_string()),
+            Streamed::Txn(txn) => builder.push_session(txn).map_err(|error| error.to_string()),
         }
     });
     match read {
