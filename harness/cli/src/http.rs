@@ -14,7 +14,7 @@ use tokio::net::TcpListener;
 
 /// The time that a client has for the head of a request.
 const HEAD_TIME: Duration = Duration::from_secs(10);
-/// Beyond this number of connections the oldest is closed, so slow clients cannot keep others out.
+/// The maximum number of connections. Beyond it the oldest is closed, so slow clients cannot keep others out.
 const MOST_CONNECTIONS: usize = 256;
 
 /// Listens at an address that `flag` has set.

@@ -13,7 +13,7 @@ use ordalia_history::verdict::text::printable;
 /// The first error of the standard output. Nothing is written after it.
 static BROKEN: OnceLock<ErrorKind> = OnceLock::new();
 
-/// The notes of the time in which the live view has the terminal.
+/// The notes that are held back while the live view has the terminal.
 static HELD: Mutex<Option<Vec<String>>> = Mutex::new(None);
 
 /// Prints a line to the standard error, like `eprintln!`. It is dropped if it cannot be written.
@@ -23,7 +23,7 @@ macro_rules! note {
 
 pub(crate) use note;
 
-/// See [`note!`].
+/// Prints a line to the standard error, for [`note!`].
 pub fn print_note(text: fmt::Arguments<'_>) {
     let line = format!("{}\n", printable(&text.to_string()));
     if let Some(held) = lock(&HELD).as_mut() {
@@ -43,12 +43,12 @@ pub fn held_notes(from: usize) -> Vec<String> {
     lock(&HELD).iter().flatten().skip(from).cloned().collect()
 }
 
-/// See [`hold_notes`].
+/// Prints the notes that were kept since [`hold_notes`], and stops keeping them.
 pub fn release_notes() {
     let _ = io::stderr().write_all(lock(&HELD).take().unwrap_or_default().concat().as_bytes());
 }
 
-/// Locks something that is displayed. That must go on after a panic of another thread.
+/// Locks a mutex even if it is poisoned, because the display must go on after a panic of another thread.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -83,7 +83,7 @@ pub fn is_cut_off() -> bool {
     BROKEN.get().is_some_and(|kind| *kind != ErrorKind::BrokenPipe)
 }
 
-/// See [`stdout`]. It writes whole lines.
+/// The writer that [`stdout`] returns. It writes whole lines.
 #[derive(Debug, Default)]
 pub struct Output {
     waiting: Vec<u8>,

@@ -6,7 +6,7 @@ use std::io::Write;
 use ordalia_node::Asserted;
 use ordalia_node::assertion::{AssertionLine, LOCAL_OUTPUT};
 
-/// The file that the environment names, if it does.
+/// The file for a node's assertions. It exists only if the environment names one.
 #[derive(Debug)]
 pub(crate) struct AssertionLog(Option<File>);
 

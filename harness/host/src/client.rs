@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use crate::connect::connect;
 use crate::network::lines::{LONGEST_LINE, Lines};
 
-/// Why there is no reply.
+/// Why a request to a node has no successful reply.
 #[derive(Debug, Error)]
 pub enum ClientError {
     /// The node refused. The code says whether it is definite.
@@ -110,7 +110,7 @@ impl WireClient {
     /// Connects to a node. `name` must not look like the name of a node.
     ///
     /// # Errors
-    /// [`ClientError::ConnectFailed`].
+    /// Fails with [`ClientError::ConnectFailed`] if there is no connection in time.
     pub async fn connect(
         address: SocketAddr,
         node: NodeId,
@@ -138,8 +138,8 @@ impl WireClient {
     /// Sends a request and waits for the reply.
     ///
     /// # Errors
-    /// There is none. After every error except [`ClientError::Refused`] the client is unusable: further calls fail
-    /// without sending anything. The same is true if the future of a call is dropped before it ends.
+    /// Fails if no successful reply arrives in time. After any error except [`ClientError::Refused`], or if the future is
+    /// dropped before it ends, the client is unusable: further calls fail without sending anything.
     pub async fn call(&mut self, request: &Body, within: Duration) -> Result<Body, ClientError> {
         let msg_id = self.last_msg_id + 1;
         let body = self.exchange(&BodyWithId { msg_id, request }, msg_id, within).await?;
@@ -189,7 +189,7 @@ impl WireClient {
 /// Requests the status of the node that listens at an address.
 ///
 /// # Errors
-/// There is no reply.
+/// Fails if no valid reply arrives in time.
 pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody, ClientError> {
     /// The body of the request.
     #[derive(Serialize)]
@@ -210,7 +210,7 @@ pub async fn status(address: SocketAddr, within: Duration) -> Result<StatusBody,
 /// not show them.
 ///
 /// # Errors
-/// There is no reply, or it is malformed.
+/// Fails if no reply arrives in time, or if it is malformed.
 pub async fn inspect(address: SocketAddr, within: Duration) -> Result<Option<Inspection>, ClientError> {
     let request = Body::of(&serde_json::json!({"type": "inspect"}));
     let reply = WireClient::to_any_node(address, within).await?.call(&request, within).await?;

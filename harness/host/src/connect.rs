@@ -10,7 +10,7 @@ use tokio::time::timeout;
 /// Connects with `TCP_NODELAY`.
 ///
 /// # Errors
-/// Errors of the system, and `TimedOut`.
+/// Fails with the error of the system, or with `TimedOut` after `within`.
 pub(crate) async fn connect(address: SocketAddr, within: Duration) -> io::Result<TcpStream> {
     let connected = timeout(within, TcpStream::connect(address)).await;
     let stream = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))?;

@@ -15,9 +15,9 @@ pub enum HostError {
     /// The address is in use, or does not belong to this machine.
     #[error("cannot listen on {address}: {source}")]
     Listen {
-        /// The address.
+        /// The address on which the node tried to listen.
         address: SocketAddr,
-        /// The system's reason.
+        /// The error that the operating system reported.
         source: io::Error,
     },
     /// Threads or the network runtime could not be set up.
@@ -25,7 +25,7 @@ pub enum HostError {
     SetUp {
         /// What could not be set up.
         what: &'static str,
-        /// The system's reason.
+        /// The error that the operating system reported.
         source: io::Error,
     },
     /// The durable state is damaged, or can no longer be written.
@@ -34,23 +34,23 @@ pub enum HostError {
     /// The events of the node could not be written.
     #[error("cannot write the node's events to {}: {source}", path.display())]
     NodeEvents {
-        /// The file.
+        /// The path of the file for node events.
         path: PathBuf,
-        /// The system's reason.
+        /// The error that the operating system reported.
         source: io::Error,
     },
     /// The node returned an error at its start.
     #[error("{node} does not start: {source}")]
     Start {
-        /// The node.
+        /// The node that did not start.
         node: NodeId,
-        /// Its error.
+        /// The error that the node returned.
         source: StartError,
     },
     /// The node's own code panicked.
     #[error("{node} panicked; the message of the panic is above in the log")]
     Panicked {
-        /// Which node.
+        /// The node whose code panicked.
         node: NodeId,
     },
 }

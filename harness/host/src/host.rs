@@ -24,7 +24,7 @@ const BACKLOG: i32 = 1024;
 /// caller installs the subscriber of the log, and ends the process when this returns.
 ///
 /// # Errors
-/// The node could not start, or could not continue.
+/// Fails if the node cannot start, or cannot continue.
 pub fn run<N: Node>(settings: HostSettings) -> Result<(), HostError> {
     run_program(program::<N>(), settings)
 }
@@ -32,7 +32,7 @@ pub fn run<N: Node>(settings: HostSettings) -> Result<(), HostError> {
 /// Runs a process of any program as one node of a cluster, in the same way as [`run`].
 ///
 /// # Errors
-/// The process could not start, or could not continue.
+/// Fails if the process cannot start, or cannot continue.
 pub fn run_program(program: &'static dyn Program, settings: HostSettings) -> Result<(), HostError> {
     let watch_stdin = settings.exit_on_stdin_eof;
     // Before the node starts, so that SIGTERM works as soon as the node answers.
@@ -75,7 +75,7 @@ impl Host {
     /// Starts a node with its data in a directory.
     ///
     /// # Errors
-    /// The node cannot listen on the address. Later errors, including damaged storage, are returned by
+    /// Fails if the node cannot listen on the address. Later errors, including damaged storage, are returned by
     /// [`wait`](Host::wait) and [`stop`](Host::stop).
     pub fn spawn<N: Node>(settings: HostSettings) -> Result<Host, HostError> {
         start_in_directory(program::<N>(), settings)
@@ -84,7 +84,7 @@ impl Host {
     /// Starts a node with a disk of the caller. [`HostSettings::data`] is ignored.
     ///
     /// # Errors
-    /// As [`spawn`](Host::spawn).
+    /// Fails if the node cannot listen on the address, like [`spawn`](Host::spawn).
     pub fn spawn_on<N: Node, D: Disk + 'static>(settings: HostSettings, disk: D) -> Result<Host, HostError> {
         start(program::<N>(), settings, move |_| Ok(disk))
     }
@@ -97,7 +97,7 @@ impl Host {
     /// Stops the node and waits for its end. Records that were written behind are lost.
     ///
     /// # Errors
-    /// The node failed before it was stopped.
+    /// Fails if the node had failed before it was stopped.
     pub fn stop(mut self) -> Result<(), HostError> {
         drop(self.stop.take());
         self.join()
@@ -106,7 +106,7 @@ impl Host {
     /// Waits until the node ends by itself, which happens only on a failure.
     ///
     /// # Errors
-    /// The failure.
+    /// Returns the failure that ended the node.
     pub fn wait(self) -> Result<(), HostError> {
         self.join()
     }
@@ -199,7 +199,7 @@ fn runtime_for(what: &'static str) -> Result<Runtime, HostError> {
 /// An async runtime that runs in the thread that uses it.
 ///
 /// # Errors
-/// The process may open no more files.
+/// Fails if the process cannot open any more files.
 pub fn runtime() -> io::Result<Runtime> {
     // Tokio panics if it cannot open the socket pair for signals, so it starts only if enough files can be opened.
     let spare: Vec<_> = (0..4).map(|_| UnixStream::pair()).collect::<io::Result<_>>()?;

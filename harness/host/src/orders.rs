@@ -33,7 +33,7 @@ impl Orders {
         self.current
     }
 
-    /// Leaves the evidence that the node has followed an order.
+    /// Creates the file that shows the controller that the node has followed an order.
     pub(crate) fn confirm(&mut self, order: Order) {
         if self.confirmed.replace(order) != Some(order)
             && let Some(file) = &self.file

@@ -19,7 +19,7 @@ pub enum ValidationError {
     /// The faults are not numbered from 0.
     #[error("fault {found}: expected the id {expected}, because faults are numbered from 0 in order of time")]
     Id {
-        /// The expected id.
+        /// The id that the fault must have at its position.
         expected: u64,
         /// The id that was found.
         found: u64,
@@ -29,19 +29,19 @@ pub enum ValidationError {
         "fault {id}: begins at {at_ms} ms, before the previous fault ({previous_ms} ms); expected faults in order of time"
     )]
     Order {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// Its time.
+        /// When the fault begins, in milliseconds since the start of the load.
         at_ms: u64,
-        /// The time of the previous fault.
+        /// When the previous fault begins, in milliseconds since the start of the load.
         previous_ms: u64,
     },
     /// A fault has no duration, or its end is too large.
     #[error("fault {id}: expected to last at least 1 ms and to end before 2^64 ms, found {for_ms} ms")]
     Duration {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// The duration.
+        /// The duration of the fault, in milliseconds.
         for_ms: u64,
     },
     /// A fault has a trigger delay but no trigger, or the delay is not shorter than its duration.
@@ -49,19 +49,19 @@ pub enum ValidationError {
         "fault {id}: expected trigger_delay_ms only with a trigger, and less than for_ms ({for_ms}), found {delay_ms} ms"
     )]
     Delay {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// The delay after the trigger.
+        /// The delay after the trigger, in milliseconds.
         delay_ms: u64,
-        /// The duration.
+        /// The duration of the fault, in milliseconds.
         for_ms: u64,
     },
     /// A fault names a node that the cluster does not have.
     #[error("fault {id}: names the node {node}, but the cluster has only n1 to n{nodes}")]
     NoSuchNode {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// The node named.
+        /// The node that the cluster does not have.
         node: NodeId,
         /// The size of the cluster.
         nodes: u16,
@@ -69,31 +69,31 @@ pub enum ValidationError {
     /// A fault names a node or link twice.
     #[error("fault {id}: names {what} twice")]
     Twice {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// The node or link.
+        /// The name of the repeated node or link.
         what: String,
     },
     /// A fault has no target.
     #[error("fault {id}: expected at least one {what}, found none")]
     Nothing {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// `node` or `link`.
+        /// What the fault must name: `node` or `link`.
         what: &'static str,
     },
     /// A link from a node to itself.
     #[error("fault {id}: expected links between different nodes, found {link}")]
     SelfLink {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
-        /// The link.
+        /// The link whose two ends are the same node.
         link: Link,
     },
     /// The settings of a fault are invalid.
     #[error("fault {id}: {why}")]
     Settings {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
         /// What was expected.
         why: String,
@@ -103,19 +103,19 @@ pub enum ValidationError {
         "fault {id}: with it, bits are flipped on up to {damaged} of {nodes} nodes, which then stay down; expected at most {most}, so that a majority remains"
     )]
     Damage {
-        /// The first fault that is too many.
+        /// The id of the first fault that exceeds the limit.
         id: u64,
         /// The number of nodes that may be damaged.
         damaged: usize,
         /// The size of the cluster.
         nodes: u16,
-        /// The number that is allowed.
+        /// The largest number of damaged nodes that leaves a majority.
         most: usize,
     },
     /// A fault targets the node that fired its trigger, but has no trigger.
     #[error("fault {id}: expected a trigger, because its target has the role trigger")]
     Trigger {
-        /// The fault.
+        /// The id of the fault in the schedule.
         id: u64,
     },
 }
@@ -128,11 +128,11 @@ pub enum SizeMismatch {
         "the schedule was made for {made_for} nodes: its fault {fault} names {node}, but the cluster has only n1 to n{nodes}"
     )]
     NoSuchNode {
-        /// The size for which it was made.
+        /// The number of nodes for which the schedule was made.
         made_for: u16,
-        /// The fault.
+        /// The id of the fault in the schedule.
         fault: u64,
-        /// The node.
+        /// The node that the cluster does not have.
         node: NodeId,
         /// The size of the cluster.
         nodes: u16,
@@ -143,7 +143,7 @@ pub enum SizeMismatch {
         "the schedule was made for {made_for} nodes, but the cluster has {nodes}; run it with {made_for} nodes, or generate another"
     )]
     Size {
-        /// The size for which it was made.
+        /// The number of nodes for which the schedule was made.
         made_for: u16,
         /// The size of the cluster.
         nodes: u16,
@@ -154,7 +154,7 @@ impl Schedule {
     /// Validates the schedule.
     ///
     /// # Errors
-    /// The first error, which names the fault.
+    /// Fails at the first invalid fault, and names it.
     pub fn check(&self) -> Result<(), ValidationError> {
         if self.version != Self::VERSION {
             return Err(ValidationError::Version(self.version));
@@ -173,7 +173,7 @@ impl Schedule {
     /// Checks that the schedule was made for a cluster of this size.
     ///
     /// # Errors
-    /// It was not. The error names the first fault with a node that does not exist, if there is one.
+    /// Fails if it was made for another size. The error names the first fault with a node that does not exist, if any.
     pub fn check_fits(&self, nodes: u16) -> Result<(), SizeMismatch> {
         if self.nodes == nodes {
             return Ok(());

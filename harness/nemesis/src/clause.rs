@@ -23,7 +23,7 @@ fn named(nodes: &[NodeId]) -> String {
     }
 }
 
-/// What the words of a clause depend on, apart from the fault.
+/// The state of the cluster that is needed to describe a fault in words.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Surroundings<'a> {
     /// All nodes of the cluster. It may be empty if they are not known.
@@ -76,7 +76,7 @@ fn of_links(links: &[Link], change: LinkChange, around: &Surroundings<'_>) -> St
 }
 
 impl Injection {
-    /// What it did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
+    /// Describes what the fault did: `n1–n5 were killed`, `n3 was cut off from n1 and n2`.
     pub fn clause(&self, around: &Surroundings<'_>) -> String {
         match self {
             Injection::Kill(nodes) => around.were(nodes, "killed"),

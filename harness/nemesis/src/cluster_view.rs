@@ -49,7 +49,7 @@ impl ClusterView {
         seen.find(|(_, status)| is_there(status)).map(|(node, _)| node)
     }
 
-    /// The nodes that have a role.
+    /// The nodes that currently have a role, such as the leader.
     pub fn roles(&self) -> Roles {
         Roles { leader: self.leader().map(|(node, _)| node), trigger: None }
     }

@@ -18,7 +18,7 @@ pub(crate) struct KindInfo {
     pub effects: &'static [FaultEffect],
     /// The hazards that an algorithm must tolerate to keep its guarantees under this fault.
     pub hazards: &'static [Hazard],
-    /// Other properties.
+    /// Properties that only some kinds have.
     pub traits: &'static [Trait],
     /// The variants that can be requested by name. Empty if there is only one.
     pub variants: &'static [Variant],
@@ -31,22 +31,22 @@ pub(crate) struct KindInfo {
 /// A property that only some kinds have.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Trait {
-    /// It is useful to begin it at a trigger.
+    /// Faults of this kind are worth starting at a trigger.
     AtTriggers,
-    /// Sweeps use it only on request.
+    /// Sweeps use this kind only on request.
     OnRequest,
 }
 
 /// A variant of a kind, such as `halves` in `partition:halves`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Variant {
-    /// The name.
+    /// The name after the colon.
     pub name: &'static str,
-    /// What it affects, in one line.
+    /// What the variant affects, in one line.
     pub about: &'static str,
     /// The minimum number of nodes.
     pub min_nodes: u16,
-    /// Whether it needs a leader.
+    /// Whether the variant needs a cluster with a leader.
     pub leader: bool,
     /// Whether its effect on a node is permanent. Then only a minority of the nodes may be affected.
     pub lasting: bool,
@@ -64,9 +64,9 @@ impl Variant {
 pub(crate) struct Weighted {
     /// The variant. Empty if there is only one.
     pub variant: &'static str,
-    /// How often it is drawn per round. With 0 it is drawn only if it is requested by name.
+    /// How often the variant is drawn per round. With 0 it is drawn only if it is requested by name.
     pub weight: usize,
-    /// How often it is drawn per round in sweeps.
+    /// How often the variant is drawn per round in sweeps.
     pub swept_weight: usize,
     /// The minimum duration, in milliseconds.
     pub least_ms: u64,
@@ -75,7 +75,7 @@ pub(crate) struct Weighted {
     /// Whether the durations are those for [`ELECTION_MS`](crate::presets::ELECTION_MS), and follow the election
     /// timeout of the target.
     pub by_election: bool,
-    /// The trigger for which it waits.
+    /// The trigger for which the fault waits, if any.
     pub trigger: Option<&'static str>,
 }
 
@@ -107,13 +107,13 @@ pub(crate) trait Definition {
     /// The operation to inject, in a cluster of these nodes. `None` if it names a role that no node is known to have.
     fn resolve(&self, roles: &Roles, nodes: &[NodeId]) -> Option<Injection>;
 
-    /// Its effect, in a few words. If the role is resolved, the label names the node.
+    /// Describes the fault in a few words. If its role is resolved, the label names the node.
     fn label(&self, resolved: Option<&Injection>) -> String;
 
     /// Validates its settings. Nodes and links are validated for all kinds in the same way.
     ///
     /// # Errors
-    /// The text says what was expected.
+    /// Fails if a setting is out of range. The text says what was expected.
     fn check(&self) -> Result<(), String> {
         Ok(())
     }

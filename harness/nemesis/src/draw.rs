@@ -10,7 +10,7 @@ use crate::{Link, Role, Subject, Targets};
 /// In a group larger than this, faults target a few nodes or all.
 const LARGE: usize = 5;
 
-/// The number of those few nodes.
+/// The number of nodes that a fault targets in a large group, unless it targets all.
 const FEW: usize = 3;
 
 /// The random choices for a fault.

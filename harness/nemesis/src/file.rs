@@ -15,7 +15,7 @@ pub enum ScheduleError {
     /// The text is not a schedule.
     #[error("{name}:{line}: expected {expected}: {source}")]
     Json {
-        /// The file.
+        /// The name of the file, as it appears in messages.
         name: String,
         /// The line, from 1.
         line: usize,
@@ -27,7 +27,7 @@ pub enum ScheduleError {
     /// The schedule is invalid.
     #[error("{name}:{line}: {error}")]
     Invalid {
-        /// The file.
+        /// The name of the file, as it appears in messages.
         name: String,
         /// The line, from 1.
         line: usize,
@@ -54,7 +54,7 @@ impl Schedule {
     /// Parses a schedule and validates it. `name` is the name of the file in messages.
     ///
     /// # Errors
-    /// The text is not a valid schedule. The message names the file, the line and what was expected.
+    /// Fails if the text is not a valid schedule. The message names the file, the line and what was expected.
     pub fn from_json(text: &str, name: &str) -> Result<Self, ScheduleError> {
         let input = Input { text, name };
         let document: Document<'_> =

@@ -1,4 +1,4 @@
-//! Faults around nodes that a person names.
+//! Creates the faults of an interactive cluster, for nodes that the user names.
 
 use ordalia_node::NodeId;
 
@@ -13,12 +13,12 @@ fn around(side: &[NodeId], nodes: u16) -> Vec<Link> {
 }
 
 impl Fault {
-    /// Kills a node.
+    /// Creates a fault that kills one node.
     pub fn kill(node: NodeId) -> Self {
         Kill { targets: Targets::Nodes(vec![node]) }.into()
     }
 
-    /// Pauses a node.
+    /// Creates a fault that pauses one node.
     pub fn pause(node: NodeId) -> Self {
         Pause { targets: Targets::Nodes(vec![node]) }.into()
     }

@@ -15,12 +15,12 @@ impl FaultKind {
         self.info().name
     }
 
-    /// Its effect, in one line.
+    /// What faults of this kind do, in one line.
     pub fn about(self) -> &'static str {
         self.info().about
     }
 
-    /// What its faults do, as the history records it.
+    /// The effects of faults of this kind, as the history records them.
     pub fn effects(self) -> &'static [FaultEffect] {
         self.info().effects
     }
@@ -30,17 +30,17 @@ impl FaultKind {
         self.info().evidence
     }
 
-    /// The names of its variants, each of which can be requested alone.
+    /// The names of the variants of this kind, each of which can be requested alone.
     pub fn variants(self) -> impl Iterator<Item = &'static str> {
         self.info().variants.iter().map(|variant| variant.name)
     }
 
-    /// The names of its variants, each with a description.
+    /// The names of the variants of this kind, each with a description.
     pub fn described_variants(self) -> impl Iterator<Item = (&'static str, &'static str)> {
         self.info().variants.iter().map(|variant| (variant.name, variant.about))
     }
 
-    /// Whether it affects links. Then it needs at least two nodes that exchange messages.
+    /// Whether this kind affects links. Then it needs at least two nodes that exchange messages.
     pub fn is_of_links(self) -> bool {
         self.effects().iter().any(|effect| FaultEffect::OF_LINKS.contains(effect))
     }
@@ -50,12 +50,12 @@ impl FaultKind {
         self.effects().iter().any(|effect| matches!(effect, FaultEffect::EndsProcess | FaultEffect::Pauses))
     }
 
-    /// Whether only the simulator supports it.
+    /// Whether only the simulator supports this kind.
     pub fn needs_simulator(self) -> bool {
         !Self::real().contains(&self)
     }
 
-    /// Whether sweeps use it by default.
+    /// Whether sweeps use this kind by default.
     pub fn is_swept(self) -> bool {
         !self.has(Trait::OnRequest)
     }

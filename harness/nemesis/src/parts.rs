@@ -12,9 +12,9 @@ use crate::DiskFault;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "(NodeId, NodeId)", into = "(NodeId, NodeId)")]
 pub struct Link {
-    /// The sender.
+    /// The node that sends on this link.
     pub from: NodeId,
-    /// The receiver.
+    /// The node that receives on this link.
     pub to: NodeId,
 }
 
@@ -40,7 +40,7 @@ impl fmt::Display for Link {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Targets {
-    /// These nodes.
+    /// The nodes with these ids.
     Nodes(Vec<NodeId>),
     /// The node that has this role when the fault begins.
     Role(Role),
@@ -60,7 +60,7 @@ pub enum Role {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CutMode {
-    /// They are held, as by a firewall that drops packets: connections stay open, but nothing is delivered.
+    /// Messages are held, as by a firewall that drops packets: connections stay open, but nothing is delivered.
     #[default]
     Drop,
     /// Connections are reset.
@@ -89,28 +89,28 @@ pub enum Injection {
     CutClients(Vec<NodeId>),
     /// Kill each of these nodes in the middle of a step. The end restarts them.
     Crash {
-        /// The nodes.
+        /// The nodes to kill.
         nodes: Vec<NodeId>,
-        /// The number of effects that a node still carries out.
+        /// The number of effects that each node still carries out before it is killed.
         after: u64,
     },
     /// Make these nodes Byzantine. After the end they are honest.
     Byzantine {
-        /// The nodes.
+        /// The nodes that become Byzantine.
         nodes: Vec<NodeId>,
-        /// What they do to their messages.
+        /// What the nodes do to their messages.
         strategy: Strategy,
     },
     /// Change these links. The end takes the change back. Changes of several faults add up.
     Links {
-        /// The links.
+        /// The directed links to change.
         links: Vec<Link>,
-        /// The change.
+        /// What happens to the messages on each of the links.
         change: LinkChange,
     },
     /// Change the clocks of these nodes. The end takes the drift back. Drifts of several faults add up.
     Clock {
-        /// The nodes.
+        /// The nodes whose clocks are changed.
         nodes: Vec<NodeId>,
         /// How far the clocks jump ahead, in milliseconds.
         jump_ms: u64,
@@ -120,9 +120,9 @@ pub enum Injection {
     /// Inject a fault into the disks of these nodes. The end repairs the disks and starts the nodes that the fault
     /// has ended.
     Disk {
-        /// The nodes.
+        /// The nodes whose disks are affected.
         nodes: Vec<NodeId>,
-        /// The fault.
+        /// What happens to the disks.
         fault: DiskFault,
     },
 }
@@ -135,9 +135,9 @@ pub enum LinkChange {
     Cut(CutMode),
     /// Messages are delayed.
     Delay {
-        /// Milliseconds.
+        /// The delay of every message, in milliseconds.
         delay_ms: u64,
-        /// Milliseconds.
+        /// The largest random addition to the delay, in milliseconds.
         jitter_ms: u64,
     },
     /// Messages are lost with this probability.
@@ -150,7 +150,7 @@ pub enum LinkChange {
     Bandwidth(u64),
     /// The link carries nothing at first, and then has a limited bandwidth.
     Jam {
-        /// Bytes per second.
+        /// The bandwidth after the jam, in bytes per second.
         bytes_per_s: u64,
         /// Milliseconds from the first message until the link carries messages.
         jam_ms: u64,
@@ -162,7 +162,7 @@ pub enum LinkChange {
 }
 
 impl Injection {
-    /// The nodes that it affects. `None` if it affects links.
+    /// The nodes that the injection affects. `None` if it affects links.
     pub fn nodes(&self) -> Option<&[NodeId]> {
         match self {
             Injection::Kill(nodes)

@@ -26,7 +26,7 @@ pub enum Preset {
 pub struct PresetInfo {
     /// The name on the command line.
     pub name: &'static str,
-    /// Its effect and the defects that it finds, in one line.
+    /// What the preset does and which defects it finds, in one line.
     pub about: &'static str,
 }
 
@@ -47,7 +47,7 @@ impl Preset {
         }
     }
 
-    /// Its effect and the defects that it finds, in one line.
+    /// What the preset does and which defects it finds, in one line.
     pub fn about(self) -> &'static str {
         match self {
             Preset::VoteStorm => {

@@ -42,18 +42,18 @@ pub enum ProfileError {
     /// An unknown name.
     #[error("unknown fault {name:?}; expected none, or some of: {}", known.join(", "))]
     Unknown {
-        /// The name.
+        /// The name that was given.
         name: String,
-        /// The known names.
+        /// All names that a list of faults may contain.
         known: Vec<String>,
     },
-    /// `none` together with faults.
+    /// The list has `none` together with faults.
     #[error("expected none alone or a list of faults, found {0:?}")]
     NoneAndOthers(String),
     /// A fault that the target does not support.
     #[error(transparent)]
     Scope(#[from] crate::ScopeError),
-    /// No name at all.
+    /// The list has no name at all.
     #[error("expected none, or a list of faults such as kill,partition; found nothing")]
     Empty,
 }
@@ -79,7 +79,7 @@ impl Profile {
         if usual.is_none() { claimed([FaultKind::Pause, FaultKind::Delay]) } else { usual }.to_string()
     }
 
-    /// No faults.
+    /// Creates a profile without faults.
     pub fn none() -> Self {
         Self { is_swept: false, ..Self::of([]) }
     }
@@ -111,7 +111,7 @@ impl Profile {
     /// target, and `bursts`: then they come in quick succession, with long calms between them.
     ///
     /// # Errors
-    /// A name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
+    /// Fails if a name is unknown (the error lists the known names), `none` is combined with others, or the list is empty.
     pub fn parse(text: &str) -> Result<Self, ProfileError> {
         Self::parse_for(text, &Scope::everything())
     }
@@ -120,7 +120,7 @@ impl Profile {
     /// its guarantees hold.
     ///
     /// # Errors
-    /// As above, or a named fault is not supported by the target or violates its assumptions.
+    /// Fails like [`Profile::parse`], or if the target does not support a named fault or assumes that it does not happen.
     pub fn parse_for(text: &str, scope: &Scope) -> Result<Self, ProfileError> {
         let names: Vec<&str> = text.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
         match names[..] {
@@ -207,7 +207,7 @@ impl Profile {
     }
 }
 
-/// The format of [`Profile::parse`].
+/// Writes the profile in the format that [`Profile::parse`] reads.
 impl fmt::Display for Profile {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut names: Vec<String> = Vec::new();

@@ -12,11 +12,11 @@ use crate::{Fault, Injection, Role};
 /// the trigger fires, so `leader` means the new leader.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimedFault {
-    /// Its number in the schedule, from 0 in order of time.
+    /// The id of the fault: its position in the schedule, from 0 in order of time.
     pub id: u64,
-    /// When it begins, or begins to wait for its trigger, in milliseconds since the start of the load.
+    /// When the fault begins, or begins to wait for its trigger, in milliseconds since the start of the load.
     pub at_ms: u64,
-    /// The time from `at_ms` until it is healed, in milliseconds.
+    /// The time from `at_ms` until the fault is healed, in milliseconds.
     pub for_ms: u64,
     /// The trigger for which it waits: [`TimedFault::NEW_LEADER`], or one that the target declares. Absent if it does
     /// not wait.
@@ -25,7 +25,7 @@ pub struct TimedFault {
     /// The delay after the trigger, in milliseconds. 0 without a trigger.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub trigger_delay_ms: u64,
-    /// The fault.
+    /// The kind of the fault, with its nodes or links and its settings.
     #[serde(flatten)]
     pub fault: Fault,
 }
@@ -35,12 +35,12 @@ pub struct TimedFault {
 pub struct Schedule {
     /// The version of this format, 1.
     pub version: u32,
-    /// The size of the cluster for which it was made.
+    /// The number of nodes for which the schedule was made.
     pub nodes: u16,
-    /// The seed from which it was generated. Absent in a handwritten schedule.
+    /// The seed from which the schedule was generated. Absent in a handwritten schedule.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub seed: Option<u64>,
-    /// The faults.
+    /// The faults, sorted by `at_ms` and numbered from 0.
     pub faults: Vec<TimedFault>,
 }
 
@@ -100,7 +100,7 @@ impl TimedFault {
         self.fault.definition_mut().scale(scaled);
     }
 
-    /// When it is healed, in milliseconds since the start of the load.
+    /// When the fault is healed, in milliseconds since the start of the load.
     pub fn end_ms(&self) -> u64 {
         self.at_ms.saturating_add(self.for_ms)
     }

@@ -27,18 +27,18 @@ pub struct Scope {
 /// Why a kind of fault cannot be used.
 #[derive(Clone, Debug, Error, PartialEq, Eq)]
 pub enum ScopeError {
-    /// The target does not support it.
+    /// The target does not support this kind of fault.
     #[error("{kind} faults are not supported by this target{hint}")]
     Impossible {
-        /// The fault.
+        /// The kind of fault that was requested.
         kind: FaultKind,
         /// The reason, or an alternative.
         hint: &'static str,
     },
-    /// It targets or awaits a leader, but the target has none.
+    /// The fault targets or awaits a leader, but the target has none.
     #[error("it needs a leader, but the nodes of this target do not elect one")]
     NoLeader,
-    /// It hits more nodes than the target tolerates.
+    /// The fault hits more nodes than the target tolerates.
     #[error(
         "it may hit more nodes than this target tolerates ({assumes}); --beyond-assumptions injects it anyway"
     )]
@@ -46,12 +46,12 @@ pub enum ScopeError {
         /// The assumptions of the target, as text.
         assumes: String,
     },
-    /// It violates the assumptions of the target.
+    /// The kind of fault violates the assumptions of the target.
     #[error(
         "{kind} faults violate the assumptions of this target ({assumes}); --beyond-assumptions injects them anyway, but findings are to be expected"
     )]
     Beyond {
-        /// The fault.
+        /// The kind of fault that was requested.
         kind: FaultKind,
         /// The assumptions of the target, as text.
         assumes: String,
@@ -123,7 +123,7 @@ impl Scope {
         kind != FaultKind::ClientCut && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
-    /// A drawn schedule with no more crashes at a time than may be used.
+    /// Reduces a drawn schedule, so that no more nodes are down at a time than the scope allows.
     pub fn fit(&self, schedule: Schedule) -> Schedule {
         match self.crash_limit {
             Some(limit) => schedule.limited(limit),
@@ -134,7 +134,7 @@ impl Scope {
     /// Checks whether a recorded schedule may be used.
     ///
     /// # Errors
-    /// The first fault that may not, with the reason.
+    /// Fails with the first fault that may not be used, and the reason.
     pub fn check_schedule<'a>(&self, schedule: &'a Schedule) -> Result<(), (&'a TimedFault, ScopeError)> {
         schedule.faults.iter().try_for_each(|timed| self.check_fault(timed).map_err(|why| (timed, why)))?;
         let over = schedule.exceeds(&self.assumes).filter(|_| !self.is_beyond);
@@ -159,7 +159,7 @@ impl Scope {
     /// Checks whether a fault of a recorded schedule may be used.
     ///
     /// # Errors
-    /// As for [`Scope::check`], or the fault needs a leader and there is none.
+    /// Fails like [`Scope::check`], or if the fault needs a leader and there is none.
     pub fn check_fault(&self, timed: &TimedFault) -> Result<(), ScopeError> {
         let awaits_leader = timed.trigger.as_deref() == Some(TimedFault::NEW_LEADER);
         if !self.has_leader && (awaits_leader || timed.fault.role() == Some(Role::Leader)) {
@@ -171,7 +171,7 @@ impl Scope {
     /// Checks whether a kind may be used.
     ///
     /// # Errors
-    /// The target does not support it, or it violates the assumptions of the target.
+    /// Fails if the target does not support the kind, or assumes that such faults do not happen.
     pub fn check(&self, kind: FaultKind) -> Result<(), ScopeError> {
         if self.claimed.contains(&kind) {
             return Ok(());

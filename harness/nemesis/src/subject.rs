@@ -7,7 +7,7 @@ use ordalia_node::{Group, NodeId, Trigger};
 /// The cluster for which a schedule is generated.
 #[derive(Clone, Debug)]
 pub struct Subject {
-    /// The groups of its nodes. Each node is in one group.
+    /// The groups of the cluster's nodes. Each node is in one group.
     pub groups: Vec<Group>,
     /// Whether partitions may divide the first of several groups alone. If its members exchange no messages, that
     /// would have no effect.
@@ -27,7 +27,7 @@ impl Subject {
         Self { groups, within_first: true, triggers: Vec::new(), election_timeout: None, byzantine_nodes: 1 }
     }
 
-    /// The same, with three triggers and the election timeout for which the presets are written.
+    /// A cluster like [`Subject::of`], with three triggers and the election timeout for which the presets are written.
     #[cfg(test)]
     pub(crate) fn electing(nodes: u16) -> Self {
         let trigger = |name, has_leader| Trigger { name, events: &[], has_leader, in_status: None };

@@ -13,7 +13,7 @@ use crate::NodeId;
 /// The environment variable with the file to which a process writes its assertions.
 pub const LOCAL_OUTPUT: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 
-/// How the names of these files begin, beside the log of a node. Each process has its own, because the SDK overwrites it.
+/// The prefix of the names of assertion files, beside a node's log. Each process has its own, because the SDK overwrites it.
 pub const FILES: &str = "assertions-";
 
 /// The type of an assertion.
@@ -31,13 +31,13 @@ pub enum AssertType {
 /// An assertion, and with which outcomes it was reached.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Assertion {
-    /// Its type.
+    /// How the outcomes of the condition are judged.
     pub assert_type: AssertType,
-    /// Whether some run must reach it.
+    /// Whether some run must reach the assertion.
     pub must_hit: bool,
-    /// Whether it was reached with a true condition.
+    /// Whether the assertion was reached with a true condition.
     pub passed: bool,
-    /// Whether it was reached with a false condition.
+    /// Whether the assertion was reached with a false condition.
     pub failed: bool,
 }
 
@@ -61,7 +61,7 @@ impl Assertion {
         Self { passed: condition, failed: !condition, ..self }
     }
 
-    /// Whether it was reached.
+    /// Whether any run reached the assertion, with either condition.
     pub const fn is_hit(self) -> bool {
         self.passed || self.failed
     }
@@ -84,7 +84,7 @@ impl Assertion {
         }
     }
 
-    /// Whether it has had these outcomes already.
+    /// Whether this assertion already has all outcomes of `other`.
     const fn covers(self, other: Self) -> bool {
         (self.passed || !other.passed) && (self.failed || !other.failed)
     }
@@ -116,22 +116,22 @@ impl Assertions {
         }
     }
 
-    /// Adds those of another node or run.
+    /// Adds the assertions of another node or run.
     pub fn merge(&mut self, others: &Self) {
         others.iter().for_each(|(message, assertion)| self.add(message, assertion));
     }
 
-    /// Each with its message, in order.
+    /// Iterates over the assertions with their messages, sorted by message.
     pub fn iter(&self) -> impl ExactSizeIterator<Item = (&str, Assertion)> {
         self.0.iter().map(|(message, assertion)| (message.as_str(), *assertion))
     }
 
-    /// Whether there is none.
+    /// Whether no assertion was declared or reached.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// Those that no run has shown, each with what is missing: `never reached` or `never true`.
+    /// The assertions that no run has satisfied, each with what is missing: `never reached` or `never true`.
     pub fn missing(&self) -> impl Iterator<Item = (&str, &'static str)> {
         self.iter().filter_map(|(message, assertion)| Some((message, assertion.missing()?)))
     }
@@ -146,13 +146,13 @@ pub struct Asserted {
     pub assert_type: AssertType,
     /// The condition; without meaning if `hit` is false.
     pub condition: bool,
-    /// Whether it was reached.
+    /// Whether the assertion was reached. False in a line that only declares it.
     pub hit: bool,
-    /// Whether some run must reach it.
+    /// Whether some run must reach the assertion.
     pub must_hit: bool,
-    /// The message, which identifies it.
+    /// The message that identifies the assertion.
     pub message: String,
-    /// Any JSON value, for people.
+    /// Any JSON value that explains the outcome to a reader. Null if there is none.
     #[serde(default)]
     pub details: Value,
 }
@@ -160,9 +160,9 @@ pub struct Asserted {
 /// A line in the format of the SDK. It also writes lines of other kinds, which are no assertions.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssertionLine {
-    /// The assertion.
+    /// The assertion, under the member name that the SDK uses.
     pub antithesis_assert: Asserted,
-    /// When it was violated. The SDK does not write this.
+    /// When the assertion was violated. Only our own hosts write this; the SDK does not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub time: Option<std::time::SystemTime>,
 }
@@ -198,7 +198,7 @@ impl Asserted {
         Some((facts, self.details.get(RULE).and_then(Value::as_str)))
     }
 
-    /// The sentence for a finding, if this node violated it.
+    /// Describes a violation of this assertion on `node`, as a sentence for a finding.
     pub fn describe(&self, node: NodeId) -> String {
         let Self { message, details, .. } = self;
         let what = match self.assert_type {

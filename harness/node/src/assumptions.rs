@@ -1,36 +1,36 @@
-//! What a target assumes of the world that it runs in.
+//! The assumptions of a target about crashes, links, time and Byzantine nodes.
 
 use std::fmt;
 
-/// What an algorithm assumes, in the terms of its paper. Under anything else it claims nothing: faults that are drawn
-/// stay inside, and a finding outside is no surprise.
+/// What an algorithm assumes, in the terms of its paper. It guarantees nothing under other conditions. So drawn faults
+/// stay within the assumptions, and a violation outside of them is expected.
 ///
 /// Source of the terms: Cachin, Guerraoui, Rodrigues, *Introduction to Reliable and Secure Distributed Programming*
 /// (2011), chapter 2.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Assumptions {
-    /// How nodes fail.
+    /// Whether nodes may crash, and whether they restart.
     pub crashes: Crashes,
-    /// What links do to messages.
+    /// Whether links may lose, repeat or reorder messages.
     pub links: Links,
-    /// How long messages, steps and writes take.
+    /// Whether the time of messages, steps and writes has a known bound.
     pub delays: Timing,
-    /// How clocks run.
+    /// Whether the drift of clocks has a known bound.
     pub clocks: Timing,
     /// How many nodes may be Byzantine.
     pub byzantine_nodes: ByzantineNodes,
 }
 
-/// How nodes fail.
+/// The crashes that an algorithm tolerates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Crashes {
-    /// Not at all.
+    /// No node crashes.
     None,
-    /// They stop and never come back.
+    /// Nodes crash and never restart (crash-stop).
     Stop,
-    /// They stop and come back, but only a few at a time.
+    /// Nodes crash and restart, but only a limited number at a time.
     Limited(CrashLimit),
-    /// They stop, and come back with what their disk holds.
+    /// Any number of nodes crash, and restart with the contents of their disks (crash-recovery).
     Recovery,
 }
 
@@ -43,36 +43,36 @@ pub struct CrashLimit {
     pub repair_ms: u64,
 }
 
-/// What links do to messages. Each one allows what those before it allow.
+/// What links may do to messages. Each variant also allows everything that the earlier variants allow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Links {
     /// Every message arrives once, in the order of sending.
     Fifo,
     /// Every message arrives once, in any order.
     Reliable,
-    /// Messages may be lost and repeated; of those that are sent again and again some arrive.
+    /// Messages may be lost or duplicated, but a message that is sent again and again arrives in the end.
     FairLossy,
     /// Whole groups of nodes may be cut off from each other for a while.
     Cuts,
 }
 
-/// What is known of a time.
+/// What an algorithm assumes about delays, or about the drift of clocks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timing {
-    /// It stays within a bound that the algorithm knows.
+    /// There is a bound, and the algorithm knows it.
     Bounded,
-    /// Nothing.
+    /// There is no known bound.
     Any,
 }
 
 /// How many nodes may be Byzantine, which means that they send false messages or none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ByzantineNodes {
-    /// None.
+    /// All nodes follow the protocol.
     None,
-    /// Fewer than one in so many: `FewerThanOneIn(3)` of 4 nodes is 1.
+    /// Fewer than one node in this number is Byzantine: `FewerThanOneIn(3)` allows 1 of 4 nodes.
     FewerThanOneIn(u16),
-    /// At most so many.
+    /// At most this number of nodes is Byzantine, whatever the size of the cluster.
     AtMost(u16),
 }
 
@@ -109,8 +109,8 @@ pub enum Hazard {
 }
 
 impl Assumptions {
-    /// The asynchronous model with recovery: nothing is known of time, nodes come back with their disks, and links
-    /// may be cut. Most consensus algorithms are safe under it.
+    /// The asynchronous model with recovery: delays have no bound, nodes restart with their disks, and links may be cut.
+    /// Most consensus algorithms are safe under it.
     pub const ASYNCHRONOUS: Self = Self {
         crashes: Crashes::Recovery,
         links: Links::Cuts,
@@ -131,7 +131,7 @@ impl Assumptions {
         }
     }
 
-    /// Whether the algorithm copes with that.
+    /// Whether the algorithm keeps its guarantees under `hazard`.
     pub fn allow(&self, hazard: Hazard) -> bool {
         match hazard {
             Hazard::Restart => {
@@ -148,7 +148,7 @@ impl Assumptions {
     }
 }
 
-/// In words, to stand after "claims hold under".
+/// Lists the assumptions in words that can follow "claims hold under".
 impl fmt::Display for Assumptions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let crashes = match self.crashes {

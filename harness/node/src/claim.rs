@@ -12,15 +12,15 @@
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Claim {
-    /// The checker or invariant that judges it.
+    /// The name of the checker or invariant that judges the claim.
     pub checker: &'static str,
     /// The guarantee, in one line.
     pub about: &'static str,
-    /// The workload that tests it. Without one, the seeds take turns with all workloads of the target.
+    /// The workload that tests the claim. With `None`, the seeds take turns with all workloads of the target.
     pub workload: Option<&'static str>,
-    /// The options with which it is claimed, as on the command line.
+    /// The options of the target under which the claim holds, as on the command line. Empty for the defaults.
     pub options: &'static str,
-    /// What makes it fail. `None` if no fault does.
+    /// Conditions under which the claim fails. `None` if no fault makes it fail.
     pub beyond: Option<Beyond>,
 }
 
@@ -31,7 +31,7 @@ pub struct Beyond {
     pub faults: &'static str,
     /// The options of the target, as on the command line.
     pub options: &'static str,
-    /// The conditions in a few words.
+    /// A description of the conditions in a few words, for tables.
     pub about: &'static str,
 }
 
@@ -67,7 +67,7 @@ impl Claim {
 }
 
 impl crate::InvariantInfo {
-    /// The claim that this invariant holds.
+    /// Creates the claim that this invariant holds.
     pub const fn claim(self) -> Claim {
         Claim::new(self.name, self.about)
     }
@@ -78,19 +78,19 @@ impl crate::InvariantInfo {
 pub struct Theory {
     /// The name of the metric: `messages_per_op`.
     pub metric: &'static str,
-    /// The formula, for people: `2(n−1)`.
+    /// The formula as text, such as `2(n−1)`.
     pub formula: &'static str,
-    /// Its value for this cluster, in the unit of the metric.
+    /// The value of the formula for this cluster, in the unit of the metric.
     pub value: f64,
 }
 
 /// Why a message is sent. Papers count messages without heartbeats, so the simulator counts each purpose alone.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {
-    /// To execute requests of clients.
+    /// The message helps to execute a client's request.
     Operation,
-    /// To elect a leader and to announce it.
+    /// The message helps to elect a leader, or announces one.
     Election,
-    /// To detect failures and to repair. An idle cluster sends such messages too.
+    /// The message detects failures or repairs state. An idle cluster sends such messages too.
     Maintenance,
 }

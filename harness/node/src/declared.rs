@@ -1,4 +1,4 @@
-//! What a target declares, read: options as values, bugs as a set.
+//! Reads the options and the bugs that a target declares.
 //!
 //! Each option and each bug is declared once. The command line shows the declaration, and the node reads its value by
 //! it. A target that embeds a core puts the core's lists in front of its own with [`joined!`](crate::joined); the core
@@ -14,28 +14,28 @@ use serde::{Deserialize, Serialize};
 use crate::{BugInfo, Draw, NodeConfig, NodeInfo, OptionInfo, StartError};
 
 impl OptionInfo {
-    /// An option that takes any number, and that is not drawn.
+    /// Declares an option that takes any number. The simulator keeps its default.
     pub const fn new(name: &'static str, default: &'static str, about: &'static str) -> Self {
         Self { name, values: &[], default, draw: None, about }
     }
 
-    /// An option that takes one of these names, and that is not drawn. The first is the default.
+    /// Declares an option that takes one of `values`. The first is the default, and the simulator keeps it.
     pub const fn one_of(name: &'static str, values: &'static [&'static str], about: &'static str) -> Self {
         Self { name, values, default: values[0], draw: None, about }
     }
 
-    /// The same option, which the simulator draws from these values.
+    /// Lets the simulator draw the option from `values`.
     #[must_use]
     pub const fn drawn(self, values: &'static [&'static str]) -> Self {
         Self { draw: Some(Draw::OneOf(values)), ..self }
     }
 
-    /// Whether it takes a number. Otherwise it takes one of its values, or a text that the node checks.
+    /// Whether the option takes a number. Otherwise it takes one of its values, or a text that the node checks.
     pub fn takes_number(&self) -> bool {
         self.values.is_empty() && self.default.parse::<u64>().is_ok()
     }
 
-    /// The value that is given, or the default.
+    /// The value of this option in `options`, or its default if it is absent.
     pub fn text<'a>(&self, options: &'a BTreeMap<String, String>) -> &'a str {
         options.get(self.name).map_or(self.default, String::as_str)
     }
@@ -43,7 +43,7 @@ impl OptionInfo {
     /// The value of an option that takes a number.
     ///
     /// # Errors
-    /// It is not a number, or out of bounds; the message names the option and what was expected.
+    /// Fails if the value is not a number, or out of bounds. The message names the option and what was expected.
     pub fn read_number(
         &self,
         options: &BTreeMap<String, String>,
@@ -61,10 +61,10 @@ impl OptionInfo {
         })
     }
 
-    /// The value of an option that takes one of several names: the one of `all` that is called so.
+    /// The value of an option that takes one of several names: the element of `all` with that name.
     ///
     /// # Errors
-    /// None is; the message names the option and what was expected.
+    /// Fails if no element has that name. The message names the option and what was expected.
     pub fn read_name<T: Copy>(
         &self,
         options: &BTreeMap<String, String>,
@@ -78,7 +78,7 @@ impl OptionInfo {
         })
     }
 
-    /// The error that says what was expected in place of the value.
+    /// Creates the error for a wrong value of this option. `expected` describes the values that it takes.
     pub fn refuse(&self, options: &BTreeMap<String, String>, expected: &str) -> StartError {
         let found = self.text(options);
         StartError::Config(format!("option {}: expected {expected}, found {found:?}", self.name))
@@ -86,11 +86,11 @@ impl OptionInfo {
 }
 
 impl NodeInfo {
-    /// Sees that a node can be set up like that: it is of its cluster, and its options and bugs are declared. The
-    /// options' values are looked at where they are read.
+    /// Checks that the configured node belongs to its cluster, and that its options and bugs are declared. The values of
+    /// options are checked when they are read.
     ///
     /// # Errors
-    /// Something is not; the message names what was expected.
+    /// Fails if the node is not in the cluster, or if an option or a bug is unknown. The message says what was expected.
     pub fn check(&self, config: &NodeConfig) -> Result<(), StartError> {
         if !config.nodes.contains(&config.id) {
             return Err(StartError::Config(format!("{} is not among the nodes", config.id)));
@@ -119,14 +119,14 @@ fn check_names<'a>(
 
 /// A bug of a target, declared with [`bugs!`](crate::bugs).
 pub trait Bug: Copy + 'static {
-    /// All of them, as they are declared.
+    /// The descriptions of all bugs of this type, in the order of their declaration.
     const INFO: &'static [BugInfo];
 
     /// The index of the bug in the list of all bugs of its type.
     fn index(self) -> usize;
 }
 
-/// Which bugs of a target, or of a core that it embeds, are planted. There is room for 32.
+/// The set of planted bugs of a target, or of a core that it embeds. The type `B` can have up to 32 bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent, bound = "")]
 pub struct Bugs<B>(u32, PhantomData<B>);
@@ -144,33 +144,33 @@ impl<B> fmt::Debug for Bugs<B> {
 }
 
 impl<B> Bugs<B> {
-    /// Whether none is.
+    /// Whether no bug is planted.
     pub const fn is_empty(&self) -> bool {
         self.0 == 0
     }
 }
 
 impl<B: Bug> Bugs<B> {
-    /// Those of these names. The names of others are passed over: a target plants its own bugs and those of what it
-    /// embeds, and [`NodeInfo::check`] refuses what is neither.
+    /// The set of the bugs in `names`. Other names are ignored, because they may belong to an embedded core or to the node
+    /// that embeds this one. [`NodeInfo::check`] refuses names that belong to neither.
     pub fn among(names: &BTreeSet<String>) -> Self {
         let bits = B::INFO.iter().enumerate().filter(|(_, info)| names.contains(info.name));
         Self(bits.fold(0, |bits, (index, _)| bits | 1 << index), PhantomData)
     }
 
-    /// Plants one more.
+    /// Adds `bug` to the planted bugs.
     pub fn plant(&mut self, bug: B) {
         self.0 |= 1 << bug.index();
     }
 
-    /// Whether that one is planted.
+    /// Whether `bug` is planted.
     pub fn has(self, bug: B) -> bool {
         self.0 & (1 << bug.index()) != 0
     }
 }
 
-/// Declares the bugs that can be planted in a target, or in a core that targets embed: each with its name on the
-/// command line, what it is, and the options under which it shows, where it does not under the defaults.
+/// Declares the bugs that can be planted in a target, or in a core that targets embed. Each has a name for the command
+/// line, a description, and the options that are needed to find it, if the defaults do not suffice.
 ///
 /// It makes the enum `Bug`, the type `Bugs` of a set of them, and the list `INFO` for
 /// [`NodeInfo::bugs`](crate::NodeInfo::bugs).
@@ -197,18 +197,18 @@ macro_rules! bugs {
             $(#[doc = $about] $bug,)*
         }
 
-        /// All of them, as they are declared.
+        /// The descriptions of all bugs, in the order of their declaration.
         pub const INFO: &[$crate::BugInfo] = &[$($crate::BugInfo {
             name: $name,
             about: $about,
             with: &[$(($option, $value)),*],
         },)*];
 
-        /// Which of them are planted.
+        /// A set of planted bugs.
         pub type Bugs = $crate::Bugs<Bug>;
 
         impl Bug {
-            /// As it is declared.
+            /// The name and the description of this bug.
             pub const fn info(self) -> $crate::BugInfo {
                 INFO[self as usize]
             }
@@ -224,7 +224,7 @@ macro_rules! bugs {
     };
 }
 
-/// Several constant lists as one: what a core declares, and what the target that embeds it declares beside that.
+/// Concatenates constant lists, such as the options of an embedded core and those of the target that embeds it.
 ///
 /// ```
 /// const CORE: &[&str] = &["read", "write"];
@@ -238,8 +238,8 @@ macro_rules! joined {
     };
 }
 
-/// What [`joined!`](crate::joined) is made of. The first list is not empty, and `N` is the length of all; it is for
-/// constants, of which none is built otherwise.
+/// Concatenates lists at compile time, for [`joined!`](crate::joined). `first` must not be empty, and `N` must be the
+/// total length.
 pub const fn concat<T: Copy, const N: usize>(first: &[T], others: &[&[T]]) -> [T; N] {
     let mut all = [first[0]; N];
     let (mut list, mut next, mut index, mut from) = (first, 0, 0, 0);

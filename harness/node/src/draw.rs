@@ -1,4 +1,4 @@
-//! From which values the simulator draws the options of a target.
+//! The values from which the simulator draws the options of a target.
 
 use crate::OptionInfo;
 
@@ -6,15 +6,15 @@ use crate::OptionInfo;
 /// among them. No value may weaken the guarantees of the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Draw {
-    /// One of these values, each as likely.
+    /// One of these values, all with the same probability.
     OneOf(&'static [&'static str]),
-    /// A whole number from the first to the second, each as likely.
+    /// An integer from the first bound to the second, all with the same probability.
     Uniform(u64, u64),
-    /// A whole number from the first to the second, each power of two as likely.
+    /// An integer from the first bound to the second. Each power of two has the same probability.
     LogUniform(u64, u64),
 }
 
-/// The widest ranges, as the ratio of their ends. In wider ones some end is almost never drawn.
+/// The widest ranges, as the ratio of their ends. In a wider range, the values at one end would almost never be drawn.
 const WIDEST_UNIFORM: u64 = 1_000;
 const WIDEST_LOG: u64 = 1_000_000;
 
@@ -22,7 +22,7 @@ impl OptionInfo {
     /// Checks that the option takes all values from which it is drawn.
     ///
     /// # Errors
-    /// It does not, or there are none. The message says what was expected.
+    /// Fails if the option refuses one of the values, or if there are none. The message says what was expected.
     pub fn check_draw(&self) -> Result<(), String> {
         match self.draw.and_then(|draw| self.why_not(draw)) {
             Some(why) => Err(format!("option {}: {why}", self.name)),

@@ -25,20 +25,20 @@ impl<N: Node> Emits for N {
     type Reply = N::Reply;
 }
 
-/// One thing to do. Drivers carry effects out in the order in which the node wrote them.
+/// An action that a node asks its driver to take. Drivers carry effects out in the order in which the node wrote them.
 #[derive(Clone, Debug)]
 pub enum Effect<E: Emits> {
     /// Send a message to a peer. It may be lost, delayed, duplicated or overtaken. One to the node
     /// itself, or to a node that the cluster does not have, is dropped.
     Send {
-        /// The peer.
+        /// The peer that receives the message.
         to: NodeId,
-        /// The message.
+        /// The message, which is sent as JSON between real processes.
         message: E::Message,
     },
     /// Answer a client's request. Each ticket is answered at most once; a further answer is dropped.
     Reply {
-        /// The request's ticket.
+        /// The ticket with which the request arrived.
         ticket: Ticket,
         /// The answer, or the refusal.
         result: Result<E::Reply, Refusal>,
@@ -49,10 +49,10 @@ pub enum Effect<E: Emits> {
     SetTimer {
         /// The timer's name.
         timer: E::Timer,
-        /// From now.
+        /// The time from now until the timer fires.
         after: Duration,
     },
-    /// Forget a timer, if it is set.
+    /// Cancel a timer. Nothing happens if it is not set.
     CancelTimer(E::Timer),
     /// Append a record to durable storage. Effects after this one wait until it, and all records
     /// written ahead of it, are durable.
@@ -73,7 +73,7 @@ pub enum Effect<E: Emits> {
         /// A name from a small set. Faults can wait for `become-candidate`, `append`, `snapshot` and
         /// `install-snapshot`; `become-leader` and `commit` are for those who read the trace.
         event: &'static str,
-        /// Details for a person.
+        /// Free text that is shown with the event.
         detail: String,
     },
     /// Add an event to the history of the run. It is recorded before any effect after it leaves.
@@ -83,19 +83,19 @@ pub enum Effect<E: Emits> {
     HttpCall {
         /// The number of the call, which comes back with its outcome. Should be unique until the node restarts.
         call: u64,
-        /// `http://HOST:PORT/PATH`.
+        /// The address to call, in the form `http://HOST:PORT/PATH`.
         url: String,
-        /// The body.
+        /// The JSON body of the request.
         body: Value,
-        /// The time-out.
+        /// How long to wait for the reply. After that, the call ends with an error.
         timeout: Duration,
     },
 }
 
 /// The list that a node writes its effects to.
 ///
-/// The order matters: what stands before a [`persist`](Effects::persist) leaves at once, what stands
-/// after it waits until the record is durable.
+/// The order matters: effects before a [`persist`](Effects::persist) are carried out at once, and those after it wait
+/// until the record is durable.
 #[derive(Debug)]
 pub struct Effects<E: Emits> {
     list: Vec<Effect<E>>,
@@ -108,12 +108,12 @@ impl<E: Emits> Default for Effects<E> {
 }
 
 impl<E: Emits> Effects<E> {
-    /// An empty list.
+    /// Creates an empty list of effects.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// See [`Effect::Send`].
+    /// Sends a message to a peer; see [`Effect::Send`].
     pub fn send(&mut self, to: NodeId, message: E::Message) {
         self.list.push(Effect::Send { to, message });
     }
@@ -131,47 +131,47 @@ impl<E: Emits> Effects<E> {
         self.reply(ticket, Err(Refusal::new(code, text)));
     }
 
-    /// See [`Effect::Reply`].
+    /// Answers a client's request; see [`Effect::Reply`].
     pub fn reply(&mut self, ticket: Ticket, result: Result<E::Reply, Refusal>) {
         self.list.push(Effect::Reply { ticket, result });
     }
 
-    /// See [`Effect::SetTimer`].
+    /// Sets a timer, and replaces one of the same name; see [`Effect::SetTimer`].
     pub fn set_timer(&mut self, timer: E::Timer, after: Duration) {
         self.list.push(Effect::SetTimer { timer, after });
     }
 
-    /// See [`Effect::CancelTimer`].
+    /// Cancels a timer, if it is set.
     pub fn cancel_timer(&mut self, timer: E::Timer) {
         self.list.push(Effect::CancelTimer(timer));
     }
 
-    /// See [`Effect::Persist`].
+    /// Stores a record. All later effects wait until it is durable; see [`Effect::Persist`].
     pub fn persist(&mut self, record: E::Record) {
         self.list.push(Effect::Persist(record));
     }
 
-    /// See [`Effect::WriteBehind`].
+    /// Stores a record without waiting until it is durable; see [`Effect::WriteBehind`].
     pub fn write_behind(&mut self, record: E::Record) {
         self.list.push(Effect::WriteBehind(record));
     }
 
-    /// See [`Effect::Snapshot`].
+    /// Replaces the stored data by `state` and `records`, atomically; see [`Effect::Snapshot`].
     pub fn snapshot(&mut self, state: Vec<u8>, records: Vec<E::Record>) {
         self.list.push(Effect::Snapshot { state, records });
     }
 
-    /// See [`Effect::Trace`].
+    /// Adds an event to the log and to the trace; see [`Effect::Trace`].
     pub fn trace(&mut self, event: &'static str, detail: impl Into<String>) {
         self.list.push(Effect::Trace { event, detail: detail.into() });
     }
 
-    /// See [`Effect::NodeEvent`].
+    /// Adds an event to the history of the run; see [`Effect::NodeEvent`].
     pub fn node_event(&mut self, event: NodeEvent) {
         self.list.push(Effect::NodeEvent(Box::new(event)));
     }
 
-    /// See [`Effect::HttpCall`].
+    /// Sends an HTTP POST to an external service; see [`Effect::HttpCall`].
     pub fn post(&mut self, call: u64, url: impl Into<String>, body: Value, timeout: Duration) {
         self.list.push(Effect::HttpCall { call, url: url.into(), body, timeout });
     }
@@ -263,12 +263,12 @@ impl<E: Emits> Effects<E> {
         }
     }
 
-    /// For drivers: the effects so far, in order, leaving the list empty.
+    /// For drivers: removes all effects and returns them in order.
     pub fn take(&mut self) -> Vec<Effect<E>> {
         std::mem::take(&mut self.list)
     }
 
-    /// For drivers: moves the effects out and keeps the list's room.
+    /// For drivers: removes all effects in order, and keeps the allocated memory.
     pub fn drain(&mut self) -> std::vec::Drain<'_, Effect<E>> {
         self.list.drain(..)
     }
@@ -278,7 +278,7 @@ impl<E: Emits> Effects<E> {
         &self.list
     }
 
-    /// Whether nothing was written.
+    /// Whether the list has no effects.
     pub fn is_empty(&self) -> bool {
         self.list.is_empty()
     }

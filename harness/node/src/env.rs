@@ -59,8 +59,8 @@ impl fmt::Debug for Time {
     }
 }
 
-/// The only sources of time and randomness that a node has. It also takes what the node asserts, in the terms of
-/// Antithesis's SDK; this costs nothing unless the driver records it.
+/// The node's only source of time and randomness. It also collects the node's assertions, in the terms of Antithesis's
+/// SDK. They cost nothing unless the driver records them.
 pub struct Env {
     now: Time,
     rng: ChaCha8Rng,
@@ -68,7 +68,7 @@ pub struct Env {
 }
 
 impl Env {
-    /// An environment whose randomness derives from the seed alone.
+    /// Creates an environment whose random numbers depend only on `seed`.
     pub fn new(seed: u64) -> Self {
         Self { now: Time::ZERO, rng: ChaCha8Rng::seed_from_u64(seed), asserted: None }
     }
@@ -78,34 +78,34 @@ impl Env {
         self.now
     }
 
-    /// The node's randomness.
+    /// The node's random number generator. In the simulator, the same seed gives the same numbers.
     pub fn rng(&mut self) -> &mut ChaCha8Rng {
         &mut self.rng
     }
 
-    /// Marks a coverage point. A sweep of the simulator says which it never reached, if they are declared in
-    /// [`Node::POINTS`](crate::Node::POINTS).
+    /// Marks a coverage point as reached. A sweep of the simulator lists the points in
+    /// [`Node::POINTS`](crate::Node::POINTS) that no run reached.
     pub fn reachable(&mut self, point: &'static str) {
         self.assert(point, Assertion::REACHABLE, true, "");
     }
 
-    /// The condition must hold here in some run.
+    /// Asserts that `condition` is true here in at least one run of a sweep.
     pub fn sometimes(&mut self, point: &'static str, condition: bool) {
         self.assert(point, Assertion::SOMETIMES, condition, "");
     }
 
-    /// The condition must hold here every time. Otherwise the run is invalid.
+    /// Asserts that `condition` is true here every time. Otherwise the run is invalid.
     pub fn always(&mut self, point: &'static str, condition: bool) {
         self.assert(point, Assertion::ALWAYS, condition, "");
     }
 
-    /// Marks code that no run may reach. Otherwise the run is invalid, and these details say why.
+    /// Marks code that no run may reach. A run that reaches it is invalid, and its finding includes `details`.
     pub fn unreachable(&mut self, point: &'static str, details: &str) {
         self.assert(point, Assertion::UNREACHABLE, false, details);
     }
 
-    /// The node has found by itself that it violates an invariant, so the run is invalid. Declare the invariant with
-    /// [`Invariant::asserted`](crate::Invariant::asserted).
+    /// Reports that the node has found a violation of an invariant, which makes the run invalid. Declare the invariant
+    /// with [`Invariant::asserted`](crate::Invariant::asserted).
     pub fn violated(&mut self, violation: &Violation) {
         if let Some(recorder) = &mut self.asserted {
             recorder.note_violation(violation);

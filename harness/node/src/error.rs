@@ -1,11 +1,10 @@
-//! Why a node refused a request: Maelstrom's error codes, and from 1001 on ours.
+//! The reasons for which a node refuses a request: Maelstrom's error codes, and our own from 1001 on.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// What kind of refusal it is. The numbers below 1000 are Maelstrom's
-/// (`resources/errors.edn`).
+/// The error code of a [`Refusal`]. The numbers below 1000 are Maelstrom's (`resources/errors.edn`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "u32", into = "u32")]
 pub enum ErrorCode {
@@ -90,13 +89,13 @@ impl From<ErrorCode> for u32 {
 pub struct Refusal {
     /// The reason, and whether it is definite.
     pub code: ErrorCode,
-    /// For people.
+    /// An explanation for the reader of the history.
     #[serde(default)]
     pub text: String,
 }
 
 impl Refusal {
-    /// A refusal with a text for people.
+    /// Creates a refusal with an error code and an explanation.
     pub fn new(code: ErrorCode, text: impl Into<String>) -> Self {
         Self { code, text: text.into() }
     }

@@ -14,11 +14,11 @@ use crate::{Key, Value};
 pub struct NodeEvent {
     /// A logical thread of the node. It has at most one open operation.
     pub slot: u16,
-    /// The type of the event.
+    /// Whether the event invokes the operation or completes it, and with which outcome.
     pub kind: NodeEventKind,
     /// The operation, by the name that checkers know.
     pub f: &'static str,
-    /// The key, where there are several objects.
+    /// The key of the object, or `None` if there is only one object.
     pub key: Option<Key>,
     /// As in a history: the argument on an invocation, the result on a completion.
     pub value: Value,
@@ -27,18 +27,18 @@ pub struct NodeEvent {
 }
 
 impl NodeEvent {
-    /// An event without key and error.
+    /// Creates an event without a key and without an error.
     pub fn new(slot: u16, kind: NodeEventKind, f: &'static str, value: impl Into<Value>) -> Self {
         Self { slot, kind, f, key: None, value: value.into(), error: None }
     }
 
-    /// The same event with a key.
+    /// Sets the key of the object that the operation works on.
     #[must_use]
     pub fn on(self, key: Key) -> Self {
         Self { key: Some(key), ..self }
     }
 
-    /// The same event with an error.
+    /// Sets the error of a failed or indefinite operation: its kind, from a small set, and an explanation.
     #[must_use]
     pub fn because(self, kind: impl Into<String>, text: impl Into<String>) -> Self {
         Self { error: Some((kind.into(), text.into())), ..self }
@@ -51,16 +51,16 @@ impl NodeEvent {
 pub enum NodeEventKind {
     /// The operation begins.
     Invoke,
-    /// It took effect.
+    /// The operation took effect.
     Ok,
-    /// It certainly did not take effect.
+    /// The operation certainly did not take effect.
     Fail,
-    /// It is unknown whether it took effect.
+    /// It is unknown whether the operation took effect.
     Info,
 }
 
 impl NodeEventKind {
-    /// The name in a history.
+    /// The name of this type in a history: `invoke`, `ok`, `fail` or `info`.
     pub const fn name(self) -> &'static str {
         match self {
             NodeEventKind::Invoke => "invoke",

@@ -31,6 +31,6 @@ pub struct ServiceReply {
 pub struct HttpCallError {
     /// Whether it is certain that nothing was sent.
     pub definite: bool,
-    /// For people.
+    /// A description of the failure, for logs and histories.
     pub text: String,
 }

@@ -8,14 +8,14 @@ use crate::{Assumptions, Status};
 /// [`Node::fault_model`](crate::Node::fault_model).
 #[derive(Clone, Copy, Debug)]
 pub struct FaultModel {
-    /// The assumptions under which its guarantees hold.
+    /// The assumptions under which the guarantees of the target hold.
     pub assumes: Assumptions,
     /// The points in the algorithm at which a fault can start.
     pub triggers: &'static [Trigger],
     /// The shortest election time-out. Sequences of faults that target elections use it for their timing. Without it
     /// they are not used.
     pub election_timeout: Option<Duration>,
-    /// Whether every node must come back with its disk. Otherwise sweeps take a minority down for good, if there is a leader.
+    /// Whether every node must restart with its disk. If not, sweeps may stop a minority for good, in clusters with a leader.
     pub needs_all_disks: bool,
 }
 
@@ -41,12 +41,12 @@ impl From<Assumptions> for FaultModel {
 /// A point in an algorithm at which a fault can start, like a failpoint.
 #[derive(Clone, Copy, Debug)]
 pub struct Trigger {
-    /// Its name in schedules.
+    /// The name by which schedules refer to the trigger.
     pub name: &'static str,
-    /// The events of a node's trace that fire it.
+    /// The names of the trace events that fire the trigger.
     pub events: &'static [&'static str],
-    /// Whether the cluster usually has a leader then. If so, a fault may target the leader instead of the node that
-    /// fired the trigger.
+    /// Whether the cluster usually has a leader at this point. If so, a fault may target the leader instead of the node
+    /// that fired the trigger.
     pub has_leader: bool,
     /// Whether a node with this status is at this point. Real processes are observed like this. `None` if the status
     /// does not show it; then only the simulator has this trigger.

@@ -7,22 +7,22 @@ use crate::{ExternalService, FaultModel, InvariantInfo, Node, NodeConfig, NodeId
 /// A group of nodes of a cluster with the same task.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Group {
-    /// The name shown to people: `ensemble`.
+    /// The name that reports show, such as `ensemble`.
     pub name: &'static str,
-    /// Its nodes, in order.
+    /// The members of the group, in ascending order.
     pub nodes: Vec<NodeId>,
-    /// Whether clients may send requests to it. The first group with `true` gets all clients.
+    /// Whether clients may send requests to the group. The first group with `true` gets all clients.
     pub takes_clients: bool,
     /// Whether a node may refuse requests that another one serves, as followers do that do not forward to their leader.
     /// Otherwise a run is valid only if each node that takes clients serves each kind of operation at the end.
     pub followers_refuse: bool,
-    /// Whether its members elect a leader. Only such groups count for the question who leads, and whether the
-    /// cluster has settled.
+    /// Whether the members elect a leader. Only such groups are asked for their leader, and must agree on one before the
+    /// cluster counts as settled.
     pub elects: bool,
 }
 
 impl Group {
-    /// One group with all nodes.
+    /// Creates a single group of all nodes, which take clients and elect a leader.
     pub fn of_all(nodes: u16) -> Vec<Self> {
         vec![Self {
             name: "nodes",
@@ -33,7 +33,7 @@ impl Group {
         }]
     }
 
-    /// One group of all nodes, which have no leader.
+    /// Creates a single group of all nodes, which take clients and have no leader.
     pub fn of_equals(nodes: u16) -> Vec<Self> {
         vec![Self {
             name: "nodes",
@@ -44,7 +44,7 @@ impl Group {
         }]
     }
 
-    /// Two groups, without clients and leaders: so many first nodes, and the others.
+    /// Creates two groups without clients and leaders: `first` has the first `size` nodes, and `second` has the others.
     pub fn split(nodes: u16, (first, size): (&'static str, u16), second: &'static str) -> (Self, Self) {
         let (head, tail) = NodeId::all(nodes).into_iter().partition(|node| node.number() <= size);
         let group =
@@ -82,19 +82,19 @@ pub type CheckSize = fn(u16, &BTreeMap<String, String>) -> Result<(), String>;
 /// The functions of [`Node`] that describe a whole cluster, for code that does not know the type of the node.
 #[derive(Clone, Copy, Debug)]
 pub struct Topology {
-    /// [`Node::groups`]
+    /// Divides a cluster into groups; see [`Node::groups`].
     pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
-    /// [`Node::neighbours`]
+    /// Lists the peers of a node; see [`Node::neighbours`].
     pub neighbours: fn(&NodeConfig) -> Vec<NodeId>,
-    /// [`Node::fault_model`]
+    /// Returns the assumptions and triggers for some options; see [`Node::fault_model`].
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,
-    /// [`Node::external_service`]
+    /// Creates the service that the nodes call; see [`Node::external_service`].
     pub external_service: MakeExternalService,
-    /// [`Node::check_size`]
+    /// Checks a number of nodes; see [`Node::check_size`].
     pub check_size: CheckSize,
-    /// [`Node::sizes`]
+    /// Lists the cluster sizes that sweeps draw from; see [`Node::sizes`].
     pub sizes: fn() -> &'static [u16],
-    /// [`Node::theory`]
+    /// Returns the predicted metrics; see [`Node::theory`].
     pub theory: fn(f64, &BTreeMap<String, String>) -> Vec<Theory>,
     /// The descriptions of [`Node::invariants`].
     pub invariants: fn() -> Vec<InvariantInfo>,
@@ -103,7 +103,7 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// The functions of one type of node.
+    /// Collects the functions of the node type `N`.
     pub const fn of<N: Node>() -> Self {
         Self {
             groups: N::groups,

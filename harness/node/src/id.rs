@@ -12,10 +12,10 @@ use thiserror::Error;
 pub struct NodeId(u16);
 
 impl NodeId {
-    /// The node of that number; numbers start at 1.
+    /// Creates the id of the node with this number. Numbers start at 1.
     ///
     /// # Panics
-    /// If the number is 0, which no node has.
+    /// Panics if the number is 0.
     pub const fn new(number: u16) -> Self {
         assert!(number > 0, "nodes are counted from 1");
         Self(number)
@@ -55,7 +55,7 @@ impl From<NodeId> for String {
     }
 }
 
-/// The text is not the name of a node.
+/// The error for a text that is not the name of a node. It contains that text.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[error("expected a node name such as n1, found {0:?}")]
 pub struct NodeIdError(pub String);

@@ -11,7 +11,7 @@ pub struct OptionInfo {
     pub name: &'static str,
     /// The possible values; empty if it takes any number or any text, as its default shows.
     pub values: &'static [&'static str],
-    /// The default value.
+    /// The value that the option has if it is not given, as on the command line.
     pub default: &'static str,
     /// The values from which the simulator draws. Without them it always uses the default.
     pub draw: Option<Draw>,
@@ -22,7 +22,7 @@ pub struct OptionInfo {
 /// A bug that can be planted with `--bug`, to test that the checkers find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BugInfo {
-    /// The name.
+    /// The name to pass to `--bug`.
     pub name: &'static str,
     /// What is wrong, in one line.
     pub about: &'static str,
@@ -37,17 +37,17 @@ pub struct NodeInfo {
     pub name: &'static str,
     /// A description in one line.
     pub about: &'static str,
-    /// The types of request that it supports, or [`ANY_REQUEST`](Self::ANY_REQUEST).
+    /// The types of request that the target supports, or [`ANY_REQUEST`](Self::ANY_REQUEST).
     pub supports: &'static [&'static str],
-    /// Its own options.
+    /// The options that the target adds to the command line.
     pub options: &'static [OptionInfo],
-    /// The bugs that can be planted in it.
+    /// The bugs that can be planted in the target.
     pub bugs: &'static [BugInfo],
 }
 
 impl NodeInfo {
-    /// Stands in [`supports`](Self::supports) for all types. Then no workload is refused before the test, and the node
-    /// refuses the requests that it cannot parse.
+    /// The entry of [`supports`](Self::supports) that stands for all types. With it, no workload is refused before the
+    /// test, and the node refuses the requests that it cannot parse.
     pub const ANY_REQUEST: &str = "*";
 
     /// The description of a node that declares nothing: it has no options and no bugs, and gets every request that it
@@ -67,7 +67,7 @@ impl NodeInfo {
     /// Parses the request of a client.
     ///
     /// # Errors
-    /// The target does not support this type of request, or the request is malformed. The client gets this refusal.
+    /// Fails with the refusal for the client if the target does not support this type of request, or if it is malformed.
     pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, Refusal> {
         let kind = body.kind();
         if !Self::includes(self.supports, kind) {

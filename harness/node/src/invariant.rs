@@ -8,20 +8,20 @@ use crate::NodeId;
 /// The description of an invariant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InvariantInfo {
-    /// Its name in the literature, written like the name of a checker: `election-safety`.
+    /// The name of the invariant in the literature, written like that of a checker: `election-safety`.
     pub name: &'static str,
     /// The paper and its section: `Raft §5.2`.
     pub source: &'static str,
     /// What always holds, in one line.
     pub about: &'static str,
-    /// What breaks if it does not hold, in one line.
+    /// What breaks if the invariant does not hold, in one line.
     pub otherwise: &'static str,
 }
 
 /// A violated invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// The invariant.
+    /// The invariant that does not hold.
     pub invariant: InvariantInfo,
     /// A sentence with the two facts that contradict each other.
     pub facts: String,
@@ -34,7 +34,7 @@ impl fmt::Display for Violation {
 }
 
 impl InvariantInfo {
-    /// What always holds, with its source and with what breaks otherwise.
+    /// Describes the invariant in one sentence: what always holds, its source, and what breaks otherwise.
     pub fn rule(&self) -> String {
         let Self { source, about, otherwise, .. } = self;
         format!("{about} ({source}), otherwise {otherwise}")
@@ -43,7 +43,7 @@ impl InvariantInfo {
     /// Fails with a violation of this invariant. `facts` is a sentence with the two facts that contradict each other.
     ///
     /// # Errors
-    /// Always.
+    /// Always returns an error, so that a check can end with this call.
     pub fn violated<T>(self, facts: impl Into<String>) -> Result<T, Violation> {
         Err(Violation { invariant: self, facts: facts.into() })
     }
@@ -57,7 +57,7 @@ pub trait Cluster<N: ?Sized> {
     /// The number of nodes, visible or not.
     fn size(&self) -> u16;
 
-    /// A node; `None` during a write, before the first start, and if its disk is damaged.
+    /// The state of a node. `None` during a write, before its first start, and if its disk is damaged.
     fn node(&self, id: NodeId) -> Option<&N>;
 
     /// Whether the process of a node exists. It may be paused.
@@ -138,15 +138,14 @@ enum Check<N: ?Sized> {
 /// # election_safety();
 /// ```
 pub struct Invariant<N: ?Sized> {
-    /// The descriptions of what it checks.
+    /// The descriptions of the properties that this invariant checks, one or several.
     pub infos: Vec<InvariantInfo>,
     check: Check<N>,
 }
 
 impl<N> Invariant<N> {
-    /// An invariant with its check. The function gets the node that changed; its error is a sentence with the two facts
-    /// that contradict each other. It is called after every step of the cluster, so it should check only what can have
-    /// changed.
+    /// Creates an invariant that is checked after every step. `check` gets the node that changed, and should look only at
+    /// what can have changed. Its error is a sentence with the two facts that contradict each other.
     pub fn new(
         info: InvariantInfo,
         mut check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), String> + 'static,
@@ -156,7 +155,7 @@ impl<N> Invariant<N> {
         })
     }
 
-    /// Several invariants with one check, which finds out only once what has changed.
+    /// Creates several invariants with a shared check, which has to find out only once what has changed.
     pub fn together(
         infos: &[InvariantInfo],
         check: impl FnMut(&dyn Cluster<N>, NodeId) -> Result<(), Violation> + 'static,
@@ -206,7 +205,7 @@ impl<N: ?Sized> Invariant<N> {
     /// Checks the cluster after a node changed.
     ///
     /// # Errors
-    /// An invariant is violated.
+    /// Fails if the state of the cluster violates an invariant.
     pub fn check(&mut self, cluster: &dyn Cluster<N>, changed: NodeId) -> Result<(), Violation> {
         match &mut self.check {
             Check::Always(check) => check(cluster, changed),
@@ -214,7 +213,7 @@ impl<N: ?Sized> Invariant<N> {
         }
     }
 
-    /// Whether it is checked only at the end of a run.
+    /// Whether the invariant is checked only at the end of a run.
     pub fn is_eventual(&self) -> bool {
         matches!(self.check, Check::Eventually(_))
     }
@@ -222,7 +221,7 @@ impl<N: ?Sized> Invariant<N> {
     /// Checks the cluster at the end of a run.
     ///
     /// # Errors
-    /// It has not yet reached a state that it must reach [eventually](Self::eventually).
+    /// Fails if the cluster has not yet reached a state that it must reach [eventually](Self::eventually).
     pub fn check_end(&mut self, cluster: &dyn Cluster<N>) -> Result<(), Violation> {
         match &mut self.check {
             Check::Eventually(check) => check(cluster),

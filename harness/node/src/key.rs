@@ -10,7 +10,7 @@ use serde::{Deserialize, Deserializer, Serialize, de};
 pub struct Key(pub String);
 
 impl Key {
-    /// The key with this name.
+    /// Creates a key from its name.
     pub fn new(name: impl Into<String>) -> Self {
         Self(name.into())
     }

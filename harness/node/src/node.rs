@@ -25,7 +25,7 @@ pub trait Node: Sized + Debug + 'static {
     type Message: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
     /// A record in durable storage.
     type Record: Clone + Debug + Send + Serialize + DeserializeOwned + 'static;
-    /// The name of a timer.
+    /// The name of a timer, usually an enum. At most one timer of each name is set at a time.
     type Timer: Copy + Ord + Debug + Send + 'static;
     /// A request of a client. Read from a [`Body`](crate::Body), so tagged by `type`. Drivers refuse requests that are
     /// malformed or not supported according to [`INFO`](Self::INFO).
@@ -36,17 +36,17 @@ pub trait Node: Sized + Debug + 'static {
     /// The name, requests, options and bugs of the target. A target on the command line needs a name of its own.
     const INFO: NodeInfo = NodeInfo::UNDECLARED;
 
-    /// The workloads that test it. The first is the default; the seeds of a sweep take turns with all of them.
+    /// The names of the workloads that test the node. The first is the default; the seeds of a sweep take turns with all.
     const WORKLOADS: &'static [&'static str] = &[];
 
-    /// The bugs that only certain workloads can find, with these workloads.
+    /// The names of bugs that only certain workloads can find, each with the names of these workloads.
     const SHOWN_BY: &'static [(&'static str, &'static [&'static str])] = &[];
 
     /// The coverage points, which some run must reach: the messages of [`Env::reachable`], [`Env::sometimes`] and
     /// [`Env::always`].
     const POINTS: &'static [&'static str] = &[];
 
-    /// Its guarantees, for `ordalia list claims`.
+    /// The guarantees of the target, which `ordalia list claims` lists and tests.
     const CLAIMS: &'static [Claim] = &[];
 
     /// The default number of nodes of a real test.
@@ -55,7 +55,7 @@ pub trait Node: Sized + Debug + 'static {
     /// Starts the node, or restarts it from its durable state.
     ///
     /// # Errors
-    /// The configuration is invalid, or the durable state is damaged. A node never treats damaged storage as empty.
+    /// Fails if the configuration is invalid, or if the durable state is damaged. Never treat damaged storage as empty.
     fn start(
         config: &NodeConfig,
         disk: Recovered<Self::Record>,
@@ -63,7 +63,7 @@ pub trait Node: Sized + Debug + 'static {
         out: &mut Effects<Self>,
     ) -> Result<Self, StartError>;
 
-    /// Handles one input.
+    /// Handles one input, and writes the resulting effects to `out`. It must not block or do any I/O.
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>);
 
     /// The role, term and leader that the node reports. Faults that aim at the leader need them. It is read several times
@@ -72,14 +72,14 @@ pub trait Node: Sized + Debug + 'static {
         Status::of("node")
     }
 
-    /// Its state machine and the length of its log, for `GET /status` of `ordalia up --http`. Tests never ask for it.
-    /// `None` if the node does not show them.
+    /// Returns the state machine and the length of the log, for `GET /status` of `ordalia up --http`. Tests never ask for
+    /// it. `None` if the node does not show them.
     fn inspect(&self) -> Option<Inspection> {
         None
     }
 
-    /// What it sends instead of a message while it is [Byzantine](crate::byzantine). With `None` the harness makes up a
-    /// message, but it knows neither keys nor which change does the most harm.
+    /// Returns the messages to send instead of `message` while the node is [Byzantine](crate::byzantine). With `None` the
+    /// harness falsifies the message, without knowing the node's keys or which change does the most harm.
     fn falsify(&self, behaviour: Behaviour, message: &Self::Message) -> Option<Vec<Self::Message>> {
         let _ = (behaviour, message);
         None
@@ -120,7 +120,7 @@ pub trait Node: Sized + Debug + 'static {
     /// Checks that a cluster of this size is possible with these options.
     ///
     /// # Errors
-    /// It is not; the error says what is expected.
+    /// Fails if it is not possible. The message is shown to the user, and should say what is expected.
     fn check_size(nodes: u16, options: &BTreeMap<String, String>) -> Result<(), String> {
         let _ = (nodes, options);
         Ok(())
@@ -132,7 +132,7 @@ pub trait Node: Sized + Debug + 'static {
         Vec::new()
     }
 
-    /// Why a message is sent.
+    /// Classifies a message, so that the simulator can count messages by their purpose.
     fn purpose(message: &Self::Message) -> Purpose {
         let _ = message;
         Purpose::Operation
@@ -154,7 +154,7 @@ pub trait Node: Sized + Debug + 'static {
 /// For [`Node::check_size`]: checks that a cluster has at least this number of nodes.
 ///
 /// # Errors
-/// It has fewer. The error ends with the reason `why`.
+/// Fails if `nodes` is less than `least`. The message ends with the reason `why`.
 pub fn at_least(least: u16, nodes: u16, why: &str) -> Result<(), String> {
     if nodes < least { Err(format!("expected at least {least} nodes, found {nodes}: {why}")) } else { Ok(()) }
 }
@@ -164,23 +164,23 @@ pub fn at_least(least: u16, nodes: u16, why: &str) -> Result<(), String> {
 pub enum Input<N: Node> {
     /// A peer's message arrived.
     Message {
-        /// The sender.
+        /// The peer that sent the message.
         from: NodeId,
-        /// The message.
+        /// The message, which may be late or a duplicate.
         message: N::Message,
     },
     /// A client's request arrived.
     Request {
-        /// Identifies the request in the reply.
+        /// Identifies the request. Pass it to [`Effects::reply`].
         ticket: Ticket,
-        /// The request.
+        /// The parsed request, of a type that the node supports.
         request: N::Request,
     },
     /// A timer fired.
     Timer(N::Timer),
     /// The outcome of an [`Effect::HttpCall`](crate::Effect::HttpCall).
     HttpReply {
-        /// The number of the call.
+        /// The number that the node gave to the call.
         call: u64,
         /// The HTTP status of the reply, or why there is none.
         outcome: Result<u16, HttpCallError>,
@@ -194,13 +194,13 @@ pub struct Ticket(pub u64);
 /// The configuration of a node.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct NodeConfig {
-    /// This node.
+    /// The id of the node that is configured.
     pub id: NodeId,
     /// All nodes of the cluster, including this one, in order.
     pub nodes: Vec<NodeId>,
     /// The options of the target by name; absent ones have their default.
     pub options: BTreeMap<String, String>,
-    /// The injected bugs.
+    /// The names of the planted bugs.
     pub bugs: BTreeSet<String>,
 }
 
@@ -214,7 +214,7 @@ impl NodeConfig {
         self.nodes.iter().copied().filter(|node| *node != self.id)
     }
 
-    /// Whether a bug is injected.
+    /// Whether the bug with this name is planted.
     pub fn has_bug(&self, name: &str) -> bool {
         self.bugs.contains(name)
     }
@@ -225,7 +225,7 @@ impl NodeConfig {
 pub struct Recovered<R> {
     /// The state of the last [`Effect::Snapshot`](crate::Effect::Snapshot).
     pub snapshot: Option<Vec<u8>>,
-    /// The records after it, in the order in which they were written.
+    /// The records after the snapshot, or all records if there is none, in the order in which they were written.
     pub records: Vec<R>,
 }
 

@@ -16,7 +16,7 @@ pub struct Status {
     /// The term, epoch or ballot, in algorithms that have one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub term: Option<u64>,
-    /// The leader that this node knows.
+    /// The leader according to this node, or `None` if it knows none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leader: Option<NodeId>,
     /// Everything else worth showing: `commit_index`, `applied_index`, …
@@ -34,12 +34,12 @@ pub struct Inspection {
 }
 
 impl Status {
-    /// A status with a role only.
+    /// Creates a status that has only a role.
     pub fn of(role: &str) -> Self {
         Self { role: role.to_owned(), ..Self::default() }
     }
 
-    /// The same status with one more field.
+    /// Adds a field to [`fields`](Self::fields).
     #[must_use]
     pub fn with(mut self, name: &str, value: impl Into<Value>) -> Self {
         self.fields.insert(name.to_owned(), value.into());

@@ -17,15 +17,15 @@ use crate::{Body, BodyError, Inspection, Key, NodeEvent, NodeEventKind, NodeId, 
 /// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope<B> {
-    /// The sender.
+    /// The name of the sender: a node such as `n1`, or a client such as `c1`.
     pub src: String,
-    /// The receiver.
+    /// The name of the receiver, in the same form as that of the sender.
     pub dest: String,
-    /// The body.
+    /// The content of the message.
     pub body: B,
 }
 
-/// The part of a message between nodes before its body. After the body follows a `}`.
+/// The text of a message between nodes up to its body. The caller appends the body and a closing `}`.
 pub fn peer_head(from: NodeId, to: NodeId, token: &str) -> String {
     // The token may come from a user, so it is escaped as JSON.
     let token = Value::from(token);
@@ -37,7 +37,7 @@ pub fn peer_head(from: NodeId, to: NodeId, token: &str) -> String {
 pub struct RequestBody {
     /// Chosen by the client; repeated in the reply.
     pub msg_id: u64,
-    /// The request.
+    /// The type and the fields of the request, which are written beside `msg_id`.
     #[serde(flatten)]
     pub request: Body,
 }
@@ -71,7 +71,7 @@ impl ReplyBody {
     /// The reply or the refusal.
     ///
     /// # Errors
-    /// The reply is a malformed refusal.
+    /// Fails if the reply has the type `error`, but not the fields of a refusal.
     pub fn result(self) -> Result<Result<Body, Refusal>, BodyError> {
         if self.reply.kind() == ERROR { self.reply.read().map(Err) } else { Ok(Ok(self.reply)) }
     }
@@ -85,7 +85,7 @@ pub struct StatusBody {
     pub in_reply_to: u64,
     /// The node that answers.
     pub node: NodeId,
-    /// Its process id. An orphan of an earlier run has another one.
+    /// The process id of the node. It tells the node from an orphan of an earlier run.
     pub pid: u32,
     /// The number of fsync calls of this process, if its host counts them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -107,37 +107,37 @@ pub struct InspectBody {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum NodeEventLine {
-    /// An event.
+    /// An event that the node added to the history.
     NodeEvent {
-        /// When it was written, which is before any later effect of the node was carried out.
+        /// When the event was written, which is before any later effect of the node was carried out.
         time: u64,
-        /// The slot.
+        /// The logical thread of the node; see [`NodeEvent::slot`].
         slot: u16,
-        /// The type of the event.
+        /// Whether the event invokes the operation or completes it, and with which outcome.
         #[serde(rename = "type")]
         kind: NodeEventKind,
-        /// The operation.
+        /// The name of the operation.
         f: String,
-        /// The key, where there are several objects.
+        /// The key of the object, or `None` if there is only one object.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         key: Option<Key>,
-        /// The argument, or the result.
+        /// The argument of an invocation, or the result of a completion.
         value: Value,
-        /// The kind of error, and a text.
+        /// The kind of error and an explanation, if the operation failed or its outcome is unknown.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         error: Option<(String, String)>,
     },
-    /// A new process started: the lines below are from it.
+    /// A new process started. The following lines are from that process.
     Incarnation {
-        /// When it started.
+        /// When the process started.
         time: u64,
-        /// Its process id.
+        /// The process id, which identifies the incarnation.
         incarnation: u32,
     },
 }
 
 impl NodeEventLine {
-    /// The line of an event at this time.
+    /// Creates the line for an event at `time`, in nanoseconds of the monotonic clock.
     pub fn of(event: NodeEvent, time: u64) -> Self {
         let NodeEvent { slot, kind, f, key, value, error } = event;
         Self::NodeEvent { time, slot, kind, f: f.to_owned(), key, value, error }

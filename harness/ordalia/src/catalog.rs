@@ -45,35 +45,35 @@ pub struct Catalog {
 /// A target whose nodes are part of this program.
 #[derive(Clone, Copy, Debug)]
 pub struct TargetEntry {
-    /// Its name, requests, options and bugs.
+    /// The name, requests, options and bugs of the target.
     pub info: NodeInfo,
-    /// Its cluster: sizes, groups, links, fault model and invariants.
+    /// The sizes, groups, links, fault model and invariants of the target's clusters.
     pub topology: Topology,
     /// Runs one node in this process, until the node ends.
     #[cfg(feature = "real")]
     pub host: RunNode,
-    /// Its clients in real runs, if they do not use the wire protocol.
+    /// Creates the clients of real runs. `None` if they use the built-in wire protocol.
     #[cfg(feature = "real")]
     pub own_client: Option<ordalia_runner::target::MakeClient>,
-    /// An installed store for its external service.
+    /// An installed store that can back the target's external service, if there is one.
     #[cfg(feature = "real")]
     pub store: Option<StoreEntry>,
     /// Simulates one test.
     pub simulate: Simulate,
     /// Checks that the nodes of a cluster of this size accept their options.
     pub check_options: fn(TargetSettings, u16) -> Result<(), String>,
-    /// The workloads that test it. The first one is the default.
+    /// The names of the workloads that test the target. The first one is the default.
     pub workloads: &'static [&'static str],
     /// Bugs that only certain workloads find, with these workloads.
     pub shown_by: &'static [(&'static str, &'static [&'static str])],
-    /// Its guarantees.
+    /// The guarantees of the target, which `list claims` lists and tests.
     pub claims: &'static [Claim],
     /// The default number of nodes of a run.
     pub nodes: u16,
 }
 
 impl TargetEntry {
-    /// The nodes of type `N`.
+    /// Creates the entry of the target whose nodes have the type `N`.
     pub const fn of<N: Node + 'static>() -> Self {
         Self {
             info: N::INFO,
@@ -93,7 +93,7 @@ impl TargetEntry {
         }
     }
 
-    /// The default workload.
+    /// The name of the target's default workload.
     pub fn workload(&self) -> &'static str {
         self.workloads.first().copied().unwrap_or_default()
     }
@@ -101,7 +101,7 @@ impl TargetEntry {
     /// Checks that a cluster can have this number of nodes with these options.
     ///
     /// # Errors
-    /// It cannot. The message says what is expected.
+    /// Fails if the target refuses the size. The message says what is expected.
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         let refused = |why| Failure::usage(format!("{}: {why}", self.info.name));
         (self.topology.check_size)(nodes, options).map_err(refused)
@@ -161,7 +161,7 @@ impl Catalog {
         Self { program: Some(program), ..self }
     }
 
-    /// The program's name.
+    /// The name of the program, as it appears in the commands that repeat tests.
     pub fn program(&self) -> &str {
         self.program.as_deref().unwrap_or("ordalia")
     }
@@ -171,7 +171,7 @@ impl Catalog {
         &self.targets
     }
 
-    /// The workloads.
+    /// All workloads, in the order in which they were added.
     pub fn workloads(&self) -> &[WorkloadInfo] {
         &self.workloads
     }
@@ -202,7 +202,7 @@ impl Catalog {
     /// The target of that name, if its nodes are part of this program.
     ///
     /// # Errors
-    /// There is no such target. The message lists all targets.
+    /// Fails if there is no such target. The message lists all targets.
     pub fn find_target(&self, name: &str) -> Result<TargetEntry, Failure> {
         self.check_built(name)?;
         if let Some(found) = self.targets.iter().find(|target| target.info.name == name) {
@@ -219,7 +219,7 @@ impl Catalog {
     /// The workload of that name.
     ///
     /// # Errors
-    /// There is no such workload. The message lists all workloads.
+    /// Fails if there is no such workload. The message lists all workloads.
     pub fn find_workload(&self, name: &str) -> Result<WorkloadInfo, Failure> {
         let names = || self.workloads.iter().map(|workload| workload.name);
         let found = self.workloads.iter().find(|workload| workload.name == name);
@@ -229,7 +229,7 @@ impl Catalog {
     /// Checks that the target has these options, and supports the values.
     ///
     /// # Errors
-    /// It does not. The message lists what it supports.
+    /// Fails if an option or a value is unknown. The message lists what the target supports.
     pub fn check_options(&self, info: &NodeInfo, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         for (name, value) in options {
             let names = || info.options.iter().map(|option| option.name);
@@ -259,7 +259,7 @@ impl Catalog {
 /// Checks that these bugs can be planted in the target.
 ///
 /// # Errors
-/// It does not have one of them. The message lists its bugs.
+/// Fails if the target does not have one of the bugs. The message lists its bugs.
 pub fn check_bugs(info: &NodeInfo, requested: &[String]) -> Result<(), Failure> {
     let names = || info.bugs.iter().map(|bug| bug.name);
     let what = format!("bug of {}", info.name);

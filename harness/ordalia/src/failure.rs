@@ -7,9 +7,9 @@ use ordalia_store::plan::PlanError;
 /// Why a test or a command has no verdict.
 #[derive(Debug)]
 pub enum Failure {
-    /// Wrong usage: the settings are wrong, or do not fit together.
+    /// A usage error: the settings are wrong, or do not fit together.
     Usage(PlanError),
-    /// The harness failed.
+    /// The harness itself failed, for example because it could not write a file.
     Harness(anyhow::Error),
 }
 
@@ -20,17 +20,17 @@ impl<E: Into<anyhow::Error>> From<E> for Failure {
 }
 
 impl Failure {
-    /// Wrong usage, with a message.
+    /// Creates a usage error with this message.
     pub fn usage(text: impl Into<String>) -> Self {
         Failure::Usage(PlanError::together(text))
     }
 
-    /// Wrong usage: `what` needs a cargo feature that this program was built without.
+    /// Creates the usage error for `what`, which needs a cargo feature that this program was built without.
     pub fn not_built(what: &str, feature: &str) -> Self {
         Self::usage(format!("{what} is not in this build; build the program with --features {feature}"))
     }
 
-    /// Wrong usage, with the setting that is wrong and a message.
+    /// Creates a usage error that names the wrong setting.
     pub fn wrong(setting: &'static str, text: impl Into<String>) -> Self {
         Failure::Usage(PlanError::new(setting, text))
     }

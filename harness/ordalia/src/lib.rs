@@ -56,7 +56,7 @@ pub use ordalia_generator as generator;
 pub use ordalia_history as history;
 /// The interface of nodes.
 pub use ordalia_node as node;
-/// The reports.
+/// The HTML reports of runs, campaigns and comparisons.
 pub use ordalia_report as report;
 /// The requests and answers of the built-in workloads.
 pub use ordalia_vocabulary as vocabulary;

@@ -24,9 +24,9 @@ use crate::test::{SimTest, SimTests, fault_lines, shrink_if};
 /// The distance between the first seeds of two rounds.
 pub const ROUND: u64 = 1_000_000;
 
-/// How to search for planted bugs.
+/// The settings of a search for planted bugs.
 pub struct Search<'a> {
-    /// The targets and workloads.
+    /// The catalog in which the names of targets and workloads are looked up.
     pub catalog: &'a Catalog,
     /// The settings of all tests. The target and its options come from the bug. Missing settings are random.
     pub plan: TestPlan,
@@ -60,7 +60,7 @@ pub struct Found {
     pub seconds: f64,
     /// The seed that found the bug.
     pub seed: u64,
-    /// The workload that found it.
+    /// The name of the workload that found the bug.
     pub workload: &'static str,
     /// The checkers that failed.
     pub checkers: Vec<String>,
@@ -98,7 +98,7 @@ impl Mutant {
     /// The mutants of one target, or of all, with the given bugs, or with all.
     ///
     /// # Errors
-    /// There is no such target, it does not have one of the bugs, or there are no bugs at all.
+    /// Fails if there is no such target, if it does not have one of the bugs, or if there are no bugs at all.
     pub fn all(catalog: &Catalog, target: Option<&str>, bugs: &[String]) -> Result<Vec<Self>, Failure> {
         let targets = match target {
             Some(name) => vec![catalog.find_target(name)?],
@@ -150,7 +150,7 @@ impl Search<'_> {
     /// Searches for one bug. `on_round` is called at the start of each round, with its number from 0.
     ///
     /// # Errors
-    /// The tests cannot be run.
+    /// Fails if the tests cannot be run.
     pub fn find(&self, mutant: &Mutant, on_round: &dyn Fn(u64)) -> Result<Row, Failure> {
         let Mutant { target, bug } = mutant;
         let tests = mutant.tests(self.catalog, &self.plan)?;

@@ -39,7 +39,7 @@ pub struct RequestType {
 /// The types of request of all targets.
 ///
 /// # Errors
-/// A workload cannot be simulated.
+/// Fails if a workload cannot be simulated.
 pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Failure> {
     let mut recorded: Vec<(&WorkloadInfo, BTreeSet<String>)> = Vec::new();
     for workload in catalog.workloads() {

@@ -18,7 +18,7 @@ use crate::test::SimTests;
 pub struct Sweep<'a> {
     /// The tests. In a [search](SimTests::searching), each seed may get a variation of an earlier test.
     pub tests: &'a SimTests,
-    /// The seeds.
+    /// The seeds to run, one test for each. The end is excluded.
     pub seeds: Range<u64>,
     /// How many tests run in parallel, at least 1.
     pub jobs: usize,
@@ -49,7 +49,7 @@ pub struct Swept {
     pub unknown: u64,
     /// The number of invalid runs.
     pub invalid: u64,
-    /// The duration in seconds.
+    /// The duration of the sweep, in seconds of wall time.
     pub wall_s: f64,
     /// The virtual time of all tests together, in seconds.
     pub virtual_s: f64,
@@ -59,7 +59,7 @@ pub struct Swept {
     pub by_checker: BTreeMap<String, u64>,
     /// The invalid seeds in ascending order, each with a checker and its reason.
     pub failures: Vec<(u64, String, String)>,
-    /// The unknown seeds, in the same form.
+    /// The seeds with an unknown verdict in ascending order, each with a checker and its reason.
     pub unknowns: Vec<(u64, String, String)>,
     /// What the nodes asserted in all runs together.
     pub assertions: Assertions,
@@ -69,7 +69,7 @@ pub struct Swept {
     /// In a search: the number of different states that were reached.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub states: Option<u64>,
-    /// In a search: those of these seeds that had a variation of another test, with the commands that repeat them.
+    /// In a search: the invalid and unknown seeds that varied another test, with the commands that repeat them.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub variations: BTreeMap<u64, String>,
     /// Whether the sweep was interrupted.
@@ -96,7 +96,7 @@ impl Sweep<'_> {
     /// Runs and checks all seeds. It stops cleanly when `stop` becomes true. `on_progress` is called after each seed.
     ///
     /// # Errors
-    /// A test recorded no history, or the threads cannot be started.
+    /// Fails if a test recorded no history, or if the threads cannot be started.
     pub fn run(&self, stop: &AtomicBool, on_progress: &dyn Fn(&Swept)) -> Result<Swept, Failure> {
         let started = Instant::now();
         let mut swept = Swept {

@@ -1,17 +1,17 @@
-//! Branches: moments from which on a run goes on differently.
+//! Branches: points in time at which a run continues with other random numbers.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-/// A moment from which on all random numbers are drawn anew: latencies, losses, what survives a crash, and the random
-/// numbers of the nodes. The run before it does not change.
+/// A point in time after which all random numbers come from another seed: latencies, losses, what survives a crash, and
+/// the random numbers of the nodes. The run before it does not change.
 ///
 /// As text it is `MICROSECONDS:SEED`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Branch {
-    /// The moment, in microseconds since the start of the load.
+    /// The time of the branch, in microseconds since the start of the load.
     pub at_us: u64,
     /// The seed of the later random numbers.
     pub seed: u64,

@@ -10,7 +10,7 @@ use crate::{Latency, SimSettings};
 pub type Choices = BTreeMap<String, BTreeSet<String>>;
 
 impl SimSettings {
-    /// Everything that a seed can draw. What is not listed is as usual.
+    /// Lists all settings that a seed can draw. Settings that have their usual value may be absent.
     pub fn choices(&self) -> Choices {
         let Self { nodes, concurrency, rate, shape, environment, .. } = self;
         let number = |number: Option<u64>| number.map(|number| number.to_string());

@@ -18,14 +18,14 @@ impl Clock {
         Self { since_ns: now_ns, shown_ns, drift_ppm }
     }
 
-    /// The reading at a time of the world.
+    /// The reading of this clock at a simulated time.
     pub(crate) fn read(&self, now_ns: u64) -> Time {
         let passed = i128::from(now_ns.saturating_sub(self.since_ns));
         let own = passed * (MILLION + i128::from(self.drift_ppm)) / MILLION;
         Time::from_nanos(self.shown_ns.saturating_add(u64::try_from(own).unwrap_or(0)))
     }
 
-    /// The first time of the world at which it shows this reading or a later one.
+    /// The first simulated time at which this clock shows `reading` or more.
     pub(crate) fn when(&self, reading: Time) -> u64 {
         let own = i128::from(reading.as_nanos().saturating_sub(self.shown_ns));
         let rate = (MILLION + i128::from(self.drift_ppm)).max(1);
@@ -33,12 +33,12 @@ impl Clock {
         self.since_ns.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX))
     }
 
-    /// Changes its rate from now on.
+    /// Changes the rate of the clock from now on.
     pub(crate) fn set_drift(&mut self, now_ns: u64, drift_ppm: i64) {
         *self = Self::new(now_ns, self.read(now_ns).as_nanos(), drift_ppm.max(1 - MILLION as i64));
     }
 
-    /// Makes it jump ahead.
+    /// Makes the clock jump ahead.
     pub(crate) fn jump(&mut self, now_ns: u64, ahead_ns: u64) {
         let shown_ns = self.read(now_ns).as_nanos().saturating_add(ahead_ns);
         *self = Self::new(now_ns, shown_ns, self.drift_ppm);

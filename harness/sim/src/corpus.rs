@@ -1,4 +1,4 @@
-//! A search: tests that reached something new are varied, as fuzzers do since AFL.
+//! Coverage-guided search: tests that reached a new state are varied, as fuzzers do since AFL.
 //!
 //! A variation has the same run up to a moment near the one at which a state was reached, and then goes on differently;
 //! see [`Branch`]. States that few tests have reached have the most energy, so they are varied first.
@@ -14,29 +14,29 @@ use std::time::Duration;
 use crate::rng::Rng;
 use crate::{Branch, Reached, SimRun};
 
-/// The share of the tests for the less fruitful of the two ways: fresh seeds and variations.
+/// The minimum share of the tests for each strategy, fresh seeds and variations, even if it finds fewer states.
 const LEAST_SHARE: f64 = 1.0 / 3.0;
 
 /// Of this number of drawn states, the one with the most energy is varied.
 const TOURNAMENT: usize = 8;
 
-/// The largest distance between a state and the moment from which on a variation differs.
+/// The largest distance between the time of a state and the branch of a variation.
 const NEAR_US: u64 = 1_000_000;
 
-/// How much the last tests count for what is fruitful: each counts 2 % less than the one after it.
+/// The decay in the statistics of a strategy: each test counts 2 % less than the one after it.
 const FADING: f64 = 0.98;
 
-/// A test of a search: that of a seed, which may go on differently.
+/// A test in a search: the test of a seed, possibly with branches.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Variation {
-    /// The seed.
+    /// The seed that selects the settings and the random numbers up to the first branch.
     pub seed: u64,
-    /// From when on it goes on differently. Empty for a fresh seed.
+    /// The times at which the run continues with other random numbers. Empty for a fresh seed.
     pub branches: Vec<Branch>,
 }
 
 impl Variation {
-    /// The test of a seed as it is.
+    /// The test of `seed` without branches.
     pub fn fresh(seed: u64) -> Self {
         Self { seed, branches: Vec::new() }
     }
@@ -44,7 +44,7 @@ impl Variation {
 
 /// What the tests of a search have reached so far. It chooses the next tests.
 ///
-/// With the same tests one after the other, it always chooses the same ones.
+/// Its choices are deterministic if the results are added in the same order.
 #[derive(Debug)]
 pub struct Corpus {
     load_us: u64,
@@ -78,7 +78,7 @@ struct Yield {
 }
 
 impl Corpus {
-    /// A search over tests with a load of this length.
+    /// Creates a search over tests whose load lasts for `load`.
     pub fn new(load: Duration) -> Self {
         Self {
             load_us: u64::try_from(load.as_micros()).unwrap_or(u64::MAX),
@@ -92,7 +92,7 @@ impl Corpus {
         }
     }
 
-    /// Only counts what fresh seeds reach, to compare a search with them.
+    /// Creates a corpus that varies no test and only counts states, as a baseline for a search.
     pub fn of_fresh_seeds(load: Duration) -> Self {
         Self { is_varied: false, ..Self::new(load) }
     }
@@ -110,7 +110,7 @@ impl Corpus {
         test
     }
 
-    /// Learns what the test for a seed has reached.
+    /// Records the states that the run for `seed` has reached.
     pub fn add(&mut self, seed: u64, run: &SimRun) {
         let before = self.states.len();
         for Reached { state, at_ns } in &run.reached {
@@ -182,7 +182,7 @@ impl Yield {
         self.events = self.events * FADING + events as f64;
     }
 
-    /// New states for each event.
+    /// The number of new states per simulated event.
     fn rate(&self) -> f64 {
         self.states / self.events.max(1.0)
     }

@@ -55,7 +55,7 @@ impl<R> Disk<R> {
         self.to_sync > 0 || self.staged_snapshot.is_some()
     }
 
-    /// Makes the records durable that must be.
+    /// Makes the records durable that were written with `persist`, and all before them.
     pub(crate) fn commit(&mut self) {
         self.commits += 1;
         if let Some(state) = self.staged_snapshot.take() {

@@ -52,14 +52,14 @@ pub use sweep::{Go, sweep};
 pub use trace::{Happened, TraceEvent};
 pub use world::options::check_options;
 
-/// What is recorded in addition to the history. Each costs time and memory. None changes the run.
+/// What to record in addition to the history. Each option costs time and memory, but none changes the run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watch {
-    /// The status of the nodes, five times per second.
+    /// Whether to sample the status of the nodes, five times per second.
     pub status: bool,
-    /// The trace, event by event.
+    /// Whether to record the trace of all events.
     pub trace: bool,
-    /// The abstract states that the run reaches, for a search.
+    /// Whether to record the abstract states that the run reaches, for a search.
     pub coverage: bool,
 }
 

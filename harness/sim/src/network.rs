@@ -68,13 +68,13 @@ impl<M> Default for Connection<M> {
 /// How a message is delivered.
 #[derive(Debug)]
 pub(crate) enum Delivery<M> {
-    /// It arrives at this time.
+    /// The message arrives at this time.
     At(u64, M),
-    /// It arrives twice.
+    /// The message arrives twice, at these times.
     Twice([u64; 2], M),
-    /// It waits in the link's queue. If it is the first there, the time at which it is due.
+    /// The message waits in the link's queue. If it is the first there, this has the time at which it is due.
     Queued(Option<u64>),
-    /// It is lost, or held by a cut link.
+    /// The message is lost, or held by a cut link.
     NotSent,
 }
 

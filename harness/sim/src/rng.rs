@@ -43,7 +43,7 @@ impl Rng {
         Self(rng)
     }
 
-    /// Any number.
+    /// A uniformly distributed 64-bit number.
     pub(crate) fn any(&mut self) -> u64 {
         self.0.random()
     }

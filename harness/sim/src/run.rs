@@ -8,7 +8,7 @@ use crate::TraceEvent;
 /// The records of a simulated test.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SimRun {
-    /// Settings, phases, heal, deaths. The caller adds the version and the command.
+    /// The settings, phases and node deaths, as in `run.json`. The caller adds the version and the command.
     pub info: RunInfo,
     /// The history. Times count from the start of the load.
     pub events: Vec<Event>,
@@ -16,30 +16,30 @@ pub struct SimRun {
     pub faults: Vec<FaultRecord>,
     /// The status of the nodes, five times per second. Empty unless requested.
     pub status: Vec<StatusSample>,
-    /// The totals of each link.
+    /// The numbers of messages on each link.
     pub links: Vec<LinkTotals>,
-    /// The totals of each disk.
+    /// The number of commits on the disk of each node.
     pub disks: Vec<DiskTotals>,
     /// By how much the highest term grew during the load. `None` for nodes without terms.
     pub elections: Option<u64>,
     /// The trace. Empty unless requested. Times count from the start of the simulation.
     pub trace: Vec<TraceEvent>,
-    /// The states that it reached, in order of time. Empty unless requested.
+    /// The abstract states that the run reached, in order of time. Empty unless requested.
     pub reached: Vec<Reached>,
     /// The start of the load, in nanoseconds since the start of the simulation.
     pub load_start_ns: u64,
     /// A checksum over all events in order. Equal runs have equal checksums.
     pub digest: u64,
-    /// How much was simulated.
+    /// The amount of virtual time, events, messages and operations that was simulated.
     pub effort: Effort,
 }
 
 /// An abstract state of a run: how the nodes compare, or what happened to one of them in which order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reached {
-    /// Its hash. Runs of different seeds reach the same states.
+    /// The hash that identifies the state. Runs of different seeds can reach the same state.
     pub state: u64,
-    /// When it was reached first, in nanoseconds since the start of the load; 0 before it.
+    /// When the state was first reached, in nanoseconds since the start of the load; 0 if that was before the load.
     pub at_ns: u64,
 }
 
@@ -48,11 +48,11 @@ pub struct Reached {
 pub struct Effort {
     /// Virtual time, in nanoseconds.
     pub virtual_ns: u64,
-    /// Events of the simulation.
+    /// The number of events that the simulator handled.
     pub events: u64,
-    /// Messages that nodes received.
+    /// The number of messages that nodes received.
     pub messages: u64,
-    /// Operations that clients invoked.
+    /// The number of operations that clients invoked.
     pub operations: u64,
 }
 

@@ -15,18 +15,18 @@ use crate::Branch;
 /// rarely a further one.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Latency {
-    /// The minimum.
+    /// The minimum latency, in nanoseconds.
     pub least_ns: u64,
-    /// The largest uniformly distributed addition.
+    /// The largest uniformly distributed addition to the minimum, in nanoseconds.
     pub spread_ns: u64,
-    /// The probability of the further addition, 0 to 1.
+    /// The probability of an additional long delay, 0 to 1.
     pub tail: f64,
-    /// The largest further addition.
+    /// The largest additional long delay, in nanoseconds.
     pub tail_ns: u64,
 }
 
 impl Latency {
-    /// From `least` to `most` microseconds, without a tail.
+    /// A latency that is uniformly distributed from `least` to `most` microseconds, without long delays.
     pub const fn micros(least: u64, most: u64) -> Self {
         Self { least_ns: least * 1_000, spread_ns: (most - least) * 1_000, tail: 0.0, tail_ns: 0 }
     }
@@ -101,7 +101,7 @@ pub struct SimSettings {
     pub concurrency: usize,
     /// Operations per second over all clients. This is only recorded: the workload sets the pace itself.
     pub rate: Option<f64>,
-    /// The shape of the load.
+    /// The number of keys, the size of values, and other parameters of the workload.
     #[serde(default)]
     pub shape: LoadShape,
     /// The length of the load, in virtual time.
@@ -110,7 +110,7 @@ pub struct SimSettings {
     pub client_timeout: Duration,
     /// The load ends after this number of operations, if its time is not over before.
     pub max_operations: Option<u64>,
-    /// The faults.
+    /// The faults to inject, with their times.
     pub schedule: Schedule,
     /// Latencies and clock drift.
     pub environment: Environment,
@@ -120,13 +120,13 @@ pub struct SimSettings {
     /// Whether the invariants of the nodes are checked. A violation ends the run.
     #[serde(default = "yes")]
     pub invariants: bool,
-    /// If given, only this one is checked, with those that share its check.
+    /// If set, only the invariant of this name is checked, with those that share its check.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invariant: Option<String>,
     /// The options of the target that the seed drew, by name. The others were given.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub drawn: BTreeSet<String>,
-    /// From when on the run goes on differently, in order of time.
+    /// The times at which the run continues with other random numbers, in ascending order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub branches: Vec<Branch>,
 }
@@ -158,7 +158,7 @@ impl SimSettings {
     /// always pass; a stored one may be damaged. So no time overflows, and no number asks for all memory.
     ///
     /// # Errors
-    /// The first value that is not possible, with what was expected.
+    /// Fails at the first value that is not possible. The message says what was expected.
     pub fn check(&self) -> Result<(), PlanError> {
         let plan = TestPlan {
             nodes: Some(self.nodes),
@@ -196,7 +196,7 @@ impl SimSettings {
         self.invariants && self.invariant.as_ref().is_none_or(|only| only == name)
     }
 
-    /// The settings for its workload.
+    /// The settings from which the workload of this test is created.
     pub fn workload(&self) -> WorkloadSettings {
         let Self { seed, concurrency: threads, nodes, rate, shape, .. } = *self;
         WorkloadSettings { seed, threads, nodes, rate, shape }

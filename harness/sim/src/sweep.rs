@@ -9,7 +9,7 @@ use std::{io, thread};
 /// when `stop` is true or `seen` returns [`Go::Stop`]. Results so far are kept.
 ///
 /// # Errors
-/// Not all of the threads can be started. Then the sweep ends early too.
+/// Fails if not all threads can be started. Then the sweep ends early too.
 pub fn sweep<T: Send>(
     seeds: Range<u64>,
     threads: usize,
@@ -51,7 +51,7 @@ pub fn sweep<T: Send>(
 /// Whether a sweep continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Go {
-    /// Continue.
+    /// Continue with the next seed.
     On,
     /// Finish the running tests, and begin no more.
     Stop,

@@ -109,7 +109,7 @@ const OTHERS: &[Example] = &[
     ("Install the pages", "man ~/.local/share/man/man1"),
 ];
 
-/// Gives a command and all below it their examples. `path` is its words after the program's name, each with a space after it.
+/// Adds examples to the help of a command and its subcommands. `path` has its words, each followed by a space.
 pub fn with_examples(catalog: &Catalog, command: clap::Command, path: &str) -> clap::Command {
     let all = if path.is_empty() {
         PROGRAM.to_vec()

@@ -5,7 +5,7 @@ use ordalia_history::edn::Keys;
 use ordalia_history::{FIELDS, Import};
 use ordalia_store::plan::unknown;
 
-/// A history itself may take this much memory, or that of `--memory` if it is more.
+/// The memory that a history may take, in bytes. A larger value of `--memory` raises it.
 const HISTORY_BYTES: u64 = 4 << 30;
 
 /// How a history is read.

@@ -1,4 +1,4 @@
-//! `run --maelstrom PROGRAM` takes the flags of `maelstrom test`. Here they become ours.
+//! Translates the flags of `maelstrom test`, which `run --maelstrom PROGRAM` accepts, to ours.
 
 use std::ffi::OsString;
 use std::path::Path;

@@ -42,7 +42,7 @@ pub struct NodeArgs {
     pub until_eof: bool,
 }
 
-/// A peer with its address.
+/// Parses a peer with its address, such as `n2=127.0.0.1:4002`.
 fn peer(text: &str) -> Result<(NodeId, SocketAddr), String> {
     let expected = || format!("expected a peer such as n2=127.0.0.1:4002, found {text:?}");
     let (node, address) = text.split_once('=').ok_or_else(expected)?;

@@ -23,7 +23,7 @@ const WITH_DEFAULT: [&str; 4] = ["run", "up", "sim", "bench"];
 /// Parses the command line.
 ///
 /// # Errors
-/// The command line is wrong, or asks for help.
+/// Fails if the command line is wrong, or if it asks for help.
 pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Result<Command, clap::Error> {
     let words = super::maelstrom::translate(words.into_iter().collect());
     let file = file_among(catalog, &words)?;
@@ -42,7 +42,7 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
 /// The definition of the command line. Its help lists the options of only one target.
 ///
 /// # Errors
-/// An option of a target has the name of a flag.
+/// Fails if an option of a target has the name of a flag.
 pub fn parser(catalog: &Catalog, target: Option<&NodeInfo>) -> Result<clap::Command, clap::Error> {
     let mut parser = with_examples(catalog, Cli::command().name(catalog.program().to_owned()), "");
     for name in WITH_OPTIONS {

@@ -33,7 +33,7 @@ impl TargetArgs {
     /// Checks that a plan sets nothing but its target, for `--repeat`.
     ///
     /// # Errors
-    /// The plan has other settings.
+    /// Fails if the plan has other settings.
     pub fn check_alone(&self, plan: &TestPlan) -> Result<(), Failure> {
         let alone = TestPlan { mode: plan.mode, target: plan.target.clone(), ..TestPlan::default() };
         // The limits of the checkers may change.

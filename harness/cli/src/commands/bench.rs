@@ -48,7 +48,7 @@ struct Metrics {
     ops_per_s: f64,
     p50_us: u64,
     p99_us: u64,
-    /// Counted by the proxies; absent without them.
+    /// The messages per operation, as the proxies counted them; absent without proxies.
     messages_per_op: Option<f64>,
 }
 

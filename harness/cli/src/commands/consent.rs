@@ -1,4 +1,4 @@
-//! Asks before the programs of a stranger's run are started.
+//! Asks the user before starting the programs of a run that was made elsewhere.
 
 use std::io::{self, BufRead, IsTerminal};
 use std::path::Path;

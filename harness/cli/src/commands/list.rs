@@ -146,7 +146,7 @@ fn bugs(catalog: &Catalog, args: &ListArgs) -> Vec<(String, String)> {
     infos.flat_map(|info| info.bugs.iter().map(|bug| row(info.name, bug))).collect()
 }
 
-/// In groups. A head has no description, and each variant follows its kind.
+/// The rows of `list faults`, in groups. A heading has no description, and each variant follows its kind.
 fn faults() -> Vec<(String, String)> {
     let head = |text: &str| [(format!("{text}:"), String::new())];
     let group = |kind: FaultKind| match kind {

@@ -23,9 +23,9 @@ pub struct CheckedHistory<'a> {
     pub initial: Option<&'a Value>,
     /// The checker that was used.
     pub checker: &'a dyn LinearizabilityChecker,
-    /// The history.
+    /// The history that was checked.
     pub history: &'a History,
-    /// The result.
+    /// The result of the check.
     pub found: &'a Examination,
     /// The limits for shrinking the failure.
     pub budget: Budget,
@@ -92,7 +92,7 @@ impl CheckedHistory<'_> {
     }
 }
 
-/// Equal times may have put an invocation before the completion of its process's last operation. A file cannot have that.
+/// Restores the order within each process. Equal times may have put an invocation before the previous completion.
 fn restore_process_order(events: &mut [Event]) {
     let mut is_open = HashMap::new();
     for at in 0..events.len() {

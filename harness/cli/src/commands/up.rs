@@ -22,7 +22,7 @@ use crate::http;
 use crate::interactive::{Interactive, Operator, Socket, router};
 use crate::streams::{lock, note, stdout};
 
-/// A forgotten cluster ends before its records fill the disk.
+/// The longest time that a cluster runs, so that a forgotten one ends before its records fill the disk.
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
 
 /// Prints the instructions, and then what changes.
@@ -75,7 +75,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     Ok(Some(verdict.valid))
 }
 
-/// Returns how to use them.
+/// Opens the HTTP endpoint of each node, and returns the instructions for the user.
 async fn open_endpoints(operator: &Arc<Operator>, first: u16, has_keys: bool) -> Result<String, Failure> {
     let mut text = "\nOr with curl:\n".to_owned();
     for node in NodeId::all(operator.nodes) {

@@ -1,4 +1,4 @@
-//! A cluster to play with: `up` runs a test without a load and without planned faults, and `ctl` and HTTP give it both.
+//! An interactive cluster. `up` runs a test without load and planned faults; `ctl` and HTTP add operations and faults.
 
 mod endpoints;
 mod operator;

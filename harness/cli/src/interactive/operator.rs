@@ -1,4 +1,4 @@
-//! Turns what a person asks into orders for the test.
+//! Converts the user's actions to orders for the running test.
 
 use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock};
@@ -19,7 +19,7 @@ use crate::streams::lock;
 /// The longest wait for an election.
 const ELECTION: Duration = Duration::from_secs(10);
 
-/// Readers of JSON have a limit, and each message adds levels of its own.
+/// The deepest nesting of a value. JSON readers have a limit, and each message adds levels of its own.
 const MOST_DEPTH: usize = 32;
 
 /// The answer to an [`Action`].
@@ -41,7 +41,7 @@ pub struct Operator {
     pub electing: Vec<NodeId>,
     /// Whether the target may keep values as text, so that `"1"` comes back as `1`.
     pub keeps_text: bool,
-    /// A restart has several steps.
+    /// Held during a restart, because that has several steps.
     pub restarting: tokio::sync::Mutex<()>,
     /// The absolute path of the run.
     pub directory: OnceLock<PathBuf>,
@@ -150,7 +150,7 @@ impl Operator {
         self.order(node, Op { f, key: Some(at.key.as_str().into()), value })
     }
 
-    /// The checker must get values that the target can give back. Otherwise a correct store would look wrong.
+    /// Creates the order for an operation. Refuses values that the target cannot return, or a correct store would look wrong.
     pub(super) fn order(&self, node: NodeId, op: Op) -> Result<Order, String> {
         let value = if self.keeps_text { canonical(op.value) } else { op.value };
         if depth(&value) > MOST_DEPTH {

@@ -17,7 +17,7 @@ use crate::args::Action;
 
 const MOST_BYTES: u64 = 1 << 20;
 
-/// The path of a socket has at most 107 bytes, so it is given through the open directory.
+/// The path of the socket through the open directory, because the path of a socket has at most 107 bytes.
 fn path_in(directory: &File) -> String {
     format!("/proc/self/fd/{}/up.sock", directory.as_raw_fd())
 }
@@ -26,7 +26,7 @@ fn path_in(directory: &File) -> String {
 pub struct Socket(File);
 
 impl Socket {
-    /// Begins to answer, in the current runtime.
+    /// Opens the socket, and answers its requests in the current runtime.
     pub fn open(results: &Path, operator: Arc<Operator>) -> Result<Self, Failure> {
         let name = || results.display().to_string();
         let directory = fs::create_dir_all(results).and_then(|()| File::open(results)).with_context(name)?;
@@ -67,7 +67,7 @@ async fn answer(mut stream: tokio::net::UnixStream, operator: Arc<Operator>) -> 
     Ok(())
 }
 
-/// Asks the cluster of this directory.
+/// Sends an action to the cluster of this results directory, and returns its reply.
 pub fn ask(results: &Path, action: &Action) -> Result<Reply, Failure> {
     let stream = File::open(results).and_then(|directory| UnixStream::connect(path_in(&directory))).map_err(|_| {
         Failure::usage(format!("no cluster of yours is up in {}; start one with `up` in another terminal, in the same directory", results.display()))

@@ -1,4 +1,4 @@
-//! Reads, writes and cas that a person makes.
+//! The workload of an interactive cluster: reads, writes and cas that the user makes.
 
 use ordalia_checker::{Checker, linearizability_checker};
 use ordalia_generator::{Completion, Context, Generator, Next, Op, Reply, Workload, generators};

@@ -1,4 +1,4 @@
-//! Who may ask, and what a browser may do with the answers.
+//! Access control: the token that requests need, and the headers that restrict browsers.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! The stored files themselves.
+//! Serves the stored files unchanged.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use tokio_util::io::ReaderStream;
 
 use super::{Problem, Site};
 
-/// Reports have their scripts inside. A run may come from somebody else, so they cannot read other pages.
+/// The content security policy of stored files. Their scripts may come from somebody else, so they cannot read other pages.
 const POLICY: &str = "sandbox allow-scripts allow-downloads; default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; img-src 'self'";
 
 /// Sends a whole file in pieces.

@@ -81,7 +81,7 @@ fn row(site: &Site, run: &StoredRun, row: Option<store::Row>) -> Markup {
     }
 }
 
-/// A long title is cut, and the planted bugs matter more than the options.
+/// A target with its planted bugs before its options, because long titles are cut and the bugs matter more.
 fn bugs_first(target: &TargetSettings) -> String {
     let bugs = target.bugs.iter().map(|bug| format!(" --bug {bug}"));
     let options = target.options.iter().map(|(name, value)| format!(" --{name} {value}"));

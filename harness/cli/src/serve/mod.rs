@@ -29,7 +29,7 @@ use crate::http;
 use crate::streams::stdout;
 
 struct Site {
-    /// Without links in its path.
+    /// The results directory, as a path without symbolic links.
     results: PathBuf,
     /// What requests must show; `None` on loopback.
     token: Option<String>,
@@ -71,7 +71,7 @@ pub fn serve(args: &ServeArgs) -> Outcome {
     )
 }
 
-/// A page reads files, so it is made on a thread that may block.
+/// Creates the route of a page. The page reads files, so it is made on a thread that may block.
 fn page(make: fn(&Site, &Asked) -> Page) -> MethodRouter<Arc<Site>> {
     get(move |State(site): State<Arc<Site>>, Query(asked)| async move {
         let made = tokio::task::spawn_blocking(move || make(&site, &Asked(asked))).await;

@@ -1,4 +1,4 @@
-//! One run, also one that is not over. Only the ends of its files are read.
+//! The page of one run, which may still be in progress. Only the ends of its files are read.
 
 use std::collections::BTreeMap;
 
@@ -17,7 +17,7 @@ use super::{Asked, Page, Problem, Site, history};
 
 pub(super) const STATES: [&str; 6] = ["invalid", "unknown", "valid", "running", "unfinished", "damaged"];
 
-/// One of the [`STATES`].
+/// The state of a run: one of the [`STATES`].
 pub(super) fn state(site: &Site, run: &StoredRun) -> &'static str {
     if !site.is_safe(&run.root) {
         return "damaged";
@@ -85,12 +85,12 @@ pub(super) fn head(site: &Site, run: &StoredRun) -> Markup {
     }
 }
 
-/// Nothing if there is no such file.
+/// A link to a file of the run. Empty if there is no such file.
 fn link(run: &StoredRun, file: &str, title: &str) -> Markup {
     html! { @if run.file(file).is_file() { a href={ "/files/" (encoded(&run.name)) "/" (file) } { (title) } } }
 }
 
-/// The last line may be half written.
+/// The last records of a file. A half-written last line is ignored.
 fn last<T: DeserializeOwned>(run: &StoredRun, file: &str, lines: usize) -> Vec<T> {
     last_lines(&run.file(file), u64::MAX, lines)
         .unwrap_or_default()

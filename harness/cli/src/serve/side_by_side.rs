@@ -1,4 +1,4 @@
-//! Any two runs beside each other.
+//! The page that shows two runs side by side.
 
 use maud::html;
 use ordalia::store::Differences;
@@ -6,7 +6,7 @@ use ordalia::store::Differences;
 use super::layout::{encoded, frame, table};
 use super::{Asked, Page, Site, run};
 
-/// A request may not make the server load a larger history.
+/// The size of the largest history, in bytes, that a request may make the server load.
 const MOST_BYTES: u64 = 16 << 20;
 
 pub(super) fn page(site: &Site, asked: &Asked) -> Page {

@@ -9,10 +9,10 @@ use ordalia_nemesis::FaultKind;
 use ordalia_runner::{Progress, Remote};
 use ordalia_store::plan::span;
 
-/// More readings and events than any terminal shows.
+/// The number of readings and events that are kept, which is more than any terminal shows.
 const KEPT: usize = 500;
 
-/// How far a sweep, a campaign or a comparison is.
+/// The progress of a sweep, a campaign or a comparison.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     pub done: u64,
@@ -22,7 +22,7 @@ pub struct Tally {
     pub left: Option<Duration>,
     /// The number of tests with each kind of finding.
     pub findings: BTreeMap<String, u64>,
-    /// More about the present, in a line.
+    /// One line about what is running now.
     pub now: String,
 }
 

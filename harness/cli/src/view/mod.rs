@@ -26,7 +26,7 @@ use crate::streams::{lock, note};
 /// The time between two plain lines.
 const PLAIN_PERIOD: Duration = Duration::from_secs(2);
 
-/// The display of one command. Dropping it gives the terminal back.
+/// The display of one command. Dropping it restores the terminal.
 pub struct View {
     board: Arc<Mutex<Board>>,
     screen: Option<Screen>,
@@ -36,7 +36,7 @@ pub struct View {
 }
 
 impl View {
-    /// A view that only shows.
+    /// Creates a view that shows progress. Its keys inject no faults.
     pub fn new(title: &str, plain: bool) -> Self {
         let board = Arc::new(Mutex::new(Board { title: title.to_owned(), ..Board::default() }));
         let screen = (!plain).then(|| Screen::open(Arc::clone(&board))).flatten();
@@ -59,7 +59,7 @@ impl View {
         self
     }
 
-    /// Shows how far many tests are. Without an estimate of its own, all tests are taken to be equally long.
+    /// Shows the progress of many tests. If `tally` has no estimate, all tests are taken to be equally long.
     pub fn count(&self, mut tally: Tally) {
         let share = tally.total.saturating_sub(tally.done) as f64 / tally.done as f64;
         tally.left =

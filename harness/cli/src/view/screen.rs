@@ -25,7 +25,7 @@ pub(super) struct Screen {
 }
 
 impl Screen {
-    /// `None` if there is no terminal that can be taken.
+    /// Starts the thread that draws the board. `None` if there is no terminal that can be taken.
     pub fn open(board: Arc<Mutex<Board>>) -> Option<Self> {
         let (taken, is_over) = (terminal::take()?, Arc::new(AtomicBool::new(false)));
         let flag = Arc::clone(&is_over);

@@ -1,4 +1,4 @@
-//! Takes the terminal, and gives it back as it was: at the end, after a panic, and at a signal.
+//! Takes over the terminal, and restores it at the end, after a panic, and at a signal.
 
 use std::io::{self, IsTerminal};
 use std::sync::{Mutex, Once};
@@ -14,7 +14,7 @@ static IS_TAKEN: Mutex<bool> = Mutex::new(false);
 /// The last panics. Their messages vanish with the screen.
 static PANICS: Mutex<[String; 2]> = Mutex::new([String::new(), String::new()]);
 
-/// The terminal, until this is dropped.
+/// A guard that restores the terminal when it is dropped.
 pub(super) struct Taken;
 
 impl Drop for Taken {
@@ -23,7 +23,7 @@ impl Drop for Taken {
     }
 }
 
-/// `None` in a pipeline or in the background, where the terminal belongs to another program.
+/// Takes over the terminal. `None` in a pipeline or in the background, where it belongs to another program.
 pub(super) fn take() -> Option<Taken> {
     static GUARDS: Once = Once::new();
     let is_ours =
@@ -58,7 +58,7 @@ pub(super) fn while_taken(draw: impl FnOnce() -> io::Result<()>) -> io::Result<(
     if *is_taken { draw() } else { Ok(()) }
 }
 
-/// The hook does not restore the terminal itself, because the simulator catches the panics of nodes and goes on.
+/// Installs a hook that keeps panic messages. It leaves the terminal alone, because the simulator survives panics of nodes.
 fn remember_panics() {
     let usual = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {

@@ -1,11 +1,11 @@
-//! A sign of life during work whose length is not known.
+//! Shows that the program is still working, during work whose length is not known.
 
 use std::sync::mpsc::{RecvTimeoutError, channel};
 use std::time::{Duration, Instant};
 
 use crate::streams::{is_live, note};
 
-/// Does the work. On a terminal, says what it is after two seconds, and then less and less often.
+/// Runs `work`. On a terminal, prints `what` after two seconds, and then less and less often.
 pub fn waiting<T>(what: &'static str, work: impl FnOnce() -> T) -> T {
     let ((_working, ended), begun) = (channel::<()>(), Instant::now());
     if is_live(false) {

@@ -18,7 +18,7 @@ use super::router::Router;
 use super::tickets::{PendingRequest, Tickets};
 use crate::throttle::Throttle;
 
-/// The connection of a client with more unread replies is closed.
+/// The limit of unread replies. The connection of a client that exceeds it is closed.
 const LIMIT: Limit = Limit { messages: 64 * 1024, bytes: 8 * 1024 * 1024 };
 
 /// How long replies may be sent after the client has closed its sending direction.

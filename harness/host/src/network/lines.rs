@@ -31,7 +31,7 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     /// dropped. The future can be dropped without losing bytes.
     ///
     /// # Errors
-    /// Errors of the stream, and `InvalidData` for a line that is too long.
+    /// Fails with an error of the stream, or with `InvalidData` for a line that is too long.
     pub(crate) async fn next(&mut self) -> io::Result<Option<&[u8]>> {
         loop {
             if let Some(at) = memchr::memchr(b'\n', &self.buffer[self.searched..]) {

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 use super::lines::LONGEST_LINE;
 
-/// The memory of a larger block is freed after it was written.
+/// The largest block, in bytes, whose memory is kept after it was written.
 const KEPT: usize = 1024 * 1024;
 
 /// The maximum size of the queue, without the block that is being written.
@@ -113,7 +113,7 @@ impl Outbox {
     /// Waits for [`wake`](Outbox::wake), then writes all waiting lines.
     ///
     /// # Errors
-    /// Errors of the socket, and `NotConnected`.
+    /// Fails with an error of the socket, or with `NotConnected`.
     pub(crate) async fn drain(&self) -> io::Result<()> {
         self.woken.notified().await;
         while !self.write()? {

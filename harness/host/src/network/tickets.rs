@@ -25,7 +25,7 @@ pub(crate) struct Tickets {
 }
 
 impl Tickets {
-    /// No tickets yet.
+    /// Creates the empty set of tickets of a connection.
     pub(crate) fn new(connection: u32) -> Self {
         Self { connection, next: Cell::new(0), unanswered: RefCell::default() }
     }

@@ -12,48 +12,48 @@ pub trait Disk: Send {
     /// The names of all files, in any order.
     ///
     /// # Errors
-    /// Those of the file system, as for every operation here.
+    /// Fails if the directory cannot be read.
     fn list(&mut self) -> io::Result<Vec<String>>;
     /// The content of a file.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file does not exist or cannot be read.
     fn read(&mut self, file: &str) -> io::Result<Vec<u8>>;
     /// Creates an empty file, and replaces an existing one.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file cannot be created.
     fn create(&mut self, file: &str) -> io::Result<()>;
     /// Appends bytes to an existing file. They are durable after the next [`sync`](Disk::sync). After an error any part
     /// of them may have been written.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file does not exist or cannot be written, for example because the disk is full.
     fn append(&mut self, file: &str, bytes: &[u8]) -> io::Result<()>;
     /// Makes the content of a file durable.
     ///
     /// # Errors
-    /// Those of the file system. The durable content of the file is unknown afterwards.
+    /// Fails if the file system reports an error. The durable content of the file is unknown afterwards.
     fn sync(&mut self, file: &str) -> io::Result<()>;
     /// Truncates a file to a length in bytes.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file does not exist or cannot be written.
     fn truncate(&mut self, file: &str, length: u64) -> io::Result<()>;
     /// Renames a file atomically, and replaces an existing file with the new name.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file does not exist or cannot be renamed.
     fn rename(&mut self, from: &str, to: &str) -> io::Result<()>;
     /// Removes a file.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file cannot be removed.
     fn remove(&mut self, file: &str) -> io::Result<()>;
     /// Makes the creation, renaming and removal of files durable.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// Fails if the file system reports an error.
     fn sync_directory(&mut self) -> io::Result<()>;
     /// The name of a file for messages.
     fn describe(&self, file: &str) -> String {
@@ -70,10 +70,10 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// The directory at this path, which is created if needed.
+    /// Opens the directory at this path, and creates it if needed.
     ///
     /// # Errors
-    /// It cannot be created.
+    /// Fails if the directory cannot be created.
     pub fn open(path: &Path) -> io::Result<Self> {
         std::fs::create_dir_all(path)?;
         Ok(Self { path: path.to_owned(), open: None })

@@ -12,15 +12,15 @@ pub enum StorageError {
     Io {
         /// The attempted operation, as a verb.
         action: &'static str,
-        /// The file.
+        /// The name of the file on which the operation failed.
         file: String,
-        /// The system's reason.
+        /// The error that the operating system reported.
         source: io::Error,
     },
     /// A file is damaged.
     #[error("{file} is damaged at offset {offset}: {problem}")]
     Damaged {
-        /// The file.
+        /// The name of the damaged file.
         file: String,
         /// The first byte of the damaged frame.
         offset: u64,
@@ -30,15 +30,15 @@ pub enum StorageError {
     /// A file is missing.
     #[error("{file} is missing, but {because}")]
     Missing {
-        /// The file.
+        /// The name of the missing file.
         file: String,
-        /// Why it must exist.
+        /// Why the file must exist.
         because: String,
     },
     /// A record or a snapshot is too long for a frame.
     #[error("{bytes} bytes are too many for one record or snapshot; expected fewer than 4 GiB")]
     TooLong {
-        /// Its length.
+        /// The length of the record or snapshot, in bytes.
         bytes: usize,
     },
     /// A record cannot be serialized as JSON.

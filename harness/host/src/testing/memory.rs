@@ -84,7 +84,7 @@ impl MemoryDisk {
         lock(&self.state).image()
     }
 
-    /// See [`TestHost::fail_next_write`](super::TestHost::fail_next_write).
+    /// Plans a failure during the next write; see [`TestHost::fail_next_write`](super::TestHost::fail_next_write).
     pub(super) fn fail_next_write(&self, number: u32) {
         let mut state = lock(&self.state);
         state.failure = Failure::Due { points: number / 2, power: number % 2 == 1 };

@@ -30,25 +30,25 @@ const INBOX: usize = 1024;
 pub enum Event<N: Node> {
     /// A message was sent.
     Sent {
-        /// The peer.
+        /// The peer that the message was sent to.
         to: NodeId,
-        /// The message.
+        /// The message as the node wrote it.
         message: N::Message,
     },
     /// The reply to a request was sent.
     Replied {
         /// The number of the [request](TestHost::request).
         request_id: u64,
-        /// The reply.
+        /// The answer, or the refusal.
         result: Result<Body, Refusal>,
     },
     /// The node added an event to the history.
     NodeEvent(NodeEvent),
     /// The node sent an HTTP call.
     HttpCall {
-        /// Its number.
+        /// The number that the node gave to the call.
         call: u64,
-        /// The URL.
+        /// The URL that the node called.
         url: String,
     },
     /// A write became durable. This is the state after a crash.
@@ -100,7 +100,7 @@ impl<N: Node> TestHost<N> {
     /// Starts the process.
     ///
     /// # Errors
-    /// The storage is damaged, the disk failed, or the node returned an error or panicked.
+    /// Fails if the storage is damaged, if the disk failed, or if the node returned an error or panicked.
     pub fn start(&mut self) -> Result<(), String> {
         self.disk.open();
         self.durable = self.disk.image();

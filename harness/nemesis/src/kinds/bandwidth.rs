@@ -15,7 +15,7 @@ use crate::{Fault, Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Bandwidth {
-    /// The links.
+    /// The directed links whose bandwidth is limited.
     pub links: Vec<Link>,
     /// Bytes per second on each link.
     pub bytes_per_s: u64,
@@ -24,7 +24,7 @@ pub struct Bandwidth {
     pub jam_ms: u64,
 }
 
-/// An hour.
+/// The longest time for which a link carries nothing: an hour.
 const MAX_JAM_MS: u64 = 3_600_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {

@@ -16,9 +16,9 @@ use crate::{Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Byzantine {
-    /// The nodes.
+    /// The nodes that become Byzantine.
     pub targets: Targets,
-    /// What they do to their messages.
+    /// What the nodes do to their messages.
     pub strategy: Strategy,
 }
 

@@ -15,7 +15,7 @@ use crate::{Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClientCut {
-    /// The nodes.
+    /// The nodes that no client can reach.
     pub targets: Targets,
 }
 

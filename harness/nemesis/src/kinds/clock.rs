@@ -15,7 +15,7 @@ use crate::{Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Clock {
-    /// The nodes.
+    /// The nodes whose clocks are changed.
     pub targets: Targets,
     /// How far each clock jumps ahead, in milliseconds.
     #[serde(default)]
@@ -25,11 +25,11 @@ pub struct Clock {
     pub drift_ppm: i64,
 }
 
-/// A day.
+/// The largest jump of a clock: a day.
 const MAX_JUMP_MS: u64 = 86_400_000;
-/// One tenth of the normal rate.
+/// The drift of the slowest clock, which has one tenth of the normal rate.
 const MIN_DRIFT_PPM: i64 = -900_000;
-/// Twice the normal rate.
+/// The drift of the fastest clock, which has twice the normal rate.
 const MAX_DRIFT_PPM: i64 = 1_000_000;
 
 pub(crate) const INFO: KindInfo = KindInfo {

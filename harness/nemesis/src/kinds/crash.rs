@@ -15,7 +15,7 @@ use crate::{Fault, Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Crash {
-    /// The nodes.
+    /// The nodes that are killed.
     pub targets: Targets,
     /// The number of effects that a node still carries out before it is killed.
     #[serde(default)]

@@ -13,7 +13,7 @@ use crate::{Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Delay {
-    /// The links.
+    /// The directed links on which messages are delayed.
     pub links: Vec<Link>,
     /// Milliseconds added to every message.
     pub delay_ms: u64,

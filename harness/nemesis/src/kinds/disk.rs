@@ -16,13 +16,13 @@ use crate::{Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Disk {
-    /// The nodes.
+    /// The nodes whose disks are affected.
     pub targets: Targets,
-    /// The fault.
+    /// What happens to the disks.
     pub fault: DiskFault,
 }
 
-/// A disk fault.
+/// The ways in which a disk can fail.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DiskFault {

@@ -12,9 +12,9 @@ use crate::{Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Duplicate {
-    /// The links.
+    /// The directed links on which messages are duplicated.
     pub links: Vec<Link>,
-    /// The probability for each message, 0 to 1.
+    /// The probability that a message is duplicated, 0 to 1.
     pub probability: f64,
 }
 

@@ -17,9 +17,9 @@ use crate::{Fault, Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Hold {
-    /// The links.
+    /// The directed links on which messages are held.
     pub links: Vec<Link>,
-    /// The number of the type, from 0 to 15: types are numbered on each link as they appear after the begin.
+    /// The number of the type, from 0 to 15: types are numbered on each link as they appear after the fault begins.
     pub nth_type: u8,
 }
 

@@ -16,7 +16,7 @@ use crate::{Fault, Injection, Roles, Targets};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Kill {
-    /// The nodes.
+    /// The nodes that are killed.
     pub targets: Targets,
 }
 

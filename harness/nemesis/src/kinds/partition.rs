@@ -21,7 +21,7 @@ use crate::{CutMode, Fault, Injection, Link, LinkChange, Role, Roles, TimedFault
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Partition {
-    /// The shape.
+    /// How the partition divides the nodes.
     pub shape: PartitionShape,
     /// The links that are cut. Empty for [`PartitionShape::Leader`], which is resolved when the fault begins.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

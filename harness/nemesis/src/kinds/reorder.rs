@@ -12,7 +12,7 @@ use crate::{Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Reorder {
-    /// The links.
+    /// The directed links on which messages are reordered.
     pub links: Vec<Link>,
     /// The probability that later messages overtake a message, 0 to 1.
     pub probability: f64,

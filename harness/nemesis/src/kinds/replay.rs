@@ -16,7 +16,7 @@ use crate::{Fault, Injection, Link, LinkChange, Roles};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replay {
-    /// The links.
+    /// The directed links on which messages are delivered again.
     pub links: Vec<Link>,
     /// The probability that a message is kept, 0 to 1. Each link keeps at most a few.
     pub probability: f64,

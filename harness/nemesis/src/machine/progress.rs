@@ -1,4 +1,4 @@
-//! The way of one fault from its time to its last record.
+//! The states of one fault, from its start time to its last record.
 
 use ordalia_history::FaultPhase;
 use ordalia_node::NodeId;
@@ -17,25 +17,25 @@ pub(super) struct Progress {
 
 #[derive(Debug)]
 enum State {
-    /// It waits for its time.
+    /// The fault waits for its time.
     Ahead,
-    /// It was added at its time.
+    /// The fault was added at its time, so it does not wait.
     Due,
-    /// It waits for a role or a trigger in the status. `first` is the leader in the first view, after there was one.
+    /// The fault waits for a role, or a trigger in the status. `first` is the leader in the first view, once there was a view.
     Polling {
         first: Option<Option<Leader>>,
     },
-    /// It waits until the driver reports its trigger.
+    /// The fault waits until the driver reports its trigger.
     Listening,
-    /// Its trigger has fired, and it waits for its delay.
+    /// The trigger has fired, and the fault waits for its delay.
     Delayed(Injection),
-    /// An injector begins it.
+    /// An injector is beginning the fault.
     Beginning(InForce),
-    /// It waits for its end, or for that of its next part.
+    /// The fault waits for its end, or for that of its next part.
     Active(InForce),
-    /// An injector ends it for one of its nodes.
+    /// An injector is ending the fault for one of its nodes.
     EndingPart(InForce),
-    /// An injector ends all that is left of it.
+    /// An injector is ending all that is left of the fault.
     Ending(InForce),
     Over,
 }
@@ -126,7 +126,7 @@ impl Moment<'_> {
         }
     }
 
-    /// The time of the fault has come. One that waits for nothing begins even if the driver is late.
+    /// Handles a fault whose time has come. If it waits for nothing else, it begins even if the driver is late.
     fn come_due(&self) -> Transition {
         let is_polled = |name| self.polling.triggers.iter().any(|trigger| trigger.name == name);
         if self.timed.target_trigger().is_some_and(|name| !is_polled(name)) {
@@ -214,7 +214,7 @@ impl Moment<'_> {
         (State::Over, Some(self.record(FaultPhase::Healed, &it.label, outcome)), Next::Idle)
     }
 
-    /// The record of a skipped fault says neither that it was effective nor that it failed.
+    /// Skips the fault. Its record says neither that it was effective nor that it failed.
     fn skip(&self) -> Transition {
         let why = match self.timed.trigger {
             None => "no node had the role that it targets",

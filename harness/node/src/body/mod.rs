@@ -36,35 +36,35 @@ pub struct Body(Vec<Field>);
 /// A name and its value. The first field of a body is its type; the others keep their order.
 type Field = (Cow<'static, str>, Value);
 
-/// A body does not have the expected form.
+/// The error for a body that does not have the expected form.
 #[derive(Debug, Error)]
 #[error(transparent)]
 pub struct BodyError(#[from] serde_json::Error);
 
 impl Body {
-    /// The body of a typed request or reply.
+    /// Converts a typed request or reply to a body.
     ///
     /// # Panics
-    /// If its JSON form is not an object with a `type`, which is a mistake in the declaration of `T`.
+    /// Panics if the JSON form of `T` is not an object with a `type`, which is a mistake in the declaration of `T`.
     pub fn of<T: Serialize + ?Sized>(typed: &T) -> Self {
         let body = typed.serialize(fields::Gather).and_then(Self::from_fields);
         body.expect("a request or a reply is declared as an object with a `type`")
     }
 
-    /// Its type.
+    /// The value of the field `type`, such as `read`.
     pub fn kind(&self) -> &str {
         self.0.first().and_then(|(_, kind)| kind.as_str()).unwrap_or_default()
     }
 
-    /// The value of a field.
+    /// The value of the field `name`, or `None` if the body has no such field.
     pub fn get(&self, name: &str) -> Option<&Value> {
         self.0.iter().find(|(field, _)| field == name).map(|(_, value)| value)
     }
 
-    /// The body as a typed value.
+    /// Parses the body as a typed request or reply.
     ///
     /// # Errors
-    /// It does not have the form of a `T`; the error says why.
+    /// Fails if the body does not have the form of a `T`.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, BodyError> {
         let fields = self.0.iter().map(|(name, value)| (BorrowedStrDeserializer::new(name), value));
         Ok(T::deserialize(MapDeserializer::new(fields))?)

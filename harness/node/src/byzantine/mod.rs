@@ -1,7 +1,7 @@
 //! Byzantine nodes: a [`Filter`] stands between any node and the network, and changes what the node sends to its peers.
 //!
-//! The node itself runs unchanged, and so do its answers to clients. It stands for the client's own library, which
-//! nobody could protect against. A target can do more harm with [`Node::falsify`](crate::Node::falsify).
+//! The node itself runs unchanged. Its answers to clients stay correct, because that code stands for the client's library.
+//! A target can do more harm with [`Node::falsify`](crate::Node::falsify).
 
 mod falsify;
 
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::process::{Effects, Payload, Process, Program};
 use crate::{Env, NodeId, Time};
 
-/// The environment variable with the file from which a real node reads its [`Order`]. Without the file it is honest.
+/// The environment variable that names the file with a real node's [`Order`]. While the file is absent, the node is honest.
 pub const ORDER_VARIABLE: &str = "ORDALIA_BYZANTINE";
 /// The name of the file with the [`Order`], beside the log of the node. When the node has sent a message under an order,
 /// it creates a file of this name with the number of the fault as its extension.
@@ -35,33 +35,33 @@ pub enum Strategy {
     Delay,
     /// Nothing is sent.
     Silent,
-    /// Half of the peers hear something else than the others.
+    /// Half of the peers receive a different message than the others.
     Equivocate,
-    /// What was true earlier is sent again.
+    /// An earlier message of the same type is sent instead.
     Replay,
     /// All Byzantine nodes send the same false message.
     Collude,
-    /// Proofs and time stamps are made up, where messages have them.
+    /// Proofs and time stamps are forged, in messages that have them.
     Forge,
 }
 
 /// An order of the nemesis that makes a node Byzantine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Order {
-    /// The number of the fault.
+    /// The id of the fault in the schedule.
     pub fault: u64,
-    /// What to do to messages.
+    /// What the node does to its messages while the order holds.
     pub strategy: Strategy,
 }
 
 /// The Byzantine behaviour that is asked for one message.
 #[derive(Clone, Copy, Debug)]
 pub struct Behaviour {
-    /// What to do to messages.
+    /// How to falsify the message.
     pub strategy: Strategy,
-    /// The receiver.
+    /// The peer to which the message is sent.
     pub to: NodeId,
-    /// A random number.
+    /// A random number, drawn for this message, for strategies that make a choice.
     pub random: u32,
 }
 
@@ -75,9 +75,9 @@ impl Behaviour {
 /// Changes the messages of a node. Drivers call it after each step.
 #[derive(Debug)]
 pub struct Filter {
-    /// Its order.
+    /// The order that the filter follows.
     pub order: Order,
-    /// The number of messages that have passed it.
+    /// The number of messages that the node has sent through the filter.
     pub messages: u64,
     /// The first message of each type.
     first: Vec<Payload>,
@@ -90,7 +90,7 @@ impl Filter {
         Self { order, messages: 0, first: Vec::new(), delayed: VecDeque::new() }
     }
 
-    /// Replaces the messages among the effects of one step. Delayed ones leave with a later step.
+    /// Falsifies the messages among the effects of one step. Delayed messages are added to the effects of a later step.
     pub fn corrupt(
         &mut self,
         program: &dyn Program,

@@ -27,7 +27,7 @@ use crate::{
 /// Each [`Payload`] and [`Request`] that a driver passes to a program or to its processes must come from the same program.
 /// Otherwise they may panic.
 pub trait Program: Sync {
-    /// The groups, links, fault model and external service of its clusters.
+    /// The groups, links, fault model and external service of a cluster that runs this program.
     fn topology(&self) -> Topology;
 
     /// The coverage points that some run must reach; see [`Node::POINTS`](crate::Node::POINTS).
@@ -39,7 +39,7 @@ pub trait Program: Sync {
     /// Starts a process, or restarts it from its durable state.
     ///
     /// # Errors
-    /// The configuration is invalid, or the durable state is damaged.
+    /// Fails if the configuration is invalid, or if the durable state is damaged.
     fn start(
         &self,
         config: &NodeConfig,
@@ -51,22 +51,22 @@ pub trait Program: Sync {
     /// Parses the request of a client.
     ///
     /// # Errors
-    /// The request is not supported or malformed. The client gets this refusal.
+    /// Fails with the refusal for the client if the request is not supported or malformed.
     fn read_request(&self, body: &Body) -> Result<Request, Refusal>;
 
     /// Parses a message between nodes.
     ///
     /// # Errors
-    /// The text is not a message of this program.
+    /// Fails if the text is not a message of this program.
     fn read_message(&self, json: &str) -> serde_json::Result<Payload>;
 
     /// Parses a stored record.
     ///
     /// # Errors
-    /// The text is not a record of this program.
+    /// Fails if the text is not a record of this program.
     fn read_record(&self, json: &str) -> serde_json::Result<Payload>;
 
-    /// Why a message is sent.
+    /// Classifies a message; see [`Node::purpose`](crate::Node::purpose).
     fn purpose(&self, message: &Payload) -> Purpose;
 }
 
@@ -81,13 +81,13 @@ pub trait Process: Any {
     /// The deadline and the name of the timer that fires next. Of equal deadlines, the one that was set first is next.
     fn next_timer(&self) -> Option<(Time, &dyn Debug)>;
 
-    /// The status that it reports.
+    /// The role, term and leader that the process reports.
     fn status(&self) -> Status;
 
-    /// Its state machine and the length of its log, if it shows them; see [`Node::inspect`](crate::Node::inspect).
+    /// The state machine and the length of the log, if the process shows them; see [`Node::inspect`](crate::Node::inspect).
     fn inspect(&self) -> Option<Inspection>;
 
-    /// What it sends instead of a message while it is Byzantine; see [`Node::falsify`](crate::Node::falsify).
+    /// The messages to send instead of `message` while Byzantine; see [`Node::falsify`](crate::Node::falsify).
     fn falsify(&self, behaviour: Behaviour, message: &Payload) -> Option<Vec<Payload>>;
 }
 
@@ -99,7 +99,7 @@ pub type Request = Box<dyn Any>;
 pub enum Input {
     /// A peer's message arrived.
     Message {
-        /// The sender.
+        /// The peer that sent the message.
         from: NodeId,
         /// A message that a process of the same program sent, or that [`Program::read_message`] parsed.
         message: Payload,
@@ -115,7 +115,7 @@ pub enum Input {
     Timer,
     /// An HTTP call has ended.
     HttpReply {
-        /// The number of the call.
+        /// The number that the process gave to the call.
         call: u64,
         /// The HTTP status of the reply, or why there is none.
         outcome: Result<u16, HttpCallError>,

@@ -40,7 +40,7 @@ impl Payload {
     /// Borrows the value.
     ///
     /// # Panics
-    /// If the value is not a `T`.
+    /// Panics if the value is not a `T`.
     pub fn get<T: Any>(&self) -> &T {
         let any: &dyn Any = &*self.0;
         any.downcast_ref().unwrap_or_else(|| wrong_type(type_name::<T>()))
@@ -49,7 +49,7 @@ impl Payload {
     /// Unboxes the value.
     ///
     /// # Panics
-    /// If the value is not a `T`.
+    /// Panics if the value is not a `T`.
     pub fn take<T: Any>(self) -> T {
         unbox(self.0)
     }
@@ -57,7 +57,7 @@ impl Payload {
     /// Appends the value as JSON.
     ///
     /// # Errors
-    /// The value has no JSON form, such as a map whose keys are lists. A part of it may have been written.
+    /// Fails if the value has no JSON form, such as a map whose keys are lists. A part of it may have been written.
     pub fn write_json(&self, bytes: &mut Vec<u8>) -> serde_json::Result<()> {
         self.0.write_json(bytes)
     }
@@ -90,7 +90,7 @@ impl Recovered<Payload> {
     /// A copy of the durable state with typed records.
     ///
     /// # Panics
-    /// If a record is not an `R`.
+    /// Panics if a record is not an `R`.
     pub fn typed<R: Any + Clone>(&self) -> Recovered<R> {
         let records = self.records.iter().map(|record| record.get::<R>().clone()).collect();
         Recovered { snapshot: self.snapshot.clone(), records }
@@ -119,7 +119,7 @@ impl Reply {
     /// The reply as the client gets it.
     ///
     /// # Panics
-    /// If its JSON form is not an object with a `type`.
+    /// Panics if the JSON form of the reply is not an object with a `type`.
     pub fn body(&self) -> Body {
         self.0.body()
     }

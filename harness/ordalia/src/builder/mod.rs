@@ -23,9 +23,9 @@ use crate::{Catalog, Failure};
 /// The environment variable that replaces the seeds of every test by one seed.
 const SEED: &str = "ORDALIA_SEED";
 
-/// The settings of a test. Its `assert_valid` runs it; `Driver` says whether in the simulator or with real processes.
+/// The settings of a test. `assert_valid` runs it. `Driver` selects the simulator or real processes.
 ///
-/// In the simulator, each seed draws what is left open. The settings are checked when the test runs.
+/// In the simulator, each seed draws the settings that are not set. The settings are checked when the test runs.
 #[derive(Clone, Debug)]
 #[must_use = "a test runs only when `assert_valid` is called"]
 pub struct Test<Driver> {
@@ -61,7 +61,7 @@ impl<Driver> Test<Driver> {
         Self { seeds, ..self }
     }
 
-    /// Sets the number of nodes.
+    /// Sets the number of nodes. By default, each seed of a simulated test draws it.
     pub fn nodes(self, nodes: u16) -> Self {
         self.plan(|plan| plan.nodes = Some(nodes))
     }

@@ -26,7 +26,7 @@ pub struct Real;
 /// only one type of node: whatever comes before it is also done by every node.
 ///
 /// # Panics
-/// In the process of a node, it panics if the node cannot run. The message is then in the node's log.
+/// Panics in the process of a node if the node cannot run. The message is then in the node's log.
 pub fn real<N: Node + 'static>() -> Test<Real> {
     if let Ok(settings) = env::var(HostSettings::VARIABLE) {
         match run_node::<N>(&settings) {

@@ -1,4 +1,4 @@
-//! The catalog as campaigns see it: it knows the workloads of targets, and checks plans.
+//! Lets campaigns look up the workloads of targets and check plans in the catalog.
 
 use std::path::Path;
 

@@ -21,7 +21,7 @@ use crate::Failure;
 /// Reads and checks the file of a campaign.
 ///
 /// # Errors
-/// The file cannot be read, or names something that does not exist. The latter is wrong usage.
+/// Fails if the file cannot be read. A name in it that does not exist is a usage error.
 pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
     read_plan(file, catalog).map_err(|error| match error {
         FileError::Read(_) => Failure::from(error),
@@ -29,11 +29,11 @@ pub fn read(catalog: &Catalog, file: &Path) -> Result<(Plan, String), Failure> {
     })
 }
 
-/// A plan, and how to run it.
+/// A campaign to run: its plan, its limits, and the directory for its results.
 pub struct Campaign<'a> {
-    /// The targets and workloads.
+    /// The catalog in which the names of targets and workloads are looked up.
     pub catalog: &'a Catalog,
-    /// The plan.
+    /// The cells and seeds of the campaign, as read from its file.
     pub plan: &'a Plan,
     /// The text of the file, which is stored with the results.
     pub text: &'a str,
@@ -58,7 +58,7 @@ impl Campaign<'_> {
     /// becomes true.
     ///
     /// # Errors
-    /// The results cannot be written.
+    /// Fails if the results cannot be written.
     pub fn run(
         &self,
         watcher: &dyn Watcher,
@@ -115,7 +115,7 @@ impl Campaign<'_> {
     }
 }
 
-/// It is wrong usage if another process is running the campaign.
+/// Converts an error of a campaign. It is a usage error if another process is running the campaign.
 fn as_usage(error: CampaignError) -> Failure {
     match error {
         CampaignError::UnderWay { .. } => Failure::usage(error.to_string()),

@@ -12,7 +12,7 @@ impl Catalog {
     /// Checks that there is a target, that names are unique, and that everything they refer to exists.
     ///
     /// # Errors
-    /// The message says what is wrong.
+    /// Fails at the first problem. The message says what is wrong.
     pub fn check(&self) -> Result<(), Failure> {
         let wrong = |why: String| Failure::usage(format!("the catalog of this program: {why}"));
         if self.infos().next().is_none() {

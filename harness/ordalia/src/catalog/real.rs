@@ -23,21 +23,21 @@ pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
 /// An external system. The simulator cannot run it.
 pub type SystemEntry = &'static dyn System;
 
-/// How a program makes targets of files.
+/// The functions with which a program reads target files and writes new ones.
 #[derive(Clone, Copy, Debug)]
 pub struct Files {
-    /// Reads a file. The error names the line.
+    /// Reads a target file. The error names the line.
     pub load: fn(&Path) -> Result<SystemEntry, String>,
-    /// The text of a new file.
+    /// The template that `new target` writes.
     pub template: &'static str,
 }
 
 /// An installed store that can stand behind the external service of a target.
 #[derive(Clone, Copy, Debug)]
 pub struct StoreEntry {
-    /// The option that selects it, with its value.
+    /// The name and the value of the option that selects the store.
     pub option: (&'static str, &'static str),
-    /// Starts it.
+    /// Starts the store for a run.
     pub backing: Backing,
 }
 
@@ -47,7 +47,7 @@ pub type MakeMixed = fn(Box<dyn Target>, TargetSettings) -> Result<Box<dyn Targe
 /// A target of this program that can use an external system as its ensemble.
 #[derive(Clone, Copy, Debug)]
 pub struct MixedEntry {
-    /// The target.
+    /// The name of the built-in target.
     pub target: &'static str,
     /// The system; this is also the value of `--ensemble`.
     pub system: &'static str,
@@ -62,7 +62,7 @@ pub struct MixedEntry {
     pub absent_options: &'static [OptionInfo],
     /// Exceptions: options of the built-in ensemble that the system has too, with the supported values.
     pub kept: &'static [(&'static str, &'static [&'static str])],
-    /// A note for the user.
+    /// A note that is printed before each run of this combination.
     pub note: &'static str,
 }
 
@@ -76,7 +76,7 @@ impl TargetEntry {
     /// The target with the options and bugs of a plan. Its nodes run this executable, or the one in the plan.
     ///
     /// # Errors
-    /// The executable does not exist.
+    /// Fails if the executable does not exist.
     pub(crate) fn built_in(&self, plan: &TestPlan) -> Result<BuiltIn, Failure> {
         let executable = match &plan.executable {
             None => std::env::current_exe().context("cannot find the running executable")?,
@@ -115,13 +115,13 @@ impl Catalog {
         self
     }
 
-    /// Lets files be targets.
+    /// Enables target files, which are read with `files`.
     #[must_use]
     pub fn with_files(self, files: Files) -> Self {
         Self { files: Some(files), ..self }
     }
 
-    /// How this program makes targets of files.
+    /// The functions with which this program reads target files.
     ///
     /// # Errors
     /// Fails if the program does not take files as targets.
@@ -143,7 +143,7 @@ impl Catalog {
         self
     }
 
-    /// The external systems.
+    /// The external systems that were added with [`system`](Self::system).
     pub fn systems(&self) -> &[SystemEntry] {
         &self.systems
     }
@@ -156,7 +156,7 @@ impl Catalog {
     /// The target of that name, for real processes.
     ///
     /// # Errors
-    /// There is no such target. The message lists all targets.
+    /// Fails if there is no such target. The message lists all targets.
     pub fn startable(&self, name: &str) -> Result<Startable, Failure> {
         if TestPlan::is_file(name) {
             return (self.files()?.load)(Path::new(name))

@@ -30,7 +30,7 @@ impl Startable {
     /// Checks that the target has these options and bugs.
     ///
     /// # Errors
-    /// It does not. The message lists what it has.
+    /// Fails if an option or a bug is unknown. The message lists what the target has.
     pub fn check(
         &self,
         catalog: &Catalog,
@@ -48,7 +48,7 @@ impl Startable {
     /// Checks that a cluster can have this number of nodes with these options.
     ///
     /// # Errors
-    /// It cannot. The message says what is expected.
+    /// Fails if the target refuses the size. The message says what is expected.
     pub fn check_size(&self, nodes: u16, options: &BTreeMap<String, String>) -> Result<(), Failure> {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.check_size(nodes, options),
@@ -66,7 +66,7 @@ impl Startable {
         }
     }
 
-    /// Its name, requests, options and bugs.
+    /// The name, requests, options and bugs of the target.
     pub fn info(&self) -> &NodeInfo {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => &entry.info,
@@ -74,7 +74,7 @@ impl Startable {
         }
     }
 
-    /// The default workload.
+    /// The name of the target's default workload.
     pub fn workload(&self) -> &'static str {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),
@@ -82,7 +82,7 @@ impl Startable {
         }
     }
 
-    /// The plan with the usual settings of this target, where it has none.
+    /// Fills the settings that `plan` leaves open with the usual ones of this target.
     pub fn with_usual(&self, plan: TestPlan) -> TestPlan {
         if let Startable::System(system) = self { plan.or_usual(system.defaults()) } else { plan }
     }
@@ -98,7 +98,7 @@ impl Startable {
     /// The target with the options, bugs and executable of a plan.
     ///
     /// # Errors
-    /// The system is not installed, or the executable does not exist.
+    /// Fails if the system is not installed, or if the executable does not exist.
     pub fn make(&self, plan: &TestPlan) -> Result<Box<dyn Target>, Failure> {
         let not_installed = |why: String| Failure::from(anyhow::Error::msg(why));
         match self {

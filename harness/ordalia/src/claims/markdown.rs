@@ -5,7 +5,7 @@ use ordalia_history::verdict::text::{one_line, shorten};
 use super::testing::{SEEDS_BEYOND, TIME_LIMIT};
 use super::{Example, Row};
 
-/// The document: for each target a table of its claims, and the tests that violate them.
+/// Writes the claims as Markdown: a table for each target, and the tests that violate the claims.
 pub fn markdown(program: &str, rows: &[Row]) -> String {
     let mut text = format!(
         "# Findings\n\n\

@@ -22,11 +22,11 @@ use crate::catalog::TargetEntry;
 /// A claim of a target, with its results if there are any.
 #[derive(Clone, Debug)]
 pub struct Row {
-    /// The target.
+    /// The target that makes the claim.
     pub target: TargetEntry,
-    /// The claim.
+    /// The guarantee, with the options under which it holds.
     pub claim: Claim,
-    /// The results.
+    /// The results of testing the claim, or `None` if it was not tested.
     pub tested: Option<Tested>,
 }
 
@@ -37,31 +37,31 @@ pub struct Tested {
     pub target: String,
     /// The claim in words.
     pub claim: String,
-    /// The sweep within the assumptions.
+    /// The result of the sweep within the target's assumptions.
     pub within: Outcome,
-    /// The sweep beyond them. It ends at the first violation.
+    /// The result of the sweep beyond the assumptions, which ends at the first violation. `None` if there was no such sweep.
     pub beyond: Option<Outcome>,
 }
 
 /// What a sweep showed about a claim.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The number of seeds, from 0.
+    /// The number of seeds that were run, starting at 0.
     pub seeds: u64,
-    /// The number of seeds that showed neither that it holds nor that it fails.
+    /// The number of seeds that showed neither that the claim holds nor that it fails.
     pub unknown: u64,
-    /// The first violation.
+    /// The first test that violated the claim, if any did.
     pub violation: Option<Example>,
 }
 
 /// A test that violates a claim.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Example {
-    /// Its seed.
+    /// The seed of the test.
     pub seed: u64,
-    /// The command that repeats it.
+    /// The command that repeats the test.
     pub command: String,
-    /// What the checker says.
+    /// The checker's description of the violation.
     pub reason: String,
 }
 
@@ -72,7 +72,7 @@ fn file(results: &Path) -> ConfinedPath {
 /// All claims of the catalog, with their stored results.
 ///
 /// # Errors
-/// The file of the results is damaged.
+/// Fails if the file with the results is damaged.
 pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
     let file = file(results);
     let stored: Vec<Tested> =
@@ -90,10 +90,10 @@ pub fn read(catalog: &Catalog, results: &Path) -> Result<Vec<Row>, Failure> {
         .collect())
 }
 
-/// Stores the results.
+/// Writes the results of the rows to `claims.json` in the directory `results`.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn write(rows: &[Row], results: &Path) -> Result<(), Failure> {
     std::fs::create_dir_all(results).with_context(|| results.display().to_string())?;
     let tested: Vec<&Tested> = rows.iter().filter_map(|row| row.tested.as_ref()).collect();

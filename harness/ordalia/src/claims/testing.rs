@@ -23,7 +23,7 @@ pub(super) const SEEDS_BEYOND: u64 = 5_000;
 /// The verdict of each seed.
 type Verdicts = BTreeMap<u64, TestVerdict>;
 
-/// Tests claims.
+/// Runs the sweeps that test claims. Claims with the same settings share a sweep.
 pub struct Tester<'a> {
     catalog: &'a Catalog,
     seeds: u64,
@@ -33,7 +33,7 @@ pub struct Tester<'a> {
 }
 
 impl<'a> Tester<'a> {
-    /// A tester that runs this number of seeds within the assumptions, `jobs` of them at a time.
+    /// Creates a tester that runs this number of seeds within the assumptions, `jobs` of them in parallel.
     pub fn new(catalog: &'a Catalog, seeds: u64, jobs: usize) -> Self {
         Self { catalog, seeds, jobs, last: None }
     }
@@ -41,7 +41,7 @@ impl<'a> Tester<'a> {
     /// Tests one claim.
     ///
     /// # Errors
-    /// The claim names an option, a workload or a fault that does not exist.
+    /// Fails if the claim names an option, a workload or a fault that does not exist.
     pub fn test(&mut self, row: &Row) -> Result<Tested, Failure> {
         let plan = TestPlan { time_limit: Some(TIME_LIMIT), ..row.plan(row.claim.options)? };
         let tests = SimTests::with_all_workloads(self.catalog, &plan)?;

@@ -3,7 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// The most values of a setting.
+/// The maximum number of values of a setting.
 const MOST_VALUES: usize = 100;
 
 /// A setting with its values: `nodes=3,5,7`.

@@ -28,7 +28,7 @@ impl Sides<'_> {
     /// the simulated runs, only the first that is not valid is stored for each side and verdict.
     ///
     /// # Errors
-    /// As for [`Sides::compare`], or a value is not possible.
+    /// Fails for the same reasons as [`Sides::compare`], or if a value is not possible.
     pub fn curves(
         &self,
         by: &By,
@@ -182,7 +182,7 @@ fn predicted(steps: &[Step], side: usize, metric: &str) -> Option<Predicted> {
     })
 }
 
-/// Only the runs show which metrics exist.
+/// Checks that the metrics of a trade-off exist, which is known only after the runs.
 fn check_trade_off(curves: &Curves, directory: &Directory) -> Result<(), Failure> {
     let Some(name) = curves.trade_off.iter().flatten().find(|name| curves.curve(name).is_none()) else {
         return Ok(());

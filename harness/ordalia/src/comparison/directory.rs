@@ -29,12 +29,12 @@ impl Directory {
         Ok(Self { _lock: DirectoryLock::new(&root)?, root })
     }
 
-    /// `index.html`
+    /// The path of the comparison's page, `index.html`.
     pub fn page(&self) -> ConfinedPath {
         ConfinedPath::new(&self.root).join("index.html")
     }
 
-    /// `compare.json`
+    /// The path of the comparison's data, `compare.json`.
     pub fn json(&self) -> ConfinedPath {
         ConfinedPath::new(&self.root).join("compare.json")
     }

@@ -31,9 +31,9 @@ use crate::Catalog;
 use crate::Failure;
 use crate::test::info_of;
 
-/// The sides to compare, and how.
+/// The settings of a comparison, with the targets to compare.
 pub struct Sides<'a> {
-    /// The targets and workloads.
+    /// The catalog in which the names of targets and workloads are looked up.
     pub catalog: &'a Catalog,
     /// Targets with their options, as on the command line. The others are compared with the first.
     pub sides: &'a [String],
@@ -68,7 +68,7 @@ impl Sides<'_> {
     /// Makes all runs and compares them. When `interrupted` becomes true, it compares the runs so far.
     ///
     /// # Errors
-    /// A side is wrong, the sides do not support the same faults, or a run failed.
+    /// Fails if a side is not a valid target, if the sides do not support the same faults, or if a run cannot be made.
     pub fn compare(
         &self,
         observer: &dyn Observer,

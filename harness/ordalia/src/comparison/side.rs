@@ -19,7 +19,7 @@ pub struct Side {
     own: TestPlan,
     /// The target in the catalog.
     pub entry: Startable,
-    /// The faults that it supports.
+    /// The faults that the side's target supports.
     pub scope: Scope,
     /// The target for real processes; absent in the simulator.
     real: Option<Box<dyn Target>>,
@@ -84,7 +84,7 @@ impl Side {
         }
     }
 
-    /// The groups of its nodes.
+    /// The groups of the side's nodes, in a cluster of this size.
     pub fn groups(&self, nodes: u16) -> Vec<Group> {
         match (&self.real, &self.entry) {
             (Some(real), _) => real.groups(nodes),

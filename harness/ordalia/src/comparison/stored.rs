@@ -15,7 +15,7 @@ use crate::test::{info_of, target_of};
 /// Compares stored runs that have a verdict.
 ///
 /// # Errors
-/// One of them cannot be read, or they cannot be compared.
+/// Fails if a run cannot be read, or if the runs cannot be compared.
 pub fn stored(
     catalog: &Catalog,
     runs: &[PathBuf],

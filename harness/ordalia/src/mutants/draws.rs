@@ -18,13 +18,13 @@ const NAMED: usize = 3;
 pub struct Telling {
     /// The setting: `faults=kill`, or a range such as `snapshot-every<=16`.
     pub setting: String,
-    /// The number of failing seeds that have it.
+    /// The number of failing seeds that have this setting.
     pub failing_with: usize,
     /// The number of failing seeds.
     pub failing: usize,
-    /// The share of all seeds that have it, 0 to 1.
+    /// The share of all seeds that have this setting, 0 to 1.
     pub share: f64,
-    /// The probability that at least as many failing seeds have it by chance, 0 to 1.
+    /// The probability that at least as many failing seeds have this setting by chance, 0 to 1.
     pub by_chance: f64,
 }
 

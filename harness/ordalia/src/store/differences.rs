@@ -51,7 +51,7 @@ pub struct Differences {
 }
 
 impl Differences {
-    /// For the metrics, both histories are loaded.
+    /// Compares two stored runs. With `with_metrics`, it loads both histories to compute their metrics.
     pub fn of(results: &Path, first: &Path, second: &Path, with_metrics: bool) -> Result<Self, Failure> {
         let (first, second) = (side(results, first, with_metrics)?, side(results, second, with_metrics)?);
         Ok(Self {
@@ -62,7 +62,7 @@ impl Differences {
         })
     }
 
-    /// Each part with its title. A row has a name and both values.
+    /// The differences as tables with titles. Each row has a name and the values of both runs.
     pub fn tables(&self) -> [(&'static str, Vec<[String; 3]>); 3] {
         let rows = |list: &[Difference]| {
             list.iter().map(|one| [one.what.clone(), text(&one.first), text(&one.second)]).collect()

@@ -26,39 +26,39 @@ const OTHERS: [&str; 3] = ["campaigns", "comparisons", "baselines"];
 /// A stored run, known by the name of its directory.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct StoredRun {
-    /// When it started, in UTC: `20260102T030405Z`.
+    /// When the run started, in UTC: `20260102T030405Z`.
     pub stamp: String,
-    /// `TARGET.WORKLOAD`, or `TARGET.WORKLOAD.sim` if simulated.
+    /// The name of the test: `TARGET.WORKLOAD`, or `TARGET.WORKLOAD.sim` if simulated.
     pub test: String,
-    /// `TARGET.WORKLOAD/STAMP-SEED`.
+    /// The path of the run in the results directory: `TARGET.WORKLOAD/STAMP-SEED`.
     pub name: String,
-    /// The directory.
+    /// The full path of the run's directory.
     pub root: PathBuf,
 }
 
 /// A stored run, as `ordalia results list` shows it.
 #[derive(Clone, Debug, Serialize)]
 pub struct Row {
-    /// `TARGET.WORKLOAD/STAMP-SEED`.
+    /// The path of the run in the results directory: `TARGET.WORKLOAD/STAMP-SEED`.
     pub run: String,
-    /// When it started, RFC 3339 in UTC.
+    /// When the run started, in RFC 3339 format and UTC.
     pub started: String,
     /// The target with its options and planted bugs, as on the command line.
     pub target: String,
-    /// The name of the target, its options and its planted bugs, each apart.
+    /// The name, options and planted bugs of the target, as separate fields.
     #[serde(skip)]
     pub settings: TargetSettings,
-    /// The workload.
+    /// The name of the workload.
     pub workload: String,
-    /// The seed.
+    /// The seed from which the faults and the operations were drawn.
     pub seed: u64,
     /// The number of nodes.
     pub nodes: u16,
-    /// Whether it was simulated.
+    /// Whether the run was simulated. Otherwise it had real processes.
     pub simulated: bool,
     /// The verdict, if there is one.
     pub verdict: Option<Verdict>,
-    /// Why it ended early, if it did.
+    /// Why the run ended early, or `None` if it ran to its end.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ended_early: Option<String>,
 }
@@ -66,7 +66,7 @@ pub struct Row {
 /// The path of the results directory, without links.
 ///
 /// # Errors
-/// There is no such directory.
+/// Fails if the directory does not exist.
 pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
     let found = fs::canonicalize(results).ok().filter(|directory| directory.is_dir());
     found
@@ -76,7 +76,7 @@ pub fn results_directory(results: &Path) -> Result<PathBuf, Failure> {
 /// All stored runs, newest first.
 ///
 /// # Errors
-/// A directory cannot be read.
+/// Fails if a directory cannot be read.
 pub fn runs(results: &Path) -> Result<Vec<StoredRun>, Failure> {
     let (mut runs, all) = (Vec::new(), ConfinedPath::new(results));
     for test in directories(&all)? {
@@ -118,12 +118,12 @@ impl StoredRun {
         short.ok().map(|short| short.valid)
     }
 
-    /// Its settings; `None` if the directory has none.
+    /// The settings of the run; `None` if the directory has none.
     pub fn info(&self) -> Option<RunInfo> {
         read_json(&self.file("run.json"), "the settings of a run").ok()
     }
 
-    /// Its row in a list; `None` if the directory has no run.
+    /// The row of the run in a list; `None` if the directory has no run.
     pub fn row(&self) -> Option<Row> {
         let info = self.info()?;
         Some(Row {
@@ -144,7 +144,7 @@ impl StoredRun {
 /// Finds a stored run by its path, or by its path in the results directory.
 ///
 /// # Errors
-/// There is no such run.
+/// Fails if there is no such run.
 pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
     let root = resolve(results, name)?;
     let parts = root.parent().and_then(Path::file_name).zip(root.file_name());
@@ -163,7 +163,7 @@ pub fn named(results: &Path, name: &Path) -> Result<StoredRun, Failure> {
 /// Finds a directory by its path, or by its path in the results directory, and follows links.
 ///
 /// # Errors
-/// There is no such directory.
+/// Fails if there is no such directory.
 pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
     let found = [results.join(name), name.to_owned()].into_iter().find(|path| path.exists());
     let missing = || {
@@ -180,7 +180,7 @@ pub fn resolve(results: &Path, name: &Path) -> Result<PathBuf, Failure> {
 /// The names of all runs that a campaign, comparison or baseline refers to, each with the one that refers to it.
 ///
 /// # Errors
-/// A directory or a file cannot be read. Then it is unknown which runs are still needed.
+/// Fails if a directory or a file cannot be read. Then it is unknown which runs are still needed.
 pub fn references(results: &Path) -> Result<BTreeMap<String, String>, Failure> {
     let (mut all, results) = (BTreeMap::new(), ConfinedPath::new(results));
     for name in directories(&results.join("campaigns"))? {

@@ -18,13 +18,13 @@ struct Removed<'a> {
     at: String,
     /// The directory, relative to the results directory.
     directory: &'a str,
-    /// Its size.
+    /// The size of the directory in bytes.
     bytes: u64,
     /// The verdict, if it was a run with a verdict.
     verdict: Option<Verdict>,
     /// The command that repeats it, if it was a run.
     command: Option<String>,
-    /// The reason.
+    /// Why the directory was removed.
     why: &'a str,
 }
 
@@ -32,8 +32,8 @@ struct Removed<'a> {
 /// verdict, the command and the reason.
 ///
 /// # Errors
-/// The directory is still under way or the line cannot be written (then nothing is removed), or the directory cannot be
-/// removed.
+/// Fails, and removes nothing, if a process still writes to the directory or `removed.jsonl` cannot be written. Also fails
+/// if the directory cannot be removed.
 pub fn remove(
     results: &Path,
     directory: &str,
@@ -53,7 +53,7 @@ pub fn remove(
 /// Points broken `latest` links to the newest remaining directory.
 ///
 /// # Errors
-/// A directory cannot be read, or a link cannot be created.
+/// Fails if a directory cannot be read, or if a link cannot be created.
 pub fn repair_links(results: &Path) -> Result<(), Failure> {
     let newest = runs(results)?.into_iter().next().map(|run| run.name);
     repair(results, newest)?;

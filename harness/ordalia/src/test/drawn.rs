@@ -1,4 +1,4 @@
-//! What a seed draws for a test with real processes: what it would draw for a simulated one.
+//! Draws the settings of a test with real processes from its seed, in the same way as for a simulated test.
 //!
 //! Clusters are smaller, so that a small machine can run them. What only the simulator has is left out: latencies, drift,
 //! bursts of operations, and some faults.
@@ -19,7 +19,7 @@ const MOST_NODES: u16 = 5;
 /// The plan with all settings that the seed draws, and the drawn faults.
 ///
 /// # Errors
-/// The simulator cannot run the test.
+/// Fails if the simulator cannot run the test.
 pub(super) fn draw(
     catalog: &Catalog,
     target: &Startable,

@@ -13,9 +13,9 @@ use crate::Failure;
 
 /// A simulated run that was stored.
 pub struct Kept {
-    /// Its directory.
+    /// The directory with the files of the run.
     pub directory: RunDirectory,
-    /// Its verdict.
+    /// The judgements of all checkers.
     pub verdict: TestVerdict,
     /// The number of operations that clients invoked.
     pub operations: u64,
@@ -24,7 +24,7 @@ pub struct Kept {
 /// Runs, stores and checks a test. `on_directory` is called with the directory as soon as it exists.
 ///
 /// # Errors
-/// The run cannot be stored.
+/// Fails if the run cannot be stored.
 pub fn keep(
     catalog: &Catalog,
     test: &SimTest,

@@ -56,7 +56,7 @@ const MAX_SCHEDULE: u64 = 100_000_000;
 /// Checks that a test is not so long that its faults would fill the memory and the disk.
 ///
 /// # Errors
-/// It is.
+/// Fails if the schedule would be larger than 100 MB.
 pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> Result<(), Failure> {
     if profile.is_none() {
         return Ok(());
@@ -83,7 +83,7 @@ pub(crate) fn check_length(plan: &TestPlan, nodes: usize, profile: &Profile) -> 
 /// Generates the fault schedule of a seed.
 ///
 /// # Errors
-/// None of the faults is possible with this cluster and time limit, or there would be too many.
+/// Fails if none of the faults is possible with this cluster and time limit, or if there would be too many.
 #[cfg(feature = "real")]
 pub(crate) fn random_schedule(
     plan: &TestPlan,

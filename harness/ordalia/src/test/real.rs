@@ -26,7 +26,7 @@ pub fn runtime() -> anyhow::Result<Runtime> {
     ordalia_host::runtime().context("cannot create the async runtime")
 }
 
-/// Runs the work with a cluster of this target. A thread cannot leave the network of namespaces, so there it gets its own.
+/// Runs `work` to its end. If the target uses network namespaces, it gets a new thread, because a thread cannot leave them.
 pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
     let run = || Ok(runtime()?.block_on(work()));
     if target.wiring().transport != Transport::Packets {
@@ -51,7 +51,7 @@ impl RealTest {
     /// stored in `results`.
     ///
     /// # Errors
-    /// The plan names something that does not exist, or its settings do not fit together.
+    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
     pub fn new(catalog: &Catalog, given: &TestPlan, results: &Path) -> Result<Self, Failure> {
         let (entry, Resolved { workload, schedule, nodes }) = resolve(catalog, given)?;
         let seed = given.seeds.get(0).unwrap_or_default();
@@ -136,7 +136,7 @@ impl RealTest {
     /// Runs and checks the test. It stops cleanly when `interrupted` becomes true.
     ///
     /// # Errors
-    /// The test could not be completed.
+    /// Fails if the test cannot be completed.
     pub fn run(
         &self,
         observer: &dyn Observer,
@@ -155,8 +155,8 @@ impl RealTest {
     }
 }
 
-/// Contradictory settings are wrong usage, and so is a node that panics when it starts. Everything else is a failure of
-/// the harness.
+/// Converts an error of the runner. Contradictory settings and a node that panics at its start are usage errors;
+/// everything else is a failure of the harness.
 pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
     use ordalia_runner::NotReady::Exited;
     use ordalia_runner::RunError::{NotReady, Panicked, Settings, Target, Unsupported};

@@ -43,7 +43,7 @@ pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> 
 /// Checks that the target supports all faults of a recorded schedule.
 ///
 /// # Errors
-/// It does not. The message names the first unsupported fault.
+/// Fails if a fault is not supported. The message names the first one.
 pub(crate) fn check_schedule(scope: &Scope, schedule: &Schedule) -> Result<(), Failure> {
     scope.check_schedule(schedule).map_err(|(timed, why)| {
         Failure::wrong("schedule", format!("fault {} is a {}: {why}", timed.id, timed.fault.kind()))

@@ -8,7 +8,7 @@ use ordalia_sim::{Corpus, SimRun, Watch};
 use super::SimTests;
 use crate::Failure;
 
-/// What a search has reached so far.
+/// The totals of a search so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Searched {
     /// The number of different states.
@@ -18,8 +18,8 @@ pub struct Searched {
 }
 
 impl SimTests {
-    /// The same tests for a search. With `vary`, seeds get variations of tests that reached something new. Without it,
-    /// only what they reach is counted.
+    /// Turns these tests into a search. With `vary`, seeds get variations of tests that reached a new state. Without it,
+    /// the states that they reach are only counted.
     #[must_use]
     pub fn searching(mut self, vary: bool) -> Self {
         let load = self.plan().time_limit();
@@ -36,7 +36,7 @@ impl SimTests {
     /// it.
     ///
     /// # Errors
-    /// The simulator recorded no history.
+    /// Fails if the simulator recorded no history.
     pub fn check(&self, seed: u64, budget: &Budget) -> Result<(TestVerdict, SimRun), Failure> {
         let watch = Watch { coverage: self.corpus.is_some(), ..Watch::default() };
         let (verdict, run, _) = self.test(seed).judged(watch, budget)?;

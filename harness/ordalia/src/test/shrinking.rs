@@ -13,15 +13,15 @@ use crate::Failure;
 /// at a limit of simulated events; `time` is an additional limit.
 ///
 /// # Errors
-/// The test cannot be run.
+/// Fails if the test cannot be run.
 pub fn shrink(test: &SimTest, checkers: &[&str], budget: &Budget, time: Duration) -> Result<Shrunk, Failure> {
     shrink_if(test, checkers, budget, time, &|_| Ok(Tried { fails: true, events: 0 }))
 }
 
-/// The same, but each smaller failing test must also meet a condition.
+/// Shrinks a test like [`shrink`], but each smaller failing test must also meet a condition.
 ///
 /// # Errors
-/// The test cannot be run.
+/// Fails if the test cannot be run.
 pub fn shrink_if(
     test: &SimTest,
     checkers: &[&str],

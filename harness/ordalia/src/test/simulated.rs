@@ -41,7 +41,7 @@ struct SimFile {
 /// The version of the format of `sim.json`. Older versions can be read.
 const VERSION: u32 = 1;
 
-/// Read first, because other versions may have other members.
+/// The version of `sim.json`. It is read first, because other versions may have other members.
 #[derive(Deserialize)]
 struct Versioned {
     #[serde(default = "first_version")]
@@ -76,7 +76,7 @@ impl SimFile {
 pub struct SimTest {
     target: TargetEntry,
     workload: WorkloadInfo,
-    /// All other settings.
+    /// The seed, cluster, load, faults and environment of the test.
     pub settings: SimSettings,
     /// The command that repeats the test from its seed, if that is possible.
     pub command: Option<String>,
@@ -86,7 +86,7 @@ impl SimTest {
     /// Reads a stored test from the directory of a run, or from its `sim.json`.
     ///
     /// # Errors
-    /// The file cannot be read, or this program cannot run the test.
+    /// Fails if the file cannot be read, or if this program cannot run the test.
     pub fn read(catalog: &Catalog, path: &Path) -> Result<Self, Failure> {
         let named = ConfinedPath::new(path);
         let file = if path.is_dir() { named.join("sim.json") } else { named };
@@ -100,7 +100,7 @@ impl SimTest {
     /// Writes the test to a file that [`SimTest::read`] can read.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn write(&self, file: &Path) -> Result<(), Failure> {
         let (settings, command) = (self.settings.clone(), self.command.clone());
         let workload = self.workload.name.to_owned();
@@ -112,7 +112,7 @@ impl SimTest {
         self.workload.name
     }
 
-    /// What its seed has drawn, on one line: `clients=8 nodes=4 … workload=NAME`.
+    /// The settings that the seed has drawn, on one line: `clients=8 nodes=4 … workload=NAME`.
     pub fn described(&self) -> String {
         format!("{} workload={}", self.settings.described(), self.workload.name)
     }
@@ -120,7 +120,7 @@ impl SimTest {
     /// Checks that the target can have this number of nodes.
     ///
     /// # Errors
-    /// It cannot.
+    /// Fails if the target refuses the size.
     pub fn check_size(&self) -> Result<(), Failure> {
         self.target.check_size(self.settings.nodes, &self.settings.target.options)
     }
@@ -136,7 +136,7 @@ impl SimTest {
         Self { settings: settings.clone(), command: None, ..self.clone() }
     }
 
-    /// Runs the test.
+    /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
     pub fn run(&self, watch: Watch) -> SimRun {
         (self.target.simulate)(&self.settings, self.workload().as_ref(), watch)
     }
@@ -150,7 +150,7 @@ impl SimTest {
     /// Runs and checks the test, and returns the verdict and the effort. Only the history is recorded.
     ///
     /// # Errors
-    /// The simulator recorded no history.
+    /// Fails if the simulator recorded no history.
     pub fn check(&self, budget: &Budget) -> Result<(TestVerdict, Effort), Failure> {
         let (verdict, run, _) = self.judged(Watch::default(), budget)?;
         Ok((verdict, run.effort))
@@ -159,7 +159,7 @@ impl SimTest {
     /// Runs and checks the test, and returns the verdict, the run without its events, and its history.
     ///
     /// # Errors
-    /// The simulator recorded no history.
+    /// Fails if the simulator recorded no history.
     pub(super) fn judged(
         &self,
         watch: Watch,
@@ -175,7 +175,7 @@ impl SimTest {
     /// Runs and checks the test, and returns the verdict, the metrics and the record of the run. Nothing is stored.
     ///
     /// # Errors
-    /// The simulator recorded no history.
+    /// Fails if the simulator recorded no history.
     pub fn measured(&self, budget: &Budget) -> Result<(TestVerdict, Metrics, RunInfo), Failure> {
         let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
         let metrics = metrics(&RunRecord {
@@ -203,10 +203,10 @@ pub struct SimTests {
 }
 
 impl SimTests {
-    /// Checks a plan.
+    /// Checks a plan against the catalog, and creates its tests.
     ///
     /// # Errors
-    /// The plan names something that does not exist, or its settings do not fit together.
+    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
     pub fn new(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut plan = TestPlan { mode: Mode::Sim, ..plan.clone() };
         let (target, Resolved { workload, schedule, nodes }) = resolve_simulated(catalog, &plan)?;
@@ -237,11 +237,11 @@ impl SimTests {
         Ok(Self { program, target, workloads: vec![workload], swarm, corpus: None })
     }
 
-    /// The same, but if the plan names no workload, the seeds take turns with all workloads of the target. A cluster
-    /// that is too small for all its groups of nodes keeps the default, because the others may need them.
+    /// Like [`SimTests::new`], but without a workload in the plan the seeds take turns with all those of the target. A
+    /// cluster that is too small for all its groups of nodes keeps the default, because the others may need them.
     ///
     /// # Errors
-    /// As for [`SimTests::new`].
+    /// Fails if the plan names something that does not exist, or if its settings do not fit together.
     pub fn with_all_workloads(catalog: &Catalog, plan: &TestPlan) -> Result<Self, Failure> {
         let mut tests = Self::new(catalog, plan)?;
         let Self { target, swarm, .. } = &tests;
@@ -265,7 +265,7 @@ impl SimTests {
         self
     }
 
-    /// The plan.
+    /// The plan with the settings that all these tests share.
     pub fn plan(&self) -> &TestPlan {
         &self.swarm.plan
     }
@@ -282,7 +282,7 @@ impl SimTests {
         self.branched(seed, &branches)
     }
 
-    /// The test of a seed that goes on differently from some moments on, given in order of time.
+    /// The test of a seed, which continues with other random numbers at each of `branches`, given in order of time.
     pub fn branched(&self, seed: u64, branches: &[Branch]) -> SimTest {
         let plan = self.plan();
         let workload = self.workloads[(seed % self.workloads.len() as u64) as usize];

@@ -21,7 +21,7 @@ struct Versioned {
 /// The settings of a stored run, with possible values.
 ///
 /// # Errors
-/// The file cannot be read. A run in the format of another version, or with impossible values, is wrong usage.
+/// Fails if the file cannot be read. A run in the format of another version, or with impossible values, is a usage error.
 pub fn info_of(directory: &RunDirectory) -> Result<RunInfo, Failure> {
     read_info(&directory.run_json())
 }
@@ -79,7 +79,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
 /// The plan that repeats a stored run with real processes and the same fault schedule.
 ///
 /// # Errors
-/// The directory has no run.
+/// Fails if the directory has no run.
 pub fn repeated(directory: &Path) -> Result<TestPlan, Failure> {
     let directory = RunDirectory::open(directory)?;
     let info = info_of(&directory)?;

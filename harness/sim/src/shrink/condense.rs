@@ -8,7 +8,7 @@ use crate::SimSettings;
 /// A shorter gap before a fault is left as it is.
 const SHORT_GAP_MS: u64 = 100;
 
-/// So many operations are easy to read.
+/// A history with at most this number of operations is easy to read.
 const FEW: u64 = 10;
 
 /// The lowest rate, in operations per second.

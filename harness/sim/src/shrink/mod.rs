@@ -23,14 +23,14 @@ use crate::SimSettings;
 /// The budget for shrinking.
 #[derive(Clone, Copy, Debug)]
 pub struct ShrinkBudget {
-    /// Events of all tried tests together.
+    /// The maximum number of simulated events, summed over all tests that are tried.
     pub events: u64,
     /// Wall time: a safety limit for slow machines. If it ends the search, the result depends on the machine.
     pub time: Duration,
 }
 
 impl ShrinkBudget {
-    /// The default number of events, and this time limit.
+    /// Creates a budget with the default number of events and this limit of wall time.
     pub fn within(time: Duration) -> Self {
         Self { events: 60_000_000, time }
     }
@@ -39,9 +39,9 @@ impl ShrinkBudget {
 /// The result of one tried test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Tried {
-    /// Whether it fails in the same way.
+    /// Whether the test fails in the same way as the original one.
     pub fails: bool,
-    /// The number of its events.
+    /// The number of events that the test simulated.
     pub events: u64,
 }
 

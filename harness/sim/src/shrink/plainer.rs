@@ -6,8 +6,8 @@ use super::{SEEDS, Shrinker};
 use crate::SimSettings;
 
 impl Shrinker<'_> {
-    /// Removes branches, gives each drawn option of the target its default, and the load short values and a steady
-    /// rate. Given options stay.
+    /// Removes branches, resets each drawn option of the target to its default, and gives the load short values and a
+    /// steady rate. Options that the user gave are kept.
     pub(super) fn plainer_settings(&mut self) {
         if self.seeds > SEEDS {
             // The failure is so rare that the effort is better spent on the faults.

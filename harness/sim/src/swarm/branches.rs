@@ -1,4 +1,4 @@
-//! Tests that begin like another one and then go on differently.
+//! Tests that begin like another test, and continue with other random numbers and faults.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use super::{SHORTEST_INTERVAL_MS, Swarm};
 use crate::{Branch, SimSettings};
 
 impl Swarm {
-    /// The same test up to a moment. From then on it draws all random numbers and faults anew. The faults come often,
-    /// and are of the same kinds, because these have led somewhere. A given schedule stays.
+    /// Creates a test that equals `test` up to `branch`, and then draws all random numbers and faults again. The new
+    /// faults are frequent and of the same kinds, because these reached a new state. A given schedule is kept.
     #[must_use]
     pub fn branched(&self, test: &SimSettings, branch: Branch) -> SimSettings {
         let (nodes, options) = (Some(test.nodes), test.target.options.clone());

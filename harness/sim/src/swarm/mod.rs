@@ -30,7 +30,7 @@ const CLIENTS_IF_LARGE: usize = 20;
 pub struct Swarm {
     /// The fixed settings. Target options that it does not give may be drawn.
     pub plan: TestPlan,
-    /// The faults that the plan names.
+    /// The kinds of fault that the plan names. With `None`, each seed draws them.
     pub profile: Option<Profile>,
     /// The schedule that the plan names. With it no faults are drawn.
     pub schedule: Option<Schedule>,
@@ -40,7 +40,7 @@ pub struct Swarm {
     pub scope: Scope,
     /// The target's options. Those that the plan does not give may be drawn.
     pub options: &'static [OptionInfo],
-    /// The groups of nodes in a cluster.
+    /// Divides a cluster of some size into groups: [`Node::groups`](ordalia_node::Node::groups).
     pub groups: fn(u16, &BTreeMap<String, String>) -> Vec<Group>,
     /// The assumptions of the target, and its triggers for faults.
     pub fault_model: fn(&BTreeMap<String, String>) -> FaultModel,

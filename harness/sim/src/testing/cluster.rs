@@ -20,25 +20,25 @@ const MAX_ROUNDS: usize = 1000;
 pub enum Observed<N: Node> {
     /// A message arrived at a running node, or at an id that is no node of the cluster.
     Message {
-        /// The sender.
+        /// The node that sent the message.
         from: NodeId,
-        /// The receiver.
+        /// The node that the message was sent to.
         to: NodeId,
-        /// The content.
+        /// The message as the receiver parsed it.
         message: N::Message,
     },
     /// A node replied to a client's request.
     Reply {
-        /// The node.
+        /// The node that replied.
         node: NodeId,
         /// The ticket of the request.
         ticket: Ticket,
-        /// The reply.
+        /// The answer, or the refusal.
         result: Result<N::Reply, Refusal>,
     },
     /// A node reported a trace event.
     Trace {
-        /// The node.
+        /// The node that reported the event.
         node: NodeId,
         /// The name of the event.
         event: &'static str,
@@ -90,7 +90,7 @@ struct Machine<N: Node> {
 }
 
 impl<N: Node> TestCluster<N> {
-    /// A cluster with these options, in which all nodes run. An option `bug` plants the named defect.
+    /// Creates a cluster with these options, and starts all nodes. An option named `bug` plants the bug of that name.
     pub fn new(nodes: u16, options: &[(&str, &str)]) -> Self {
         let (bugs, options): (Vec<_>, Vec<_>) = options
             .iter()
@@ -122,12 +122,12 @@ impl<N: Node> TestCluster<N> {
         self.now
     }
 
-    /// A node, unless it is down.
+    /// The state of a node, or `None` if it is down.
     pub fn node(&self, id: NodeId) -> Option<&N> {
         self.machines[&id].node.as_ref()
     }
 
-    /// All nodes, including those that are down.
+    /// Iterates over all nodes with their states. The state of a node that is down is `None`.
     pub fn nodes(&self) -> impl Iterator<Item = (NodeId, Option<&N>)> {
         self.machines.iter().map(|(id, machine)| (*id, machine.node.as_ref()))
     }
@@ -150,7 +150,7 @@ impl<N: Node> TestCluster<N> {
     /// Starts a node, which recovers from its disk.
     ///
     /// # Panics
-    /// It does not start.
+    /// Panics if the node returns an error at its start.
     pub fn start(&mut self, id: NodeId) {
         let now = self.now;
         let machine = self.machine(id);
@@ -278,7 +278,7 @@ impl<N: Node> TestCluster<N> {
     /// Delivers messages until none is in transit: one of each link in turn.
     ///
     /// # Panics
-    /// The nodes do not stop sending messages.
+    /// Panics if the nodes do not stop sending messages.
     pub fn deliver_all(&mut self) {
         for _ in 0..MAX_ROUNDS {
             let links: BTreeSet<(NodeId, NodeId)> = self.due.values().filter_map(Due::link).collect();

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 /// The text of a scenario in a directory of the crate under test.
 ///
 /// # Panics
-/// The file does not exist.
+/// Panics if the file does not exist.
 pub fn script(directory: &str, name: &str) -> String {
     read(&format!("{directory}/{name}.txt"))
 }
@@ -22,7 +22,7 @@ pub(super) fn read(file: &str) -> String {
 /// Runs a scenario and compares its output with its file.
 ///
 /// # Panics
-/// They differ. The message says where.
+/// Panics if the output differs from the file. The message says where.
 pub fn check(directory: &str, name: &str, play: impl Fn(&str) -> String) {
     let expected = script(directory, name);
     let found = play(&expected);
@@ -39,7 +39,7 @@ pub fn check(directory: &str, name: &str, play: impl Fn(&str) -> String) {
 /// Checks that every file of the directory is one of these scenarios.
 ///
 /// # Panics
-/// A file is not listed.
+/// Panics if a file is not listed in `names`.
 pub fn check_listed(directory: &str, names: &[&str]) {
     for file in std::fs::read_dir(manifest().join(directory)).unwrap() {
         let file = file.unwrap().file_name().into_string().unwrap();

@@ -1,4 +1,4 @@
-//! The points that a target declares must be those in its code.
+//! Finds the coverage points in the source code of a target, to compare them with those that it declares.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,7 +10,7 @@ use super::golden::manifest;
 /// once and in order. The messages must be literals. Compare them with [`Node::POINTS`](ordalia_node::Node::POINTS).
 ///
 /// # Panics
-/// A file cannot be read.
+/// Panics if a file cannot be read.
 pub fn points_in(directory: &str) -> Vec<String> {
     let mut points = BTreeSet::new();
     collect(&manifest().join(directory), &mut points);

@@ -28,7 +28,7 @@ struct Regression {
 /// each judgement that reports it.
 ///
 /// # Panics
-/// The bug is not found, or the test is not valid without it.
+/// Panics if the bug is not found, or if the test is not valid without it.
 pub fn check<N: Node>(
     file: &str,
     find: impl Fn(&str) -> Option<&'static WorkloadInfo>,

@@ -32,18 +32,18 @@ use super::{Observed, TestCluster};
 
 /// The commands for one kind of node, and how its messages and replies are printed.
 pub trait Dialect {
-    /// The kind of node.
+    /// The type of the nodes that scripts in this dialect control.
     type Node: Node;
 
     /// Executes a command of the target. False if the command is unknown.
     fn command(script: &mut ScriptedCluster<Self>, words: &[&str]) -> bool;
 
-    /// The text of a message. `None` if it is not printed.
+    /// Formats a message for the output. `None` hides the message.
     fn message(message: &<Self::Node as Node>::Message) -> Option<String> {
         Some(format!("{message:?}"))
     }
 
-    /// The text of a reply.
+    /// Formats a reply or a refusal for the output.
     fn reply(result: &Result<<Self::Node as Node>::Reply, Refusal>) -> String {
         match result {
             Ok(reply) => format!("{reply:?}"),
@@ -209,7 +209,7 @@ fn node(word: &str) -> NodeId {
 /// Runs the commands of a script and returns it with their output.
 ///
 /// # Panics
-/// A command is unknown or malformed.
+/// Panics if a command is unknown or malformed.
 pub fn play<D: Dialect>(script: &str) -> String {
     let mut cluster = ScriptedCluster::<D> { cluster: TestCluster::new(0, &[]), tickets: 0 };
     transcript(script, |line| {

@@ -15,8 +15,8 @@ impl World<'_> {
         }
     }
 
-    /// Draws all random numbers from another seed from now on. What was drawn before stays, such as the arrival of
-    /// messages that are under way. So does the load: the n-th operation depends only on the seed of the workload.
+    /// Draws all random numbers from another seed from now on. Earlier draws, such as the arrival times of messages in
+    /// transit, are kept. So is the load: the n-th operation depends only on the seed of the workload.
     pub(super) fn branch(&mut self, seed: u64) {
         let rng = |purpose| Rng::new(seed, purpose);
         self.disks = rng(Purpose::Disk);

@@ -154,7 +154,7 @@ impl<'a> World<'a> {
         }
     }
 
-    /// A request arrives.
+    /// Delivers a client's request to a node.
     pub(super) fn receive_request(&mut self, id: NodeId, incarnation: u32, thread: Thread, number: u64) {
         let Some(call) = self.clients.call(thread, number).filter(|call| !call.broken) else { return };
         if self.nodes[id.index()].runs_incarnation(incarnation) {

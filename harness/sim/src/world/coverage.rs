@@ -15,7 +15,7 @@ use super::World;
 use super::process::SimNode;
 use crate::run::Reached;
 
-/// The states so far.
+/// The abstract states that a run has reached so far.
 pub(super) struct Coverage {
     seen: HashSet<u64>,
     reached: Vec<Reached>,
@@ -118,7 +118,7 @@ fn lags(statuses: &[Option<Status>], id: NodeId) -> Vec<u64> {
     own.fields.keys().map(lag).collect()
 }
 
-/// 0 for not, 1 for by one, 2 for by more.
+/// How far `own` is behind `highest`: 0 if not at all, 1 if by one, 2 if by more.
 fn behind(highest: Option<u64>, own: Option<u64>) -> u64 {
     highest.zip(own).map_or(0, |(highest, own)| highest.saturating_sub(own).min(2))
 }

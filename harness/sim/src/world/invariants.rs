@@ -31,12 +31,12 @@ impl Invariants {
         Self { list, violation: None, has_ended: false }
     }
 
-    /// The first violation. It ended the run.
+    /// The first violation, which ended the run.
     pub(super) fn violation(&self) -> Option<&Finding> {
         self.violation.as_ref()
     }
 
-    /// The names of those that were checked.
+    /// The names of the invariants that were checked.
     pub(super) fn names(&self) -> Vec<String> {
         let checked = self.list.iter().filter(|invariant| self.has_ended || !invariant.is_eventual());
         checked.flat_map(|invariant| &invariant.infos).map(|info| info.name.to_owned()).collect()
@@ -146,7 +146,7 @@ impl World<'_> {
         }
     }
 
-    /// Takes over what a node asserted in its last step. What it says must never happen ends the run.
+    /// Collects what a node asserted in its last step. A violated assertion ends the run.
     pub(super) fn take_asserted(&mut self, id: NodeId) {
         let running = self.nodes[id.index()].running().filter(|running| running.env.has_asserted());
         let Some(running) = running else { return };

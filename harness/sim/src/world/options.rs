@@ -12,7 +12,7 @@ use crate::panics::guarded;
 /// Starts each node of a cluster once, on an empty disk.
 ///
 /// # Errors
-/// One refuses its configuration; the text says why. Other failures are left to the test, which records them.
+/// Fails with the node's message if it refuses its configuration. Other failures are left to the test, which records them.
 pub fn check_options<N: Node>(target: TargetSettings, nodes: u16) -> Result<(), String> {
     check_program_options(program::<N>(), target, nodes)
 }

@@ -19,7 +19,7 @@ use crate::trace::Happened;
 /// One machine: the process, and everything that survives it.
 pub(super) struct SimNode {
     pub(super) id: NodeId,
-    /// Its name in the history.
+    /// The name of the node in the history.
     pub(super) name: Name,
     pub(super) config: NodeConfig,
     /// Whether it has a link to each node, by index.
@@ -33,13 +33,13 @@ pub(super) struct SimNode {
     pub(super) slow_ns: BTreeMap<u64, u64>,
     /// The number of writes that were delayed.
     pub(super) slowed_writes: u64,
-    /// The faults under which its disk is full.
+    /// The faults under which the node's disk is full.
     pub(super) full_by: Vec<u64>,
     /// The number of starts. A message to an earlier incarnation is lost.
     pub(super) incarnation: u32,
-    /// The faults that keep it paused.
+    /// The faults that keep the node paused.
     pub(super) paused_by: Vec<u64>,
-    /// The faults that keep it down.
+    /// The faults that keep the node down.
     pub(super) killed_by: Vec<u64>,
     /// Present while a fault makes the node Byzantine.
     pub(super) byzantine: Option<Filter>,
@@ -227,7 +227,7 @@ impl World<'_> {
         true
     }
 
-    /// A process ended that no fault has ended. This is a finding.
+    /// Records that a process ended without a fault that caused it. This is a finding.
     pub(super) fn die(&mut self, id: NodeId, how: Ending) {
         let (time, node, why) = (self.load_ns(), id.to_string(), how.to_string());
         self.deaths.push(NodeDeath { time, node, how, log_tail: Vec::new() });

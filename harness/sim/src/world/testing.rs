@@ -21,32 +21,32 @@ const PAUSE: u64 = 0;
 /// What a node did. Messages and replies are given as their `Debug` text.
 #[derive(Clone, Debug)]
 pub enum Event<R> {
-    /// It sent a message.
+    /// The node sent a message.
     Sent {
-        /// The peer.
+        /// The peer that the message was sent to.
         to: NodeId,
-        /// The message.
+        /// The `Debug` text of the message.
         text: String,
     },
-    /// It replied to a request.
+    /// The node replied to a request.
     Replied {
-        /// The number of the request.
+        /// The number that the test gave to the request.
         request: u64,
-        /// The reply or refusal.
+        /// The `Debug` text of the reply or the refusal.
         text: String,
     },
-    /// It added an event to the history.
+    /// The node added an event to the history.
     NodeEvent {
         /// The slot of the operation.
         slot: u16,
         /// The kind of event, and the name of the operation.
         text: String,
     },
-    /// It made an HTTP call.
+    /// The node made an HTTP call.
     HttpCall {
-        /// The number of the call.
+        /// The number that the node gave to the call.
         call: u64,
-        /// The address.
+        /// The URL that the node called.
         url: String,
     },
     /// A write became durable. This is what the node would recover after a crash.

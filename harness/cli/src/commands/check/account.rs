@@ -53,7 +53,7 @@ impl Outcomes {
         outcomes
     }
 
-    /// Prints them in one line.
+    /// Prints the numbers of outcomes in one line.
     pub fn print(self) -> anyhow::Result<()> {
         let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);
         Ok(writeln!(stdout(), "operations: {ok} ok, {fail} failed, {info} with an unknown outcome")?)

@@ -16,7 +16,7 @@ const FOR_EMPTY: &str = "cas-register";
 /// Whether the flags ask for an isolation level; `None` if they leave that to the history.
 ///
 /// # Errors
-/// They contradict each other.
+/// Fails if the flags contradict each other.
 pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
     let has_level = args.level.is_some() || args.checkers.iter().any(|name| name == Isolation::NAME);
     match args.model.as_deref() {
@@ -48,7 +48,7 @@ pub fn checker(events: &[Event]) -> Option<String> {
     Some(name.to_owned())
 }
 
-/// The verdict if the operations say too little for a guess.
+/// An unknown verdict, if the names of the operations say too little to guess their model.
 pub fn too_little(operations: &[Operation]) -> Option<TestVerdict> {
     let words = Words::of(operations);
     let only = ["read", "add"].into_iter().find(|name| words.has(&[name], &[]))?;
@@ -63,7 +63,7 @@ pub fn too_little(operations: &[Operation]) -> Option<TestVerdict> {
 /// The model for a history. If none is given, it is guessed from the operations, and printed.
 ///
 /// # Errors
-/// No model is given, and the operations fit none, or several.
+/// Fails if no model is given, and the operations fit none or several.
 pub fn model(named: Option<&str>, operations: &[Operation]) -> Result<String, Failure> {
     if let Some(named) = named {
         return Ok(named.to_owned());

@@ -11,7 +11,7 @@ use ordalia_report::LinearizationPage;
 /// Writes the page.
 ///
 /// # Errors
-/// The file cannot be written.
+/// Fails if the file cannot be written.
 pub fn draw(
     path: &Path,
     history_file: &Path,

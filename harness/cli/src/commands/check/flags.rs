@@ -28,7 +28,7 @@ enum Flag {
 }
 
 impl Flag {
-    /// Its name, and what it needs to have an effect.
+    /// The name of the flag, and what it needs to have an effect.
     fn describe(self) -> (&'static str, &'static str) {
         const WITH_PROOFS: &str = "the checker linearizable or isolation, and another model than barrier";
         match self {
@@ -92,7 +92,7 @@ impl Unclaimed {
         self.0.retain(|flag| !(is_used && flags.contains(flag)));
     }
 
-    /// `found` describes what is checked.
+    /// Fails if a flag was not claimed. `found` describes what is checked, for the message.
     fn refuse(self, found: &str) -> Result<(), Failure> {
         let Some((name, needs)) = self.0.first().map(|flag| flag.describe()) else { return Ok(()) };
         Err(Failure::usage(format!("{name} has no effect: it needs {needs}, found {found}")))
@@ -103,7 +103,7 @@ impl Unclaimed {
 /// that one, as soon as it is known.
 ///
 /// # Errors
-/// A flag has no effect.
+/// Fails if a flag has no effect.
 pub fn for_objects(
     args: &CheckArgs,
     model: Option<&str>,
@@ -137,7 +137,7 @@ pub fn has_proofs(model: Option<&str>) -> bool {
 /// Checks the flags for a history of transactions.
 ///
 /// # Errors
-/// A flag has no effect, or another checker is selected too.
+/// Fails if a flag has no effect, or if another checker is selected too.
 pub fn for_transactions(
     args: &CheckArgs,
     history: &Transactions,
@@ -167,7 +167,7 @@ pub fn for_transactions(
 /// Checks the flags that say how a file is read.
 ///
 /// # Errors
-/// One of them has changed nothing.
+/// Fails if one of the flags has changed nothing.
 pub fn for_reading(reading: &Reading) -> Result<(), Failure> {
     let Some(setting) = reading.idle.first() else { return Ok(()) };
     let (flag, why) = match setting {

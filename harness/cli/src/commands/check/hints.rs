@@ -7,7 +7,7 @@ use ordalia_history::{EventType, Outcome, Value, coerce};
 
 use super::make;
 
-/// Longer histories are not copied and checked again.
+/// The longest history, in events, that is copied and checked again to try a hint.
 const MOST_EVENTS: usize = 500_000;
 const TIME: Duration = Duration::from_secs(2);
 

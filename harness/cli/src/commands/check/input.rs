@@ -13,7 +13,7 @@ use ordalia_store::record::type_processes;
 use super::flags;
 use crate::streams::note;
 
-/// The events of clients among which a transaction must be, for a history to be taken for one of transactions.
+/// The number of client events that are searched for a transaction, to guess the kind of a history.
 const LOOKED_AT: usize = 200;
 
 pub enum Input {
@@ -22,7 +22,7 @@ pub enum Input {
     Events(Recorded),
 }
 
-/// Knossos's transactions have `read` and `write`, and are for the model multi-register.
+/// Whether an event is a transaction in Elle's form. Those of Knossos have `read` and `write`, and use multi-register.
 fn is_of_elle(event: &Event) -> bool {
     let verb = event.value[0][0].as_str().unwrap_or_default().trim_start_matches(':').to_lowercase();
     let has_objects = event.value[0].get("key").is_some() && Builder::takes(event);
@@ -58,10 +58,10 @@ pub fn has_ties(file: &Path) -> bool {
     ![file.with_file_name("run.json"), file.join("run.json")].iter().any(|run| run.is_file())
 }
 
-/// For checks that depend on sessions.
+/// Checks that the processes of a history are its sessions, for checkers that depend on sessions.
 ///
 /// # Errors
-/// An unused field may have the sessions.
+/// Fails if an unused field may hold the sessions.
 pub fn demand_plain_sessions(source: &Recorded) -> Result<(), Failure> {
     source.reading.session_candidate.as_ref().map_or(Ok(()), |name| {
         Err(Failure::usage(format!(
@@ -78,7 +78,7 @@ pub fn recorded(file: &Path, import: &Import) -> Result<Recorded, Failure> {
     Ok(recorded)
 }
 
-/// `as_transactions` is `None` to guess that.
+/// Reads a history as transactions or as operations on objects. If `as_transactions` is `None`, the kind is guessed.
 pub fn read(
     file: &Path,
     import: &Import,

@@ -11,7 +11,7 @@ const NAMED: usize = 8;
 /// Keeps only the operations of these keys, or all operations if no key is given.
 ///
 /// # Errors
-/// The history does not have one of the keys.
+/// Fails if the history does not have one of the keys.
 pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recorded) -> Result<(), Failure> {
     if keys.is_empty() {
         return Ok(());

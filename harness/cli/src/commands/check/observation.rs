@@ -4,7 +4,7 @@ use ordalia_checker::{History, TestVerdict, Verdict};
 use ordalia_history::verdict::text::{count, many};
 use ordalia_history::{Operation, Outcome, Value};
 
-/// With fewer updates a history is an example, such as one failed write and one read, and is judged as it is.
+/// The number of updates from which one must be observed. A shorter history is taken for an example, and judged as it is.
 const MANY_UPDATES: usize = 10;
 
 /// The operations that only read.

@@ -39,7 +39,7 @@ const TIMELESS: [&str; 8] = [
 /// Completes a history without invocations.
 ///
 /// # Errors
-/// A checker needs the real ones.
+/// Fails if a selected checker needs the real invocations.
 pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Result<(), Failure> {
     if !recorded.invent_invocations() {
         return Ok(());
@@ -55,7 +55,7 @@ pub fn allow_completions_only(args: &CheckArgs, recorded: &mut Recorded) -> Resu
 /// The selected checkers, without linearizability.
 ///
 /// # Errors
-/// There is no checker of that name. The message lists all names.
+/// Fails if there is no checker of that name. The message lists all names.
 pub fn named(
     catalog: &Catalog,
     args: &CheckArgs,

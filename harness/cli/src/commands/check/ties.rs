@@ -19,7 +19,7 @@ pub struct Untied {
     pub loosened: Option<u64>,
 }
 
-/// `None` if no equal times order anything.
+/// Reorders a history so that equal times order no operations of different processes. `None` if they order none already.
 pub fn untie(history: &History) -> Option<Untied> {
     let instants = || history.events.chunk_by(|one, next| one.time == next.time);
     if !instants().any(orders_processes) {

@@ -22,14 +22,14 @@ pub const MODELS: [(&str, &str); 2] = [
     ("list-append", "transactions that append to lists and read them, judged by --level"),
     ("rw-register", "transactions that write unique values and read them, judged by --level"),
 ];
-/// The transactions of an example that are printed.
+/// The maximum number of transactions that are printed for an example.
 const PRINTED: usize = 10;
 
 pub fn is_model(name: &str) -> bool {
     MODELS.iter().any(|(known, _)| *known == name)
 }
 
-/// The level that is meant in a format.
+/// The isolation level to check. In formats that have only sessions, a level includes the order of sessions.
 pub fn level_in(format: Format, given: Option<Level>) -> Level {
     let given = given.unwrap_or(Level::STRICT);
     let meant = if format.has_only_sessions() { given.with_sessions() } else { given };

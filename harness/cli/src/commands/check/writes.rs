@@ -29,7 +29,7 @@ fn has_result(write: &Operation) -> bool {
 /// Turns writes into swaps if they return the values that they replace, and otherwise says that their results are not checked.
 ///
 /// # Errors
-/// A result may be an outcome, or contradicts its invocation.
+/// Fails if a result may be an outcome, or contradicts its invocation.
 pub fn interpret(
     file: &Path,
     history: &mut History,

@@ -105,7 +105,7 @@ impl Init {
         json!({"src": ours(&theirs["src"]), "dest": self.id, "token": token, "body": body})
     }
 
-    /// `None` for the pings of idle links.
+    /// Converts a message of our node to Maelstrom's form. `None` for the pings of idle links.
     fn outward(&self, ours: &Value) -> Option<Value> {
         let (src, body) = (&self.names[self.id.index()], &ours["body"]);
         match ours["dest"].as_str()?.parse::<NodeId>() {

@@ -46,7 +46,7 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     sweeping::sweep(catalog, &tests, args.seeds.clone().unwrap_or(default), args)
 }
 
-/// Enough seeds for most bugs, and done within seconds.
+/// The default seeds of a sweep. They find most bugs, and take only seconds.
 const DEFAULT_SEEDS: std::ops::Range<u64> = 0..100;
 
 /// Runs one test twice and compares the events.

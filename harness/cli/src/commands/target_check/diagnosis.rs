@@ -19,7 +19,7 @@ pub(super) enum Problem {
     Denied,
     /// The client cannot read the answer, or has ended.
     Unreadable,
-    /// A read returned what an acknowledged update had replaced, although reads and updates are described correctly.
+    /// A read returned a value that an acknowledged update had replaced, although both are described correctly.
     Stale,
     /// Any other answer.
     Unexpected,

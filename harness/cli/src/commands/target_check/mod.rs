@@ -100,7 +100,7 @@ struct Check<'t> {
 }
 
 impl Check<'_> {
-    /// Returns the problems.
+    /// Runs all steps of the check, and returns a verdict for each problem; `None` for one of the description.
     async fn run(mut self, samples: &Samples) -> Result<Vec<Option<Verdict>>, RunError> {
         for (node, address) in self.live.nodes() {
             let role = self
