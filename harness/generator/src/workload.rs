@@ -64,7 +64,7 @@ pub struct WorkloadInfo {
 }
 
 /// A type of request that a workload requires and a target does not support, if there is one.
-pub fn unsupported(requires: &[&'static str], supports: &[&str]) -> Option<&'static str> {
+pub fn unsupported(requires: &[&'static str], supports: &[impl AsRef<str>]) -> Option<&'static str> {
     requires.iter().copied().find(|request| !NodeInfo::includes(supports, request))
 }
 

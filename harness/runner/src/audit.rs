@@ -80,7 +80,8 @@ impl<'a> Audit<'a> {
 
     fn suspect(&mut self, job: &Job, error: &OpError) {
         let suspect = Suspect { job: job.clone(), error: error.clone() };
-        let is_program = matches!(self.world.target.client_kind(job.node), ClientKind::Program { .. });
+        let is_program =
+            matches!(self.world.target.inspector().client_kind(job.node), ClientKind::Program { .. });
         if is_program && error.kind == MALFORMED_ANSWER {
             return self.abort(&suspect);
         }
@@ -108,7 +109,7 @@ impl<'a> Audit<'a> {
             ACCESS_DENIED => {
                 "start the server without authentication, or set `user` and `password`, or `token`, in [client]".to_owned()
             }
-            _ => self.world.target.client_kind(job.node).remedy(),
+            _ => self.world.target.inspector().client_kind(job.node).remedy(),
         };
         let (request, text) =
             (shorten(&job.request.to_string(), SHOWN), error.text.as_ref().unwrap_or(&error.kind));

@@ -1,7 +1,8 @@
 //! The built-in targets. This executable runs their nodes, and clients use the wire protocol of `ordalia-host`.
 
+use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ordalia_generator::Reply;
@@ -10,11 +11,13 @@ use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
 use ordalia_nemesis::FaultKind;
 use ordalia_node::byzantine::ORDER_VARIABLE;
-use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeConfig, NodeId, NodeInfo, Topology};
+use ordalia_node::{Body, ExternalService, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_store::record::TargetSettings;
 
 use crate::placement::LaunchSpec;
-use crate::target::{Async, Backing, Client, MakeClient, NodePlace, NodeReport, Target};
+use crate::target::{
+    Async, Backing, Client, Layout, MakeClient, NodePlace, NodeReport, Setup, Target, TargetInfo, Wiring,
+};
 
 /// A target whose nodes this executable runs as `ordalia node TARGET …`.
 #[derive(Clone, Debug)]
@@ -67,23 +70,7 @@ impl BuiltIn {
     }
 }
 
-impl Target for BuiltIn {
-    fn settings(&self) -> TargetSettings {
-        self.settings.clone()
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        self.info.supports
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        FaultKind::real()
-    }
-
-    fn fault_model(&self) -> FaultModel {
-        (self.topology.fault_model)(&self.settings.options)
-    }
-
+impl Layout for BuiltIn {
     fn groups(&self, nodes: u16) -> Vec<Group> {
         (self.topology.groups)(nodes, &self.settings.options)
     }
@@ -94,18 +81,43 @@ impl Target for BuiltIn {
         let config = NodeConfig { id: node, nodes: nodes.to_vec(), options: options.clone(), bugs };
         (self.topology.neighbours)(&config).into_iter().filter(|peer| *peer != node).collect()
     }
+}
 
-    fn sends_when_idle(&self) -> bool {
-        true
-    }
-
-    fn external_service(&self, seed: u64) -> Option<Box<dyn ExternalService>> {
+impl Setup for BuiltIn {
+    fn external_service<'a>(
+        &'a self,
+        seed: u64,
+        directory: &'a Path,
+    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
         let bugs = self.settings.bugs.iter().cloned().collect();
-        (self.topology.external_service)(&self.settings.options, &bugs, seed)
+        let service = (self.topology.external_service)(&self.settings.options, &bugs, seed);
+        Box::pin(async move {
+            match (service, self.backing) {
+                (Some(service), Some(back)) => back(service, directory).await.map(Some),
+                (service, _) => Ok(service),
+            }
+        })
+    }
+}
+
+impl Target for BuiltIn {
+    fn info(&self) -> TargetInfo {
+        TargetInfo {
+            settings: self.settings.clone(),
+            supports: self.info.supports.iter().map(ToString::to_string).collect(),
+            faults: FaultKind::real().to_vec(),
+            fault_model: (self.topology.fault_model)(&self.settings.options),
+            wiring: Wiring { sends_when_idle: true, ..Wiring::default() },
+            ..TargetInfo::default()
+        }
     }
 
-    fn backing(&self) -> Option<Backing> {
-        self.backing
+    fn layout(&self) -> &dyn Layout {
+        self
+    }
+
+    fn setup(&self) -> &dyn Setup {
+        self
     }
 
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {

@@ -77,7 +77,7 @@ async fn problems(world: &World<'_>) -> Vec<String> {
     if !world.cluster_view().await.settled() {
         problems.push("the nodes do not agree on a leader".to_owned());
     }
-    problems.extend(world.target.health().await.err());
+    problems.extend(world.health().await.err());
     problems
 }
 
@@ -103,7 +103,7 @@ impl<'a> Silent<'a> {
         let network = world.network.as_ref();
         let links = network.map_or_else(Vec::new, Network::links);
         let links = links.into_iter().map(|link| (link, delivered(network, link))).collect();
-        Self { network, sends_when_idle: world.target.sends_when_idle(), links }
+        Self { network, sends_when_idle: world.target.info().wiring.sends_when_idle, links }
     }
 
     /// Removes the links that work again. If peers may be idle, a successful test connection is enough.

@@ -65,8 +65,7 @@ impl<'t> Live<'t> {
         self.0.stopped.begin(node);
         tokio::time::sleep(GRACE).await;
         let sent = Instant::now();
-        let (reply, is_probed) =
-            tokio::join!(client.call(request, timeout), self.0.target.answers_probes(node));
+        let (reply, is_probed) = tokio::join!(client.call(request, timeout), self.0.answers_probes(node));
         if reply.is_answered() {
             self.0.stopped.note_answer(node, request, sent);
         }

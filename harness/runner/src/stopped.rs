@@ -51,7 +51,7 @@ pub(crate) struct Stopped {
 
 impl Stopped {
     pub(crate) fn new(target: &dyn Target, for_clients: &[NodeId]) -> Self {
-        let kind = for_clients.first().map(|node| target.client_kind(*node)).unwrap_or_default();
+        let kind = for_clients.first().map(|node| target.inspector().client_kind(*node)).unwrap_or_default();
         let is_program = matches!(kind, ClientKind::Program { .. });
         let alternatives = if is_program { for_clients.to_vec() } else { Vec::new() };
         Self { alternatives, is_external: kind != ClientKind::BuiltIn, ..Self::default() }
@@ -117,7 +117,7 @@ impl World<'_> {
     /// Probes each stopped node once, because clients may not use it.
     pub(crate) async fn probe_stopped(&self) -> Infallible {
         let probe = async |(node, since): (NodeId, Instant)| {
-            if self.target.answers_probes(node).await
+            if self.answers_probes(node).await
                 && let Some(stop) = self.stopped.lock().get_mut(&node).filter(|stop| stop.since == since)
             {
                 stop.answers.own += 1;

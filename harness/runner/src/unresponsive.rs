@@ -27,9 +27,10 @@ impl World<'_> {
 
     /// Replaces the error of a start by its cause, if the probes of nodes get no answer.
     pub(crate) async fn explain(&self, error: RunError) -> RunError {
+        let Some(probes) = self.target.probes() else { return error };
         let hangs = async |node: &NodeId| {
             let is_alive = self.cluster.read().await.is_alive(*node);
-            (is_alive && self.target.ignores_probes(*node).await).then_some(*node)
+            (is_alive && probes.is_hanging(*node).await).then_some(*node)
         };
         let hanging = join_all(self.nodes.iter().map(&hangs)).await.into_iter().flatten().collect();
         match self.logs_of_listening(hanging).await {

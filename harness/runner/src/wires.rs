@@ -28,7 +28,7 @@ pub(crate) struct Wires {
 
 impl Wires {
     pub fn lay(target: &dyn Target, settings: &TestSettings) -> Result<Self, RunError> {
-        let (wiring, nodes) = (target.wiring(), NodeId::all(settings.schedule.nodes));
+        let (wiring, nodes) = (target.info().wiring, NodeId::all(settings.schedule.nodes));
         let router = has_router(target, settings).then(|| Router::enter(&nodes)).transpose();
         let what = "the network namespaces cannot be made; see `ordalia doctor`";
         let router = router.map_err(|source| RunError::System { what, source })?;
@@ -46,9 +46,10 @@ impl Wires {
         }
         for node in &nodes {
             let reached = |peer| Some((peer, for_peers(*wires.addresses.get(&peer)?, wiring)));
-            wires
-                .peers
-                .insert(*node, target.neighbours(*node, &nodes).into_iter().filter_map(reached).collect());
+            wires.peers.insert(
+                *node,
+                target.layout().neighbours(*node, &nodes).into_iter().filter_map(reached).collect(),
+            );
         }
         if !settings.plan.direct && wires.router.is_none() {
             wires.insert_proxies(&nodes, wiring, settings.seed())?;
@@ -101,7 +102,7 @@ impl Wires {
 
 /// Whether the nodes of a test run in network namespaces.
 pub(crate) fn has_router(target: &dyn Target, settings: &TestSettings) -> bool {
-    target.wiring().transport == Transport::Packets && !settings.plan.direct
+    target.info().wiring.transport == Transport::Packets && !settings.plan.direct
 }
 
 fn for_peers(first: SocketAddr, wiring: Wiring) -> SocketAddr {

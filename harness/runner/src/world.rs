@@ -66,20 +66,20 @@ impl<'t> World<'t> {
         service_url: Option<&str>,
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
-        target.build(directory.root()).await.map_err(RunError::Target)?;
+        target.setup().build(directory.root()).await.map_err(RunError::Target)?;
         let wires = Wires::lay(target, settings)?;
         let places = places(&wires, settings, directory, service_url)?;
         let Wires { addresses, proxies: network, router, reservations, .. } = wires;
         let what = "the companion of the nodes cannot be started";
         let not_started = |source| RunError::System { what, source };
-        let companion = target.start_companion(&places).map_err(not_started)?;
+        let companion = target.setup().start_companion(&places).map_err(not_started)?;
         let launch = |place: &NodePlace| LaunchSpec {
             namespace: router.as_ref().and_then(|router| router.namespace(place.node)),
             ..target.launch_spec(place)
         };
         let launch_specs = places.iter().map(|place| (place.node, launch(place))).collect();
         let cluster = RwLock::new(Cluster::new(launch_specs)?);
-        let groups = target.groups(settings.schedule.nodes);
+        let groups = target.layout().groups(settings.schedule.nodes);
         let electing = Group::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
         let for_clients = Group::for_clients(&groups);
@@ -105,8 +105,8 @@ impl<'t> World<'t> {
 
     /// Starts all nodes and waits until each responds. Then waits a limited time until they agree on a leader.
     pub(crate) async fn start(&self) -> Result<(), RunError> {
-        self.target.reset().await.map_err(RunError::Target)?;
-        for stage in self.target.start_order(self.nodes.len() as u16) {
+        self.target.setup().reset().await.map_err(RunError::Target)?;
+        for stage in self.target.layout().start_order(self.nodes.len() as u16) {
             for node in &stage {
                 self.cluster.write().await.start(*node).await?;
             }
@@ -119,7 +119,7 @@ impl<'t> World<'t> {
                 }
             }
         }
-        self.target.set_up().await.map_err(RunError::Target)?;
+        self.target.setup().set_up().await.map_err(RunError::Target)?;
         let begun = Instant::now();
         // A cluster that does not agree is tested too: that is a finding, not an error of the test.
         while !self.cluster_view().await.settled() && begun.elapsed() < TestSettings::SETTLE_LIMIT {
@@ -130,14 +130,14 @@ impl<'t> World<'t> {
 
     /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
-        while let Err(why) = self.target.health().await {
+        while let Err(why) = self.health().await {
             for node in &self.nodes {
                 let exit = self.cluster.read().await.try_exit(*node);
                 if let Some(exit) = exit {
                     return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
                 }
             }
-            if begun.elapsed() > self.target.timing().start {
+            if begun.elapsed() > self.target.info().timing.start {
                 let why = format!("the cluster does not work, although there was no fault: {why}");
                 return Err(self.explain(RunError::Target(why)).await);
             }
@@ -146,19 +146,31 @@ impl<'t> World<'t> {
         Ok(())
     }
 
+    /// Checks that the probes of the whole cluster pass, if the target has any.
+    pub(crate) async fn health(&self) -> Result<(), String> {
+        let Some(probes) = self.target.probes() else { return Ok(()) };
+        probes.health().await
+    }
+
+    /// Whether the node itself answers a probe. False if the target has no probes.
+    pub(crate) async fn answers_probes(&self, node: NodeId) -> bool {
+        let Some(probes) = self.target.probes() else { return false };
+        probes.is_answering(node).await
+    }
+
     /// Whether the nodes are programs that were not built with their clients.
     pub(crate) fn is_external(&self) -> bool {
-        self.nodes.iter().any(|node| self.target.client_kind(*node) != ClientKind::BuiltIn)
+        self.nodes.iter().any(|node| self.target.inspector().client_kind(*node) != ClientKind::BuiltIn)
     }
 
     /// Fails if the target or its clients have a protocol error.
     pub(crate) fn check_target(&self) -> Result<(), RunError> {
-        let error = self.target.protocol_error().or_else(|| self.client_error.get().cloned());
+        let error = self.target.inspector().protocol_error().or_else(|| self.client_error.get().cloned());
         error.map_or(Ok(()), |why| Err(RunError::Target(why)))
     }
 
-    /// Waits until the target or its clients have a protocol error, and returns it.
-    pub(crate) async fn protocol_error(&self) -> Result<(), RunError> {
+    /// Fails as soon as there is a protocol error, and never returns otherwise.
+    pub(crate) async fn wait_for_protocol_error(&self) -> Result<(), RunError> {
         loop {
             self.check_target()?;
             sleep(POLL_INTERVAL * 5).await;
@@ -177,7 +189,7 @@ impl<'t> World<'t> {
     /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
     /// that fault restarts it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
-        let (begun, limit) = (Instant::now(), self.target.timing().start);
+        let (begun, limit) = (Instant::now(), self.target.info().timing.start);
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else { return Ok(()) };
@@ -206,7 +218,10 @@ impl<'t> World<'t> {
     /// Checks that the latest process of the node responds. The error says why not.
     pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), String> {
         let Some(pid) = self.cluster.read().await.pid(node) else { return Err("it is down".to_owned()) };
-        match self.target.ready(self.addresses[&node], STATUS_TIMEOUT).await? {
+        if let Some(probes) = self.target.probes() {
+            return probes.ready(node).await;
+        }
+        match self.target.status(self.addresses[&node], STATUS_TIMEOUT).await?.pid {
             Some(other) if i64::from(other) != i64::from(pid) => {
                 Err(format!("process {other} answers at its address, expected process {pid}"))
             }

@@ -4,13 +4,15 @@
 use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
-use ordalia_nemesis::FaultKind;
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Backing, Client, Companion, NodePlace, NodeReport, Target};
+use ordalia_runner::target::{
+    Async, Client, Companion, Layout, NodePlace, NodeReport, Setup, Target, TargetInfo,
+};
 use ordalia_store::record::TargetSettings;
 use ordalia_vocabulary::coordination::CoordinationRequest;
 
@@ -47,36 +49,26 @@ impl WithZookeeper {
     }
 }
 
-impl Target for WithZookeeper {
-    fn settings(&self) -> TargetSettings {
-        self.settings.clone()
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        CoordinationRequest::TYPES
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        self.own.supported_faults()
-    }
-
+impl Layout for WithZookeeper {
     fn groups(&self, nodes: u16) -> Vec<Group> {
-        self.own.groups(nodes)
+        self.own.layout().groups(nodes)
     }
 
     /// The servers connect to each other directly, not through proxies.
     fn neighbours(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
-        let mut neighbours = self.own.neighbours(node, nodes);
+        let mut neighbours = self.own.layout().neighbours(node, nodes);
         neighbours.retain(|peer| !(Self::is_server(node) && Self::is_server(*peer)));
         neighbours
     }
+}
 
-    fn external_service(&self, seed: u64) -> Option<Box<dyn ExternalService>> {
-        self.own.external_service(seed)
-    }
-
-    fn backing(&self) -> Option<Backing> {
-        self.own.backing()
+impl Setup for WithZookeeper {
+    fn external_service<'a>(
+        &'a self,
+        seed: u64,
+        directory: &'a Path,
+    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
+        self.own.setup().external_service(seed, directory)
     }
 
     fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
@@ -95,6 +87,25 @@ impl Target for WithZookeeper {
         *self.endpoints.lock().unwrap_or_else(PoisonError::into_inner) = endpoints;
         let sync_reads = self.settings.options.get("reads").is_none_or(|reads| reads != "local");
         Ok(Some(Box::new(Bridge::start(&places, sync_reads)?)))
+    }
+}
+
+impl Target for WithZookeeper {
+    fn info(&self) -> TargetInfo {
+        TargetInfo {
+            settings: self.settings.clone(),
+            supports: CoordinationRequest::TYPES.iter().map(ToString::to_string).collect(),
+            faults: self.own.info().faults,
+            ..TargetInfo::default()
+        }
+    }
+
+    fn layout(&self) -> &dyn Layout {
+        self
+    }
+
+    fn setup(&self) -> &dyn Setup {
+        self
     }
 
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {

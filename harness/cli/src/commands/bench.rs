@@ -82,7 +82,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     entry.check_size(args.nodes, &plan.options)?;
     let is_link_fault = |kind: &ordalia_nemesis::FaultKind| kind.is_of_links();
     // Only targets that support link faults can run with proxies.
-    let with_proxies = entry.make(&plan)?.supported_faults().iter().any(is_link_fault);
+    let with_proxies = entry.make(&plan)?.info().faults.iter().any(is_link_fault);
     let modes: &[bool] = if with_proxies { &[false, true] } else { &[false] };
     let mut all = Vec::new();
     for round in 1..=args.rounds {

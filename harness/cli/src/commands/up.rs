@@ -44,7 +44,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     };
     let test = RealTest::new(catalog, &plan, &args.results)?.with_workload(Box::new(Interactive));
     let ((remote, orders), nodes) = (Remote::new(), test.settings().schedule.nodes);
-    let groups = test.target().groups(nodes);
+    let groups = test.target().layout().groups(nodes);
     let operator = Arc::new(Operator {
         remote: remote.clone(),
         nodes,
@@ -59,7 +59,7 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
     // It has its own thread, because that of the test may move to the network of the nodes.
     let servers = runtime()?;
     let _socket = servers.block_on(async { Socket::open(&args.results, Arc::clone(&operator)) })?;
-    let has_keys = test.target().supports().contains(&"write");
+    let has_keys = test.target().info().supports.iter().any(|kind| kind == "write");
     let endpoints = if args.http {
         servers.block_on(open_endpoints(&operator, args.http_port, has_keys))?
     } else {

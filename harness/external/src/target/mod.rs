@@ -13,7 +13,8 @@ use ordalia_nemesis::FaultKind;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
 use ordalia_runner::placement::LaunchSpec;
 use ordalia_runner::target::{
-    Async, Client, ClientKind, Companion, NodePlace, NodeReport, Ports, Target, Timing, Wiring,
+    Async, Client, ClientKind, Companion, Inspector, Layout, NodePlace, NodeReport, Ports, Probes, Setup,
+    Target, TargetInfo, Timing, Wiring,
 };
 use ordalia_store::record::{Finding, TargetSettings, Traffic};
 
@@ -138,23 +139,7 @@ impl External {
     }
 }
 
-impl Target for External {
-    fn settings(&self) -> TargetSettings {
-        TargetSettings { name: self.info.name.to_owned(), options: self.given.clone(), bugs: Vec::new() }
-    }
-
-    fn note(&self) -> Option<&str> {
-        self.links.as_ref().err().map(String::as_str)
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        self.info.supports
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        &self.faults
-    }
-
+impl Layout for External {
     fn groups(&self, nodes: u16) -> Vec<Group> {
         let has_leader = self.file.leader.is_some() || self.file.client.protocol == Protocol::Etcd;
         let group = |(name, takes_clients)| {
@@ -175,26 +160,12 @@ impl Target for External {
             .collect()
     }
 
-    fn wiring(&self) -> Wiring {
-        Wiring {
-            transport: self.links.clone().unwrap_or_default(),
-            ports: self.file.port.map_or(Ports::Block, |port| Ports::Fixed(port.get())),
-            has_peer_port: self.file.has_peer_port() && !self.file.client.stdio,
-        }
-    }
-
-    fn timing(&self) -> Timing {
-        let usual = Timing::default();
-        Timing {
-            start: self.file.start_limit(),
-            settle: self.file.settle.map_or(usual.settle, |span| span.0),
-        }
-    }
-
     fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
         self.file.cast(nodes).into_iter().map(|(_, nodes)| nodes).collect()
     }
+}
 
+impl Setup for External {
     fn build<'a>(&'a self, run_directory: &'a Path) -> Async<'a, Result<(), String>> {
         Box::pin(async move {
             let Some(command) = &self.file.build else { return Ok(()) };
@@ -233,32 +204,6 @@ impl Target for External {
         })
     }
 
-    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
-        let member = &self.deployment().members[&place.node];
-        LaunchSpec {
-            data_directory: member.path("{data}"),
-            log_file: member.path("{log}"),
-            files: member.render_all(&member.role.files),
-            pid_namespace: self.file.pid_namespace.unwrap_or(true),
-            pipes: self.hub.get().map(|hub| hub.pipes_of(place.node)),
-            ..member
-                .role
-                .command
-                .as_ref()
-                .map(|command| self.deployment().launch(member, command))
-                .unwrap_or_default()
-        }
-    }
-
-    fn ready(&self, address: SocketAddr, _: Duration) -> Async<'_, Result<Option<u32>, String>> {
-        Box::pin(async move {
-            let member = self.member_at(address)?;
-            self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
-            let probe = member.role.ready.clone().unwrap_or_default();
-            self.deployment().demand(member, ("ready", &probe), PROBE_TIMEOUT).await.map(|()| None)
-        })
-    }
-
     fn set_up(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async move {
             let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
@@ -268,9 +213,21 @@ impl Target for External {
                     .map_err(|why| format!("setup: {why}"))?;
             }
             if self.file.client.protocol == Protocol::Nats {
-                nats::create_bucket(first.place.listen, first.place.nodes.len(), self.timing().start).await?;
+                nats::create_bucket(first.place.listen, first.place.nodes.len(), self.file.start_limit())
+                    .await?;
             }
             self.deployment().log_in().await
+        })
+    }
+}
+
+impl Probes for External {
+    fn ready(&self, node: NodeId) -> Async<'_, Result<(), String>> {
+        Box::pin(async move {
+            let member = &self.deployment().members[&node];
+            self.hub.get().map(|hub| hub.is_ready(member.place.node)).transpose()?;
+            let probe = member.role.ready.clone().unwrap_or_default();
+            self.deployment().demand(member, ("ready", &probe), PROBE_TIMEOUT).await
         })
     }
 
@@ -291,24 +248,16 @@ impl Target for External {
         })
     }
 
-    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
-        Box::pin(async move {
-            Ok(NodeReport {
-                pid: None,
-                fsyncs: None,
-                status: self.status_of(self.member_at(address)?, within).await?,
-            })
-        })
-    }
-
-    fn answers_probes(&self, node: NodeId) -> Async<'_, bool> {
+    fn is_answering(&self, node: NodeId) -> Async<'_, bool> {
         Box::pin(self.deployment().answers_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
 
-    fn ignores_probes(&self, node: NodeId) -> Async<'_, bool> {
+    fn is_hanging(&self, node: NodeId) -> Async<'_, bool> {
         Box::pin(self.deployment().ignores_probes(&self.deployment().members[&node], PROBE_TIMEOUT))
     }
+}
 
+impl Inspector for External {
     fn client_kind(&self, node: NodeId) -> ClientKind {
         match self.file.client.protocol {
             Protocol::Http | Protocol::Redis => ClientKind::Described,
@@ -335,6 +284,75 @@ impl Target for External {
 
     fn traffic(&self) -> Option<Traffic> {
         self.hub.get().map(|hub| hub.traffic())
+    }
+}
+
+impl Target for External {
+    fn info(&self) -> TargetInfo {
+        TargetInfo {
+            settings: TargetSettings {
+                name: self.info.name.to_owned(),
+                options: self.given.clone(),
+                bugs: Vec::new(),
+            },
+            supports: self.info.supports.iter().map(ToString::to_string).collect(),
+            faults: self.faults.clone(),
+            wiring: Wiring {
+                transport: self.links.clone().unwrap_or_default(),
+                ports: self.file.port.map_or(Ports::Block, |port| Ports::Fixed(port.get())),
+                has_peer_port: self.file.has_peer_port() && !self.file.client.stdio,
+                sends_when_idle: false,
+            },
+            timing: Timing {
+                start: self.file.start_limit(),
+                settle: self.file.settle.map_or(Duration::ZERO, |span| span.0),
+            },
+            note: self.links.clone().err(),
+            ..TargetInfo::default()
+        }
+    }
+
+    fn layout(&self) -> &dyn Layout {
+        self
+    }
+
+    fn setup(&self) -> &dyn Setup {
+        self
+    }
+
+    fn probes(&self) -> Option<&dyn Probes> {
+        Some(self)
+    }
+
+    fn inspector(&self) -> &dyn Inspector {
+        self
+    }
+
+    fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
+        let member = &self.deployment().members[&place.node];
+        LaunchSpec {
+            data_directory: member.path("{data}"),
+            log_file: member.path("{log}"),
+            files: member.render_all(&member.role.files),
+            pid_namespace: self.file.pid_namespace.unwrap_or(true),
+            pipes: self.hub.get().map(|hub| hub.pipes_of(place.node)),
+            ..member
+                .role
+                .command
+                .as_ref()
+                .map(|command| self.deployment().launch(member, command))
+                .unwrap_or_default()
+        }
+    }
+
+    fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
+        Box::pin(async move {
+            Ok(NodeReport {
+                pid: None,
+                fsyncs: None,
+                status: self.status_of(self.member_at(address)?, within).await?,
+            })
+        })
     }
 
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client> {

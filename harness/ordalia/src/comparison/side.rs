@@ -61,7 +61,7 @@ impl Side {
     /// The input for generating a fault schedule. Some triggers are visible only in the simulator.
     pub fn subject(&self, groups: Vec<Group>, mode: Mode) -> Subject {
         let model = match (&self.real, &self.entry) {
-            (Some(real), _) => real.fault_model(),
+            (Some(real), _) => real.info().fault_model,
             (None, Startable::Own(entry)) => (entry.topology.fault_model)(&self.own.options),
             (None, _) => FaultModel::default(),
         };
@@ -87,7 +87,7 @@ impl Side {
     /// The groups of the side's nodes, in a cluster of this size.
     pub fn groups(&self, nodes: u16) -> Vec<Group> {
         match (&self.real, &self.entry) {
-            (Some(real), _) => real.groups(nodes),
+            (Some(real), _) => real.layout().groups(nodes),
             (None, Startable::Own(entry)) => (entry.topology.groups)(nodes, &self.own.options),
             (None, _) => Group::of_all(nodes),
         }
@@ -110,7 +110,8 @@ pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<Stri
                 notes.extend(
                     side.entry
                         .note()
-                        .or(side.real.as_ref().and_then(|real| real.note()))
+                        .map(str::to_owned)
+                        .or(side.real.as_ref().and_then(|real| real.info().note))
                         .map(|note| format!("{}: {note}", side.name)),
                 );
                 sides.push(side);

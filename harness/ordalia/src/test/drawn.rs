@@ -50,7 +50,7 @@ pub(super) fn draw(
 
 /// The drawn faults that real processes can have. With `direct` there are no proxies for faults of links.
 pub(super) fn possible(drawn: Schedule, target: &dyn Target, scope: &Scope, direct: bool) -> Schedule {
-    let triggers = target.fault_model().triggers;
+    let triggers = target.info().fault_model.triggers;
     let is_visible =
         |name: &str| triggers.iter().any(|trigger| trigger.name == name && trigger.in_status.is_some());
     let is_possible = |timed: &TimedFault| {

@@ -29,7 +29,7 @@ pub fn runtime() -> anyhow::Result<Runtime> {
 /// Runs `work` to its end. If the target uses network namespaces, it gets a new thread, because a thread cannot leave them.
 pub fn block_on<T: Send>(target: &dyn Target, work: impl AsyncFnOnce() -> T + Send) -> anyhow::Result<T> {
     let run = || Ok(runtime()?.block_on(work()));
-    if target.wiring().transport != Transport::Packets {
+    if target.info().wiring.transport != Transport::Packets {
         return run();
     }
     std::thread::scope(|scope| {
@@ -43,7 +43,7 @@ pub struct RealTest {
     target: Box<dyn Target>,
     workload: Box<dyn Workload>,
     settings: TestSettings,
-    note: Option<&'static str>,
+    note: Option<String>,
 }
 
 impl RealTest {
@@ -69,7 +69,7 @@ impl RealTest {
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
-        let with_note = |failure: Failure| match target.note() {
+        let with_note = |failure: Failure| match target.info().note {
             Some(note) => Failure::wrong("faults", format!("{failure}; {note}")),
             None => failure,
         };
@@ -94,7 +94,8 @@ impl RealTest {
         let settings = TestSettings { plan, schedule, results: results.to_owned(), command };
         let workload = (workload.make)(&settings.workload());
         check_test(target.as_ref(), workload.as_ref(), &settings).map_err(as_usage)?;
-        Ok(Self { target, workload, settings, note: entry.note() })
+        let note = entry.note().map(str::to_owned).or(target.info().note);
+        Ok(Self { target, workload, settings, note })
     }
 
     /// The same test with a workload that is not in the catalog.
@@ -125,7 +126,7 @@ impl RealTest {
 
     /// A note for the user, printed before the test.
     pub fn note(&self) -> Option<&str> {
-        self.note.or(self.target.note()).filter(|_| self.settings.schedule.nodes > 1)
+        self.note.as_deref().filter(|_| self.settings.schedule.nodes > 1)
     }
 
     /// The system under test.
@@ -148,7 +149,7 @@ impl RealTest {
         observer.phase("checking the history");
         let verdict = judge_directory(
             &directory,
-            &workload.checkers_for(&target.settings().options),
+            &workload.checkers_for(&target.info().settings.options),
             &self.settings.plan.budget(),
         )?;
         Ok((directory, verdict))
@@ -213,7 +214,8 @@ fn generate(
     nodes: u16,
     seed: u64,
 ) -> Result<Schedule, Failure> {
-    let (profile, groups, model) = (profile(plan, scope)?, target.groups(nodes), target.fault_model());
+    let (profile, groups, model) =
+        (profile(plan, scope)?, target.layout().groups(nodes), target.info().fault_model);
     let subject = Subject {
         within_first: has_inner_links(target, nodes, &groups),
         groups,
@@ -227,7 +229,8 @@ fn generate(
 /// Whether the nodes of the first group are connected to each other.
 fn has_inner_links(target: &dyn Target, nodes: u16, groups: &[Group]) -> bool {
     let (all, first) = (NodeId::all(nodes), groups.first().map_or(&[][..], |group| &group.nodes));
-    let is_linked = |node: &NodeId| target.neighbours(*node, &all).iter().any(|peer| first.contains(peer));
+    let is_linked =
+        |node: &NodeId| target.layout().neighbours(*node, &all).iter().any(|peer| first.contains(peer));
     first.iter().any(is_linked)
 }
 

@@ -33,9 +33,10 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
 #[cfg(feature = "real")]
 pub(crate) fn real(target: &dyn Target, default_nodes: u16, plan: &TestPlan) -> Scope {
     let nodes = NodeId::all(plan.nodes.unwrap_or_default().max(default_nodes));
-    let has_links = nodes.iter().any(|node| !target.neighbours(*node, &nodes).is_empty());
-    let groups = target.groups(u16::try_from(nodes.len()).unwrap_or(u16::MAX));
-    Scope::new(target.supported_faults(), target.fault_model().assumes, has_links)
+    let has_links = nodes.iter().any(|node| !target.layout().neighbours(*node, &nodes).is_empty());
+    let groups = target.layout().groups(u16::try_from(nodes.len()).unwrap_or(u16::MAX));
+    let info = target.info();
+    Scope::new(&info.faults, info.fault_model.assumes, has_links)
         .electing(!Group::electing(&groups).is_empty())
         .beyond(plan.beyond_assumptions)
 }

@@ -63,7 +63,7 @@ impl<'a> Driver<'a> {
         schedule: &Schedule,
         start: std::time::Instant,
     ) -> Self {
-        let triggers = world.target.fault_model().triggers.to_vec();
+        let triggers = world.target.info().fault_model.triggers.to_vec();
         let polling = Polling { interval_ns: nanos(POLL_INTERVAL), triggers };
         Self {
             world,
@@ -71,7 +71,7 @@ impl<'a> Driver<'a> {
             journal,
             start: start.into(),
             processes: Processes::new(world),
-            links: Links::new(world.network.as_ref(), world.target.wiring().transport),
+            links: Links::new(world.network.as_ref(), world.target.info().wiring.transport),
             filter: world.router.as_ref().map(Filter::new),
         }
     }

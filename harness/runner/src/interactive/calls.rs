@@ -32,13 +32,14 @@ impl Calls<'_> {
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, String> {
         let (World { target, addresses, for_clients, .. }, request) = (self.world, self.workload.request(op));
         // Other objects have a request `read` too.
-        if let Some(kind) =
-            [request.kind(), "write"].into_iter().find(|kind| !target.supports().contains(kind))
+        if let Some(kind) = [request.kind(), "write"]
+            .into_iter()
+            .find(|kind| !target.info().supports.iter().any(|known| known == kind))
         {
             return Err(format!(
                 "{} has no request {kind}; it has: {}",
-                target.settings().name,
-                target.supports().join(", ")
+                target.info().settings.name,
+                target.info().supports.join(", ")
             ));
         }
         let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {

@@ -21,11 +21,11 @@ impl Faults<'_> {
         let has_links = world.network.is_some() || world.router.is_some();
         let is_possible = |kind: &&FaultKind| has_links || !kind.is_of_links();
         let possible: Vec<&str> =
-            world.target.supported_faults().iter().filter(is_possible).map(|kind| kind.name()).collect();
+            world.target.info().faults.iter().filter(is_possible).map(|kind| kind.name()).collect();
         if !possible.contains(&kind.name()) {
             return Err(format!(
                 "{} does not support the fault {kind} here; it supports: {}",
-                world.target.settings().name,
+                world.target.info().settings.name,
                 possible.join(", ")
             ));
         }

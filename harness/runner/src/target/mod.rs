@@ -1,10 +1,22 @@
 //! The interface between the runner and a system under test: a [`Target`] and its [`Client`]s.
 //!
-//! Workloads, schedules, checkers and reports are the same for all targets. The built-in targets share one
-//! implementation, `BuiltIn` of `ordalia-runner`. An external system needs its own launch spec and its own client.
+//! Workloads, schedules, checkers and reports are the same for all targets. A target must say what it is, how a node is
+//! started, what its status is, and how a client talks to it. Everything else is an optional trait, as in Jepsen's
+//! `db.clj`:
+//!
+//! | trait | for a target |
+//! |---|---|
+//! | [`Layout`] | whose nodes have groups, are not all connected, or start in stages |
+//! | [`Setup`] | that needs more than its nodes: a build, a reset, a service |
+//! | [`Probes`] | whose status does not show whether it works |
+//! | [`Inspector`] | whose nodes were not built with their clients, and can break the protocol |
+//!
+//! All built-in targets share one implementation, [`BuiltIn`](crate::BuiltIn).
 
 mod canonical;
 mod client_kind;
+mod info;
+mod optional;
 mod system;
 mod wiring;
 
@@ -19,10 +31,10 @@ use std::time::Duration;
 
 pub use canonical::canonical;
 pub use client_kind::ClientKind;
+pub use info::{TargetInfo, Timing};
+pub use optional::{Inspector, Layout, Probes, Setup};
 use ordalia_generator::Reply;
-use ordalia_nemesis::FaultKind;
-use ordalia_node::{Body, ExternalService, FaultModel, Group, NodeId, Status};
-use ordalia_store::record::{Finding, TargetSettings, Traffic};
+use ordalia_node::{Body, ExternalService, NodeId, Status};
 pub use system::{Expected, Sample, Samples, System};
 pub use wiring::{Ports, Transport, Wiring};
 
@@ -84,154 +96,14 @@ pub struct NodeReport {
 /// Something that runs until it is dropped.
 pub type Companion = Box<dyn Any + Send + Sync>;
 
-/// How long the nodes of a target may take.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Timing {
-    /// From the start of a node until it is ready.
-    pub start: Duration,
-    /// A wait before the final reads of a workload that expects replicas to converge.
-    pub settle: Duration,
-}
-
-impl Default for Timing {
-    fn default() -> Self {
-        Self { start: Duration::from_secs(20), settle: Duration::ZERO }
-    }
-}
-
 /// Puts an installed store behind an external service. The store has its files in the directory.
 pub type Backing =
     for<'a> fn(Box<dyn ExternalService>, &'a Path) -> Async<'a, io::Result<Box<dyn ExternalService>>>;
 
-/// A system under test, for one run. The runner calls `build`, `start_companion`, `launch_spec` and `reset`, starts the
-/// nodes, and calls `set_up`. Errors that are texts are for the user.
+/// A system under test, for one run. Errors that are texts are shown to the user.
 pub trait Target: Send + Sync {
-    /// Its name and options for `run.json`.
-    fn settings(&self) -> TargetSettings;
-
-    /// The types of request that it supports.
-    fn supports(&self) -> &[&'static str];
-
-    /// The kinds of fault that can be injected.
-    fn supported_faults(&self) -> &[FaultKind];
-
-    /// Its assumptions, and its triggers for faults. See [`Node::fault_model`](ordalia_node::Node::fault_model).
-    fn fault_model(&self) -> FaultModel {
-        FaultModel::default()
-    }
-
-    /// The groups of its nodes. See [`Node::groups`](ordalia_node::Node::groups).
-    fn groups(&self, nodes: u16) -> Vec<Group> {
-        Group::of_all(nodes)
-    }
-
-    /// The peers with which a node exchanges messages, out of all nodes of its cluster.
-    fn neighbours(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
-        nodes.iter().copied().filter(|peer| *peer != node).collect()
-    }
-
-    /// Whether peers send messages on every link several times per second even if they are idle. Then a link without
-    /// messages has not recovered. Otherwise a test connection is made over it.
-    fn sends_when_idle(&self) -> bool {
-        false
-    }
-
-    /// The external service, which the nodes call over HTTP.
-    fn external_service(&self, seed: u64) -> Option<Box<dyn ExternalService>> {
-        let _ = seed;
-        None
-    }
-
-    /// The store behind the external service, if it is not the service's own memory.
-    fn backing(&self) -> Option<Backing> {
-        None
-    }
-
-    /// What the user should know before the run.
-    fn note(&self) -> Option<&str> {
-        None
-    }
-
-    /// How its nodes are connected.
-    fn wiring(&self) -> Wiring {
-        Wiring::default()
-    }
-
-    /// How long its nodes may take.
-    fn timing(&self) -> Timing {
-        Timing::default()
-    }
-
-    /// All nodes in stages. Each stage starts when the one before it is ready.
-    fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
-        vec![NodeId::all(nodes)]
-    }
-
-    /// Makes its programs, while the network of the machine can still be reached.
-    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), String>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Removes what earlier runs have left.
-    fn reset(&self) -> Async<'_, Result<(), String>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Makes a cluster of the nodes, when all are ready for the first time.
-    fn set_up(&self) -> Async<'_, Result<(), String>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Whether a node has started, with the id of its process if it reports one.
-    fn ready(&self, address: SocketAddr, timeout: Duration) -> Async<'_, Result<Option<u32>, String>> {
-        Box::pin(async move { self.status(address, timeout).await.map(|report| report.pid) })
-    }
-
-    /// Whether the cluster works, as far as the statuses do not show that.
-    fn health(&self) -> Async<'_, Result<(), String>> {
-        Box::pin(async { Ok(()) })
-    }
-
-    /// Whether the node itself answers a probe over the network. An open port is not enough.
-    fn answers_probes(&self, _node: NodeId) -> Async<'_, bool> {
-        Box::pin(async { false })
-    }
-
-    /// Whether a probe of the node waits in vain for an answer.
-    fn ignores_probes(&self, _node: NodeId) -> Async<'_, bool> {
-        Box::pin(async { false })
-    }
-
-    /// How its clients talk to a node. It may be called after `start_companion`.
-    fn client_kind(&self, _node: NodeId) -> ClientKind {
-        ClientKind::BuiltIn
-    }
-
-    /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
-    fn protocol_error(&self) -> Option<String> {
-        None
-    }
-
-    /// Violations that it has seen itself, at the end of the run.
-    fn findings(&self) -> Vec<Finding> {
-        Vec::new()
-    }
-
-    /// The messages of the run so far, if all of them pass through this process.
-    fn traffic(&self) -> Option<Traffic> {
-        None
-    }
-
-    /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is called
-    /// once before the nodes are started. The companion is dropped when they have stopped. Process faults do not
-    /// affect it.
-    ///
-    /// # Errors
-    /// The operating system reports an error.
-    fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
-        let _ = places;
-        Ok(None)
-    }
+    /// Its name and options, what it supports, and how its nodes are connected.
+    fn info(&self) -> TargetInfo;
 
     /// How to start a node, and to restart it with the same data.
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec;
@@ -241,6 +113,26 @@ pub trait Target: Send + Sync {
 
     /// A client for one node. It connects when it is first called.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;
+
+    /// The structure of its cluster. By default all nodes are equal, and each is connected to all others.
+    fn layout(&self) -> &dyn Layout {
+        &()
+    }
+
+    /// The steps before and after the start of its nodes. By default there are none.
+    fn setup(&self) -> &dyn Setup {
+        &()
+    }
+
+    /// Its own tests of whether a node works. Without them, a node works if it reports a status.
+    fn probes(&self) -> Option<&dyn Probes> {
+        None
+    }
+
+    /// What it observes of the protocol of its nodes. By default nodes and clients are built from the same types.
+    fn inspector(&self) -> &dyn Inspector {
+        &()
+    }
 }
 
 /// A client of one node.

@@ -35,4 +35,7 @@ pub struct Wiring {
     pub ports: Ports,
     /// Whether peers use the second port.
     pub has_peer_port: bool,
+    /// Whether peers send messages on every link several times per second even if they are idle. Then a link without
+    /// messages has not recovered. Otherwise a test connection is made over it.
+    pub sends_when_idle: bool,
 }

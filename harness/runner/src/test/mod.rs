@@ -11,7 +11,7 @@ use ordalia_generator::{
 };
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{
-    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, binary_checksum, merge_node_events,
+    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, TargetSettings, binary_checksum, merge_node_events,
     read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
@@ -27,7 +27,7 @@ use crate::logs::compact_logs;
 use crate::monitor::{SharedView, mark_logs, watch};
 use crate::observer::Observer;
 use crate::stalls::StallMeter;
-use crate::target::Target;
+use crate::target::{Target, TargetInfo};
 use crate::timeouts::Timeouts;
 use crate::wires::has_router;
 use crate::world::World;
@@ -65,7 +65,7 @@ pub async fn run_test(
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
     check_test(target, workload, settings)?;
-    let test = format!("{}.{}", target.settings().name, workload.name());
+    let test = format!("{}.{}", target.info().settings.name, workload.name());
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
     let info = describe(target, workload, settings);
@@ -135,7 +135,7 @@ impl Test<'_> {
     async fn end_records(&mut self, world: &World<'_>, recorder: &Recorder) -> Result<(), RunError> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
-        self.info.traffic = self.target.traffic();
+        self.info.traffic = self.target.inspector().traffic();
         write_json(&self.directory.links(), &world.link_totals())?;
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
@@ -147,11 +147,10 @@ impl Test<'_> {
     /// Starts the external service, if the target has one.
     async fn start_service(&self, events: &ServiceEvents) -> Result<Option<Server>, RunError> {
         let seed = self.settings.seed();
-        let Some(mut service) = self.target.external_service(seed) else { return Ok(None) };
         let failed = |source| RunError::System { what: "the external service cannot be started", source };
-        if let Some(back) = self.target.backing() {
-            service = back(service, &self.directory.root().join("store")).await.map_err(failed)?;
-        }
+        let store = self.directory.root().join("store");
+        let service = self.target.setup().external_service(seed, &store).await.map_err(failed)?;
+        let Some(service) = service else { return Ok(None) };
         Server::start(service, seed, events.clone()).await.map(Some).map_err(failed)
     }
 
@@ -180,7 +179,7 @@ impl Test<'_> {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
             error = watching => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
-            outcome = world.protocol_error() => outcome,
+            outcome = world.wait_for_protocol_error() => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),
         }
     }
@@ -207,7 +206,7 @@ impl Test<'_> {
         self.info.deaths = world.deaths(begun).await;
         self.info.heal = Some(self.heal(world).await?);
         if self.workload.converges() {
-            tokio::time::sleep(self.target.timing().settle).await;
+            tokio::time::sleep(self.target.info().timing.settle).await;
         }
         self.end_phase("heal", begun, &recorder);
 
@@ -218,7 +217,7 @@ impl Test<'_> {
         load.audit.end_final_phase();
         world.check_target()?;
         // The target counts requests too, and the probe and the retries are not part of the test.
-        self.info.findings.extend(self.target.findings());
+        self.info.findings.extend(self.target.inspector().findings());
         self.end_records(world, &recorder).await?;
         if let Some(suspended) = suspended {
             self.probe(world, load, suspended).await?;
@@ -249,7 +248,7 @@ impl Test<'_> {
             return Ok(());
         }
         let limit_ns = u64::try_from(self.settings.plan.liveness().as_nanos()).unwrap_or(u64::MAX);
-        let groups = world.target.groups(self.info.nodes);
+        let groups = world.target.layout().groups(self.info.nodes);
         if let Some(probe) = Probe::new(load.workload, suspended, &groups, |_| true, limit_ns) {
             self.observer.phase("asking each node");
             self.info.probe = load.probe(probe).await.map_err(recording(self.directory.history().path()))?;
@@ -303,6 +302,8 @@ pub fn check_test(
     settings: &TestSettings,
 ) -> Result<(), RunError> {
     let wrong = |text: String| Err(RunError::Settings(text));
+    let TargetInfo { settings: TargetSettings { name, .. }, supports, faults, fault_model, .. } =
+        target.info();
     let results = std::path::absolute(&settings.results);
     if let Some(path) = results.ok().filter(|path| path.to_str().is_none()) {
         // Nodes get the paths of their files as text.
@@ -313,24 +314,22 @@ pub fn check_test(
         let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
         return wrong(format!("{expected}, found {nodes} and {clients}"));
     }
-    if let Some(kind) = unsupported(workload.requires(), target.supports()) {
-        let (target, workload) = (target.settings().name, workload.name().to_owned());
-        return Err(RunError::Unsupported { target, workload, kind });
+    if let Some(kind) = unsupported(workload.requires(), &supports) {
+        return Err(RunError::Unsupported { target: name, workload: workload.name().to_owned(), kind });
     }
     let fits = settings.schedule.check_fits(settings.plan.nodes.unwrap_or(nodes));
     fits.map_err(|error| RunError::Settings(error.to_string()))?;
     for fault in &settings.schedule.faults {
         let kind = fault.fault.kind();
-        if !target.supported_faults().contains(&kind) {
+        if !faults.contains(&kind) {
             let hint = if kind.needs_simulator() { "; the simulator supports it: ordalia sim" } else { "" };
             return wrong(format!(
-                "fault {} is a {} fault, which {} does not support{hint}",
+                "fault {} is a {} fault, which {name} does not support{hint}",
                 fault.id,
-                kind.name(),
-                target.settings().name
+                kind.name()
             ));
         }
-        let triggers = target.fault_model().triggers;
+        let triggers = fault_model.triggers;
         let hidden =
             |name: &&str| !triggers.iter().any(|known| known.name == *name && known.in_status.is_some());
         if let Some(trigger) = fault.target_trigger().filter(hidden) {
@@ -354,14 +353,14 @@ pub fn check_test(
 fn describe(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunInfo {
     let plan = &settings.plan;
     let WorkloadSettings { seed, nodes, threads: concurrency, rate, shape } = settings.workload();
-    let assumes = target.fault_model().assumes;
+    let assumes = target.info().fault_model.assumes;
     let beyond = settings.schedule.beyond(&assumes);
     let mut info = RunInfo {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         binary: binary_checksum(),
         command: settings.command.clone(),
         started: time_text(),
-        target: target.settings(),
+        target: target.info().settings,
         workload: workload.name().to_owned(),
         seed,
         nodes,

@@ -102,7 +102,7 @@ impl Test<'_> {
         let mut command = Command::new([self.settings.command.split(' ').next().unwrap_or_default(), "run"]);
         command.flag("--repeat", self.directory.root().display());
         (self.info.command, self.info.faults) = (command.to_string(), vec!["schedule".to_owned()]);
-        let beyond = schedule.beyond(&self.target.fault_model().assumes);
+        let beyond = schedule.beyond(&self.target.info().fault_model.assumes);
         self.info.beyond_assumptions = beyond.into_iter().map(|kind| kind.name().to_owned()).collect();
         Ok(write_json(&self.directory.schedule(), &schedule)?)
     }

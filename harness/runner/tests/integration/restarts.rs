@@ -12,7 +12,7 @@ use ordalia_history::verdict::Checker;
 use ordalia_nemesis::{FaultKind, Kill, Schedule, Targets, TimedFault};
 use ordalia_node::{Body, NodeId, Status};
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target};
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetInfo};
 use ordalia_runner::{Silent, TestSettings, run_test};
 use ordalia_store::plan::{Concurrency, Mode, Rate, TestPlan};
 use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
@@ -30,16 +30,9 @@ impl Slow {
 }
 
 impl Target for Slow {
-    fn settings(&self) -> TargetSettings {
-        TargetSettings { name: "slow".to_owned(), options: BTreeMap::new(), bugs: Vec::new() }
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        &[]
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        &[FaultKind::Kill]
+    fn info(&self) -> TargetInfo {
+        let settings = TargetSettings { name: "slow".to_owned(), ..TargetSettings::default() };
+        TargetInfo { settings, faults: vec![FaultKind::Kill], ..TargetInfo::default() }
     }
 
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {

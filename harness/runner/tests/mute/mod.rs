@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use ordalia_generator::Workload;
 use ordalia_history::verdict::Budget;
-use ordalia_nemesis::{FaultKind, Schedule};
+use ordalia_nemesis::Schedule;
 use ordalia_node::{
     Body, Effects, Env, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Topology,
 };
 use ordalia_runner::placement::LaunchSpec;
-use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target};
+use ordalia_runner::target::{Async, Client, NodePlace, NodeReport, Target, TargetInfo, Wiring};
 use ordalia_runner::{BuiltIn, TestSettings};
 use ordalia_store::record::{RunInfo, TargetSettings, judge_directory, read_json};
 
@@ -50,16 +50,8 @@ impl Node for Mute {
 struct Foreign(BuiltIn);
 
 impl Target for Foreign {
-    fn settings(&self) -> TargetSettings {
-        self.0.settings()
-    }
-
-    fn supports(&self) -> &[&'static str] {
-        self.0.supports()
-    }
-
-    fn supported_faults(&self) -> &[FaultKind] {
-        self.0.supported_faults()
+    fn info(&self) -> TargetInfo {
+        TargetInfo { wiring: Wiring::default(), ..self.0.info() }
     }
 
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {

@@ -76,7 +76,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, nodes: Option<u16>) -> Outcom
         return Ok(verdicts.into_iter().max());
     }
     std::fs::remove_dir_all(&files)?;
-    let faults: Vec<_> = target.supported_faults().iter().map(|kind| kind.name()).collect();
+    let faults: Vec<_> = target.info().faults.iter().map(|kind| kind.name()).collect();
     line("faults", faults.join(", "));
     line("workloads", catalog.workloads_for(system.info()));
     line("next", format!("{} run {}", catalog.program(), plan.target_words()));
@@ -124,6 +124,7 @@ impl Check<'_> {
         }
         self.print_notes(samples);
         self.target
+            .inspector()
             .protocol_error()
             .filter(|_| self.problems.is_empty())
             .map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
@@ -155,10 +156,15 @@ impl Check<'_> {
                 _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
                 problem => problem,
             };
-            if let Some(why) = self.target.protocol_error().filter(|_| problem != Problem::Denied) {
+            if let Some(why) = self.target.inspector().protocol_error().filter(|_| problem != Problem::Denied)
+            {
                 return Err(RunError::Target(why));
             }
-            self.report(&what, &problem.advice(sample, &self.target.client_kind(node)), problem.verdict());
+            self.report(
+                &what,
+                &problem.advice(sample, &self.target.inspector().client_kind(node)),
+                problem.verdict(),
+            );
             if !matches!(problem, Problem::Unexpected | Problem::Unreadable) {
                 break;
             }
@@ -228,8 +234,8 @@ impl Check<'_> {
     /// A node that serves this request, the leader if possible. If none does, the first one.
     async fn serving(&self, request: Option<&Body>) -> Option<(NodeId, Box<dyn Client>)> {
         let begun = Instant::now();
-        while let Some(request) =
-            request.filter(|_| begun.elapsed() < PATIENCE && self.target.protocol_error().is_none())
+        while let Some(request) = request
+            .filter(|_| begun.elapsed() < PATIENCE && self.target.inspector().protocol_error().is_none())
         {
             let (mut clients, leader) = (self.live.clients(), self.live.leader().await);
             clients.sort_by_key(|(node, _)| Some(*node) != leader);

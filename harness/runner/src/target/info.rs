@@ -1,0 +1,43 @@
+//! The facts about a target that are known before a run.
+
+use std::time::Duration;
+
+use ordalia_nemesis::FaultKind;
+use ordalia_node::FaultModel;
+use ordalia_store::record::TargetSettings;
+
+use crate::target::Wiring;
+
+/// The facts about a [`Target`](crate::target::Target) that are known before a run.
+#[derive(Clone, Debug, Default)]
+pub struct TargetInfo {
+    /// Its name, options and bugs, as they are stored in `run.json`.
+    pub settings: TargetSettings,
+    /// The types of request that it supports.
+    pub supports: Vec<String>,
+    /// The kinds of fault that can be injected into it.
+    pub faults: Vec<FaultKind>,
+    /// Its assumptions, and its triggers for faults.
+    pub fault_model: FaultModel,
+    /// How its nodes are connected.
+    pub wiring: Wiring,
+    /// How long its nodes may take to start and to converge.
+    pub timing: Timing,
+    /// What the user should know before the run, such as why link faults are not possible.
+    pub note: Option<String>,
+}
+
+/// How long the nodes of a target may take.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Timing {
+    /// The longest time from the start of a node until it is ready.
+    pub start: Duration,
+    /// A wait before the final reads of a workload that expects replicas to converge.
+    pub settle: Duration,
+}
+
+impl Default for Timing {
+    fn default() -> Self {
+        Self { start: Duration::from_secs(20), settle: Duration::ZERO }
+    }
+}

@@ -1,0 +1,106 @@
+//! The optional parts of a [`Target`](crate::target::Target). `()` stands for a part that a target does not have.
+
+use std::io;
+use std::path::Path;
+
+use ordalia_node::{ExternalService, Group, NodeId};
+use ordalia_store::record::{Finding, Traffic};
+
+use crate::target::{Async, ClientKind, Companion, NodePlace};
+
+/// The structure of a cluster whose nodes are not all equal.
+pub trait Layout: Sync {
+    /// The groups of a cluster of this size. See [`Node::groups`](ordalia_node::Node::groups).
+    fn groups(&self, nodes: u16) -> Vec<Group> {
+        Group::of_all(nodes)
+    }
+
+    /// The peers with which a node exchanges messages, out of all nodes of its cluster.
+    fn neighbours(&self, node: NodeId, nodes: &[NodeId]) -> Vec<NodeId> {
+        nodes.iter().copied().filter(|peer| *peer != node).collect()
+    }
+
+    /// All nodes in stages. Each stage starts when the one before it is ready.
+    fn start_order(&self, nodes: u16) -> Vec<Vec<NodeId>> {
+        vec![NodeId::all(nodes)]
+    }
+}
+
+/// The steps before and after the first start of the nodes. The runner calls each once, in the order of this list.
+/// Errors that are texts are shown to the user.
+pub trait Setup: Sync {
+    /// Makes the external service that the nodes call over HTTP, if there is one. It may keep files in `directory`.
+    fn external_service<'a>(
+        &'a self,
+        _seed: u64,
+        _directory: &'a Path,
+    ) -> Async<'a, io::Result<Option<Box<dyn ExternalService>>>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    /// Builds the target's programs. The machine's network can still be reached at that time.
+    fn build<'a>(&'a self, _run_directory: &'a Path) -> Async<'a, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is dropped when
+    /// the nodes have stopped. Process faults do not affect it.
+    ///
+    /// # Errors
+    /// Fails if the operating system refuses something that the companion needs.
+    fn start_companion(&self, _places: &[NodePlace]) -> io::Result<Option<Companion>> {
+        Ok(None)
+    }
+
+    /// Removes what earlier runs have left. No node runs yet.
+    fn reset(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+
+    /// Joins the nodes to a cluster, when all of them are ready for the first time.
+    fn set_up(&self) -> Async<'_, Result<(), String>> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
+/// Tests of whether the nodes work, for a target whose status does not show that.
+pub trait Probes: Sync {
+    /// Checks that a node has finished its start. The error says what was seen instead.
+    fn ready(&self, node: NodeId) -> Async<'_, Result<(), String>>;
+
+    /// Checks that the whole cluster works. The error says what was seen instead.
+    fn health(&self) -> Async<'_, Result<(), String>>;
+
+    /// Whether the node itself answers a probe over the network. An open port is not enough.
+    fn is_answering(&self, node: NodeId) -> Async<'_, bool>;
+
+    /// Whether a probe of the node times out, as opposed to being answered or refused.
+    fn is_hanging(&self, node: NodeId) -> Async<'_, bool>;
+}
+
+/// What a target observes of the protocol of nodes that were not built with their clients.
+pub trait Inspector: Sync {
+    /// How clients talk to a node. It is called only after [`Setup::start_companion`].
+    fn client_kind(&self, _node: NodeId) -> ClientKind {
+        ClientKind::BuiltIn
+    }
+
+    /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
+    fn protocol_error(&self) -> Option<String> {
+        None
+    }
+
+    /// The violations that the target has seen itself. They are read at the end of the run.
+    fn findings(&self) -> Vec<Finding> {
+        Vec::new()
+    }
+
+    /// The messages of the run so far, if all of them pass through this process.
+    fn traffic(&self) -> Option<Traffic> {
+        None
+    }
+}
+
+impl Layout for () {}
+impl Setup for () {}
+impl Inspector for () {}
