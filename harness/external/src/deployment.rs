@@ -7,20 +7,23 @@ use std::io::{self, Seek, SeekFrom};
 use std::net::SocketAddr;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{LaunchSpec, copy_log};
+use ordalia_runner::placement::{LaunchSpec, Placement, copy_log, installed_program};
 use ordalia_runner::target::NodePlace;
 
 use crate::access::Access;
 use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::{Description, List, Role, Words};
+use crate::process::{in_directory, run};
 use crate::template::{Values, render};
 
-/// Runs a command as the user nobody. It keeps the right to use all files, because the directory of the run belongs to root.
-const AS_NOBODY: &str = "setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
+/// The arguments with which `setpriv` runs a command as the user nobody.
+/// It keeps the right to use all files, because the directory of the run belongs to root.
+const AS_NOBODY: &str = "--reuid 65534 --regid 65534 --clear-groups --inh-caps +dac_override \
                          --ambient-caps +dac_override --securebits +no_setuid_fixup";
 
 /// The placeholders of a node, beside lists and options.
@@ -59,6 +62,7 @@ pub(crate) struct Deployment {
     pub members: BTreeMap<NodeId, Member>,
     /// The first sign that the programs do not fit their description. It ends the run.
     pub protocol_error: Arc<OnceLock<String>>,
+    placement: Weak<dyn Placement>,
 }
 
 /// One node.
@@ -81,7 +85,12 @@ fn named<const N: usize>(pairs: [(&str, &dyn ToString); N]) -> Values {
 
 impl Deployment {
     /// `common` has the options and `{directory}`. Credentials that cannot be loaded are reported by [`Self::check`].
-    pub fn new(file: &Arc<Description>, common: &Values, places: &[NodePlace]) -> Self {
+    pub fn new(
+        file: &Arc<Description>,
+        common: &Values,
+        places: &[NodePlace],
+        placement: Weak<dyn Placement>,
+    ) -> Self {
         let cast = file.cast(places.len() as u16);
         let roles: BTreeMap<NodeId, &Role> =
             cast.iter().flat_map(|(role, nodes)| nodes.iter().map(|node| (*node, *role))).collect();
@@ -104,7 +113,12 @@ impl Deployment {
             }
             (place.node, member)
         };
-        Self { file: Arc::clone(file), members: places.iter().map(member).collect(), protocol_error }
+        Self {
+            file: Arc::clone(file),
+            members: places.iter().map(member).collect(),
+            protocol_error,
+            placement,
+        }
     }
 
     /// Fails if the run cannot go on, because the programs or the credentials do not fit the description.
@@ -163,16 +177,24 @@ impl Deployment {
             text => vec![text],
         });
         let is_root = || std::fs::metadata("/proc/self").is_ok_and(|own| own.uid() == 0);
-        let prefix = if self.file.not_as_root && is_root() { AS_NOBODY } else { "" };
-        LaunchSpec {
+        let directory = member.path(member.role.working_directory.as_deref().unwrap_or_default());
+        let mut launch = LaunchSpec {
             env: member.render_all(&member.role.env),
             data_directory: member.place.data.clone(),
             log_file: member.place.log.with_file_name("commands.log"),
-            ..crate::process::in_directory(
-                prefix.split_whitespace().map(str::to_owned).chain(words),
-                &member.path(member.role.working_directory.as_deref().unwrap_or_default()),
-            )
+            ..in_directory(words, &directory)
+        };
+        if self.file.not_as_root && is_root() {
+            let setpriv = installed_program("setpriv").unwrap_or_else(|| "setpriv".into());
+            launch.wrap(setpriv, AS_NOBODY.split_whitespace().map(str::to_owned));
         }
+        launch
+    }
+
+    /// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
+    pub async fn run(&self, member: &Member, command: &Words, limit: Duration) -> io::Result<String> {
+        let placement = self.placement.upgrade().ok_or_else(|| io::Error::other("the run has ended"))?;
+        run(placement.as_ref(), member.place.node, self.launch(member, command), limit).await
     }
 }
 

@@ -13,8 +13,8 @@ use tokio::time::timeout;
 
 use crate::clients::{Answer, Http, Redis, contains, plain};
 use crate::deployment::{Deployment, Member};
+use crate::excerpt;
 use crate::file::Probe;
-use crate::{excerpt, process};
 
 /// The time limit of a probe that starts a program.
 const COMMAND_LIMIT: Duration = Duration::from_secs(5);
@@ -127,9 +127,8 @@ impl Deployment {
         }
         if let Some(command) = &probe.command {
             // The caller has the shorter time limit, so that it can tell a timeout from a failure.
-            return Ok(process::run(self.launch(member, command), 2 * COMMAND_LIMIT)
-                .await
-                .map_or_else(Answer::error, Answer::text));
+            let output = self.run(member, command, 2 * COMMAND_LIMIT).await;
+            return Ok(output.map_or_else(|error| Answer::error(error.to_string()), Answer::text));
         }
         let mut bytes = Vec::new();
         if let Some(wanted) = probe.log.as_ref().map(|wanted| member.render(wanted)) {

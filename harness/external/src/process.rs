@@ -1,20 +1,16 @@
-//! Programs other than nodes: commands and clients. Each is a cluster of one, so that it cannot outlive the controller.
+//! Programs other than nodes: commands and clients. A placement starts them, so they cannot outlive the controller.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Cluster, ClusterError, LaunchSpec};
-use tokio::io::AsyncReadExt;
+use ordalia_runner::placement::{LaunchSpec, Local, Placement, PlacementError};
 use tokio::net::unix::pipe::{Receiver, Sender};
-use tokio::sync::mpsc;
 use tokio::time::timeout;
 
-const ONLY: NodeId = NodeId::new(1);
-/// The most bytes of the output of a command that are kept, and the lines of it in an error.
-const MOST_OUTPUT: u64 = 1 << 20;
-const SHOWN_LINES: usize = 12;
+/// The name of a program that has a placement of its own.
+pub(crate) const ONLY: NodeId = NodeId::new(1);
 
 /// A command that runs in a directory. A program with a relative path is found from there.
 pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &Path) -> LaunchSpec {
@@ -32,59 +28,59 @@ pub(crate) fn in_directory(words: impl IntoIterator<Item = String>, directory: &
     }
 }
 
-/// A running program. Dropping it kills it.
+/// A running program on the controller's machine. Dropping it kills it.
 #[derive(Debug)]
-pub(crate) struct Process(Cluster);
+pub(crate) struct Process {
+    local: Local,
+    log_file: PathBuf,
+}
 
 impl Process {
     /// Starts it, and returns its standard input and output too. Its errors go to its log.
     pub async fn start(spec: LaunchSpec) -> io::Result<(Self, Sender, Receiver)> {
-        let (pipes, mut opened) = mpsc::unbounded_channel();
-        let mut cluster = Cluster::new([(ONLY, LaunchSpec { pipes: Some(pipes), ..spec })].into())
-            .map_err(io::Error::other)?;
-        cluster.start(ONLY).await.map_err(|error| match error {
-            ClusterError::Spawn { program, source, .. } => {
-                io::Error::other(format!("cannot start {}: {source}", program.display()))
-            }
-            other => io::Error::other(other),
-        })?;
-        let (input, output) = opened.try_recv().map_err(io::Error::other)?;
-        Ok((Self(cluster), input, output))
+        let (local, spec) = (Local::new().map_err(io::Error::other)?, LaunchSpec { piped: true, ..spec });
+        let (_, pipes) = local.start(ONLY, &spec).await.map_err(not_started)?;
+        let (input, output) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
+        Ok((Self { local, log_file: spec.log_file }, input, output))
     }
 
     pub fn is_alive(&self) -> bool {
-        self.0.is_alive(ONLY)
+        self.local.pid(ONLY).is_some()
     }
 
-    /// The end of its log, for an error.
-    pub fn last_words(&self) -> String {
-        self.0.log_tail(ONLY, SHOWN_LINES).iter().map(|line| format!("\n    {line}")).collect()
+    /// The last lines of its log, each on a new line, for an error message.
+    pub async fn last_words(&self) -> String {
+        last_words(&self.local, ONLY, &self.log_file).await
     }
 }
 
-/// Runs a command to its end, and returns its output. It must have the status 0.
-pub(crate) async fn run(spec: LaunchSpec, limit: Duration) -> Result<String, String> {
-    let name = spec.program.display().to_string();
-    let finished = async {
-        let (process, _, mut output) = Process::start(spec).await?;
-        let mut bytes = Vec::new();
-        (&mut output).take(MOST_OUTPUT).read_to_end(&mut bytes).await?;
-        tokio::io::copy(&mut output, &mut tokio::io::sink()).await?;
-        let (exit, text) = (
-            process.0.exit_notice(ONLY).map_err(io::Error::other)?.wait().await,
-            String::from_utf8_lossy(&bytes),
-        );
-        match exit.code {
-            Some(0) => Ok(text.into_owned()),
-            _ => Err(io::Error::other(format!(
-                "{name} {exit}: {}{}",
-                crate::excerpt(&text),
-                process.last_words()
-            ))),
+async fn last_words(placement: &(dyn Placement + 'static), node: NodeId, log: &Path) -> String {
+    placement.log_tail(node, log).await.iter().map(|line| format!("\n    {line}")).collect()
+}
+
+fn not_started(error: PlacementError) -> io::Error {
+    match error {
+        PlacementError::Spawn { program, source, .. } => {
+            io::Error::other(format!("cannot start {}: {source}", program.display()))
         }
-    };
-    timeout(limit, finished)
-        .await
-        .map_err(|_| format!("{name} did not end within {limit:?}"))?
-        .map_err(|error| error.to_string())
+        other => io::Error::other(other),
+    }
+}
+
+/// Runs a command to its end on the machine of a node, and returns its output. Fails unless its status is 0.
+pub(crate) async fn run(
+    placement: &(dyn Placement + 'static),
+    node: NodeId,
+    spec: LaunchSpec,
+    limit: Duration,
+) -> io::Result<String> {
+    let (name, log) = (spec.program.display().to_string(), spec.log_file.clone());
+    let late = |_| io::Error::other(format!("{name} did not end within {limit:?}"));
+    let (exit, text) =
+        timeout(limit, placement.exec(node, spec)).await.map_err(late)?.map_err(not_started)?;
+    if exit.code == Some(0) {
+        return Ok(text);
+    }
+    let (output, errors) = (crate::excerpt(&text), last_words(placement, node, &log).await);
+    Err(io::Error::other(format!("{name} {exit}: {output}{errors}")))
 }

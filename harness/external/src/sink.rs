@@ -58,7 +58,8 @@ pub fn behind_redis(
             match client.get_connection_with_timeout(TIMEOUT) {
                 Ok(redis) => break redis,
                 Err(error) if begun.elapsed() > TIMEOUT => {
-                    return Err(io::Error::other(format!("Redis: {error}{}", server.last_words())));
+                    let log = server.last_words().await;
+                    return Err(io::Error::other(format!("Redis: {error}{log}")));
                 }
                 Err(_) => tokio::time::sleep(Duration::from_millis(10)).await,
             }

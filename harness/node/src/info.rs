@@ -62,7 +62,8 @@ impl NodeInfo {
 
     /// Whether a list such as [`supports`](Self::supports) includes a type of request.
     pub fn includes(supports: &[impl AsRef<str>], kind: &str) -> bool {
- supports.iter().any(|supported| [kind, Self::ANY_REQUEST].contains(&supported.as_ref())) }
+        supports.iter().any(|supported| [kind, Self::ANY_REQUEST].contains(&supported.as_ref()))
+    }
     /// Parses the request of a client.
     ///
     /// # Errors

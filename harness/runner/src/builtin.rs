@@ -10,7 +10,6 @@ use ordalia_history::OpError;
 use ordalia_host::HostSettings;
 use ordalia_host::client::{self, ClientError, WireClient};
 use ordalia_nemesis::FaultKind;
-use ordalia_node::byzantine::ORDER_VARIABLE;
 use ordalia_node::{Body, ExternalService, Group, NodeConfig, NodeId, NodeInfo, Topology};
 use ordalia_store::record::TargetSettings;
 
@@ -147,7 +146,6 @@ impl Target for BuiltIn {
             ("RUST_BACKTRACE", "1".to_owned()),
             (HostSettings::TOKEN, place.token.clone()),
             (HostSettings::ADDRESSES, addresses.join(",")),
-            (ORDER_VARIABLE, place.order_file().display().to_string()),
         ];
         let launch = LaunchSpec {
             program: self.executable.clone(),

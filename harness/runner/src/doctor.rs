@@ -10,7 +10,7 @@ use tokio::net::TcpListener;
 pub use crate::network::namespaces::acquire;
 use crate::network::namespaces::{End, Path, Router, Rule};
 use crate::network::proxy::{Mode, Network};
-use crate::placement::{Cluster, LaunchSpec};
+use crate::placement::{LaunchSpec, Local, Placement};
 
 const ONE: NodeId = NodeId::new(1);
 const TWO: NodeId = NodeId::new(2);
@@ -22,10 +22,10 @@ pub type Diagnosis = Result<String, Box<dyn Error + Send + Sync>>;
 pub async fn processes() -> Diagnosis {
     let (data_directory, log_file) = (std::env::temp_dir(), "/dev/null".into());
     let spec = LaunchSpec { program: "cat".into(), data_directory, log_file, ..LaunchSpec::default() };
-    let mut cluster = Cluster::new([(ONE, spec)].into())?;
-    cluster.start(ONE).await?;
-    let state = cluster.pause(ONE).await?.state;
-    Ok(format!("a process stopped in state {state}, and {}", cluster.kill(ONE).await?.exit))
+    let local = Local::new()?;
+    local.start(ONE, &spec).await?;
+    let state = local.pause(ONE).await?.state;
+    Ok(format!("a process stopped in state {state}, and {}", local.kill(ONE).await?.exit))
 }
 
 /// Cuts a link of proxies.

@@ -9,7 +9,7 @@ use ordalia_store::record::{NodeLog, RecordError};
 use thiserror::Error;
 
 use crate::network::proxy::ProxyError;
-use crate::placement::{ClusterError, Exit};
+use crate::placement::{Exit, PlacementError};
 
 /// Why a test could not be completed. Everything that was recorded before is kept.
 #[derive(Debug, Error)]
@@ -27,7 +27,7 @@ pub enum RunError {
     },
     /// A process could not be controlled.
     #[error(transparent)]
-    Cluster(#[from] ClusterError),
+    Placement(#[from] PlacementError),
     /// A proxy could not be created.
     #[error(transparent)]
     Proxy(#[from] ProxyError),

@@ -56,11 +56,10 @@ fn describe<'a>(links: impl ExactSizeIterator<Item = &'a (NodeId, NodeId)>, what
 /// Continues all nodes that run, and starts those that are down, whether or not a fault was the cause.
 async fn start_all(world: &World<'_>) -> Result<(), RunError> {
     for node in &world.nodes {
-        let is_alive = world.cluster.read().await.is_alive(*node);
-        if is_alive {
-            world.cluster.read().await.resume(*node).await?;
+        if world.placement.pid(*node).is_some() {
+            world.placement.resume(*node).await?;
         } else {
-            world.cluster.write().await.start(*node).await?;
+            world.start_node(*node).await?;
         }
     }
     Ok(())

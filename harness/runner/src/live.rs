@@ -50,7 +50,7 @@ impl<'t> Live<'t> {
 
     /// Pauses a node.
     pub async fn pause(&self, node: NodeId) -> Result<(), RunError> {
-        Ok(self.0.cluster.read().await.pause(node).await.map(drop)?)
+        Ok(self.0.placement.pause(node).await.map(drop)?)
     }
 
     /// Sends a request to a node that is paused or killed. Returns the reply, and whether the node itself still answers: then
@@ -74,17 +74,17 @@ impl<'t> Live<'t> {
 
     /// Lets a paused node continue.
     pub async fn resume(&self, node: NodeId) -> Result<(), RunError> {
-        Ok(self.0.cluster.read().await.resume(node).await.map(drop)?)
+        Ok(self.0.placement.resume(node).await.map(drop)?)
     }
 
     /// Kills a node.
     pub async fn kill(&self, node: NodeId) -> Result<(), RunError> {
-        Ok(self.0.cluster.read().await.kill(node).await.map(drop)?)
+        Ok(self.0.placement.kill(node).await.map(drop)?)
     }
 
     /// Starts it again, and waits until it is ready.
     pub async fn restart(&self, node: NodeId) -> Result<(), RunError> {
-        self.0.cluster.write().await.start(node).await?;
+        self.0.start_node(node).await?;
         self.0.wait_ready(node).await
     }
 }

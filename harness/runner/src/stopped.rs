@@ -145,11 +145,9 @@ impl World<'_> {
 
     /// Whether a process that the fault has not stopped listens at the address of a stopped node.
     async fn has_foreign_listener(&self, node: NodeId) -> bool {
-        let is_killed = !self.cluster.read().await.is_alive(node);
-        match is_killed {
-            true => self.accepts_connections(node).await,
-            // The sockets of another network namespace are not visible.
-            false => self.router.is_none() && crate::placement::has_running_listener(self.addresses[&node]),
+        match self.placement.pid(node).is_some() {
+            true => self.placement.has_running_listener(node, self.addresses[&node]).await,
+            false => self.accepts_connections(node).await,
         }
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::timeout;
 
 use crate::RunError;
 use crate::placement::first_traceback;
-use crate::world::{LOG_LINES, World};
+use crate::world::World;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
 
@@ -29,8 +29,7 @@ impl World<'_> {
     pub(crate) async fn explain(&self, error: RunError) -> RunError {
         let Some(probes) = self.target.probes() else { return error };
         let hangs = async |node: &NodeId| {
-            let is_alive = self.cluster.read().await.is_alive(*node);
-            (is_alive && probes.is_hanging(*node).await).then_some(*node)
+            (self.placement.pid(*node).is_some() && probes.is_hanging(*node).await).then_some(*node)
         };
         let hanging = join_all(self.nodes.iter().map(&hangs)).await.into_iter().flatten().collect();
         match self.logs_of_listening(hanging).await {
@@ -51,17 +50,12 @@ impl World<'_> {
     /// The logs of those of these nodes that listen. Logs with a traceback come first.
     async fn logs_of_listening(&self, nodes: Vec<NodeId>) -> Vec<NodeLog> {
         let listening = join_all(nodes.iter().map(|node| self.listens(*node))).await;
-        let cluster = self.cluster.read().await;
-        let log = |(node, _): (NodeId, bool)| NodeLog {
-            node: node.to_string(),
-            traceback: cluster
-                .launch_spec(node)
-                .map(|spec| first_traceback(&spec.log_file))
-                .unwrap_or_default(),
-            tail: cluster.log_tail(node, LOG_LINES),
-        };
-        let mut logs: Vec<NodeLog> =
-            nodes.into_iter().zip(listening).filter(|(_, is)| *is).map(log).collect();
+        let mut logs = Vec::new();
+        for (node, _) in nodes.into_iter().zip(listening).filter(|(_, is)| *is) {
+            let log = self.placement.fetch(node, &self.launches[&node].log_file).await;
+            let traceback = log.map(|log| first_traceback(&log)).unwrap_or_default();
+            logs.push(NodeLog { node: node.to_string(), traceback, tail: self.log_tail(node).await });
+        }
         logs.sort_by_key(|log| log.traceback.is_empty());
         logs
     }

@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use ordalia_node::byzantine::ORDER_FILE;
 use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunDirectory};
-use tokio::sync::RwLock;
 use tokio::time::sleep;
 
 use crate::client_cuts::ClientCuts;
@@ -16,7 +16,7 @@ use crate::disks::DiskCounts;
 use crate::monitor::{SharedView, ask_all};
 use crate::network::namespaces::Router;
 use crate::network::proxy::Network;
-use crate::placement::{Cluster, Exit, LaunchSpec};
+use crate::placement::{Amendment, Exit, LaunchSpec, Placement, PlacementError, StartEvidence};
 use crate::stopped::Stopped;
 use crate::target::{ClientKind, Companion, NodePlace, Target};
 use crate::wires::Wires;
@@ -27,9 +27,6 @@ pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// The timeout of a status request in a readiness check.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
-
-/// The number of log lines that are shown with an error.
-pub(crate) const LOG_LINES: usize = 12;
 
 /// The exit code of a node that panicked, as of any Rust program.
 pub const PANICKED: u8 = 101;
@@ -52,9 +49,12 @@ pub(crate) struct World<'t> {
     pub(crate) disks: DiskCounts,
     /// The file from which each node reads an order for Byzantine behaviour.
     pub(crate) order_files: BTreeMap<NodeId, PathBuf>,
-    pub(crate) cluster: RwLock<Cluster>,
+    /// How each node is started: as its target says.
+    pub(crate) launches: BTreeMap<NodeId, LaunchSpec>,
+    /// What the injectors add to each launch.
+    pub(crate) amendments: Vec<Amendment>,
+    pub(crate) placement: Arc<dyn Placement>,
     _companion: Option<Companion>,
-    _ports: Vec<Companion>,
 }
 
 impl<'t> World<'t> {
@@ -67,18 +67,21 @@ impl<'t> World<'t> {
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
         target.setup().build(directory.root()).await.map_err(RunError::Target)?;
-        let wires = Wires::lay(target, settings)?;
+        let mut placement = target.placement()?;
+        let wires = Wires::lay(target, settings, placement.as_mut())?;
+        let placement = Arc::<dyn Placement>::from(placement);
         let places = places(&wires, settings, directory, service_url)?;
-        let Wires { addresses, proxies: network, router, reservations, .. } = wires;
+        let Wires { addresses, proxies: network, router, .. } = wires;
         let what = "the companion of the nodes cannot be started";
         let not_started = |source| RunError::System { what, source };
-        let companion = target.setup().start_companion(&places).map_err(not_started)?;
+        let companion =
+            target.setup().start_companion(&places, Arc::downgrade(&placement)).map_err(not_started)?;
         let launch = |place: &NodePlace| LaunchSpec {
-            namespace: router.as_ref().and_then(|router| router.namespace(place.node)),
+            network_namespace: router.as_ref().and_then(|router| router.namespace(place.node)),
             ..target.launch_spec(place)
         };
-        let launch_specs = places.iter().map(|place| (place.node, launch(place))).collect();
-        let cluster = RwLock::new(Cluster::new(launch_specs)?);
+        let launches = places.iter().map(|place| (place.node, launch(place))).collect();
+
         let groups = target.layout().groups(settings.schedule.nodes);
         let electing = Group::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
@@ -96,10 +99,14 @@ impl<'t> World<'t> {
             router,
             client_cuts: ClientCuts::default(),
             disks,
-            order_files: places.iter().map(|place| (place.node, place.order_file())).collect(),
-            cluster,
+            order_files: places
+                .iter()
+                .map(|place| (place.node, place.log.with_file_name(ORDER_FILE)))
+                .collect(),
+            launches,
+            amendments: Vec::new(),
+            placement,
             _companion: companion,
-            _ports: reservations,
         })
     }
 
@@ -108,7 +115,7 @@ impl<'t> World<'t> {
         self.target.setup().reset().await.map_err(RunError::Target)?;
         for stage in self.target.layout().start_order(self.nodes.len() as u16) {
             for node in &stage {
-                self.cluster.write().await.start(*node).await?;
+                self.start_node(*node).await?;
             }
             for node in stage {
                 match self.wait_ready(node).await {
@@ -128,12 +135,27 @@ impl<'t> World<'t> {
         self.wait_healthy(begun).await
     }
 
+    /// Starts the next incarnation of a node of this world, and does not wait until it is ready.
+    pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
+        let mut launch = self.launches[&node].clone();
+        self.amendments.iter().for_each(|amend| amend(node, &mut launch));
+        let (evidence, pipes) = self.placement.start(node, &launch).await?;
+        if let Some(pipes) = pipes {
+            self.target.setup().attach(node, pipes);
+        }
+        Ok(evidence)
+    }
+
+    /// The last lines of a node's log, oldest first. If the log cannot be read, one line says so.
+    pub(crate) async fn log_tail(&self, node: NodeId) -> Vec<String> {
+        self.placement.log_tail(node, &self.launches[&node].log_file).await
+    }
+
     /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.
     async fn wait_healthy(&self, begun: Instant) -> Result<(), RunError> {
         while let Err(why) = self.health().await {
             for node in &self.nodes {
-                let exit = self.cluster.read().await.try_exit(*node);
-                if let Some(exit) = exit {
+                if let Some(exit) = self.placement.try_exit(*node) {
                     return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
                 }
             }
@@ -193,8 +215,7 @@ impl<'t> World<'t> {
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else { return Ok(()) };
-            let exit = self.cluster.read().await.try_exit(node);
-            match exit {
+            match self.placement.try_exit(node) {
                 Some(exit) if exit.asked => return Ok(()),
                 Some(exit) => return Err(self.not_ready(node, NotReady::Exited(exit)).await),
                 None if begun.elapsed() > limit => {
@@ -206,7 +227,7 @@ impl<'t> World<'t> {
     }
 
     async fn not_ready(&self, node: NodeId, why: NotReady) -> RunError {
-        let log_tail = self.cluster.read().await.log_tail(node, LOG_LINES);
+        let log_tail = self.log_tail(node).await;
         match why {
             NotReady::Exited(exit) if exit.code == Some(i32::from(PANICKED)) => {
                 RunError::Panicked { node, log_tail }
@@ -217,7 +238,7 @@ impl<'t> World<'t> {
 
     /// Checks that the latest process of the node responds. The error says why not.
     pub(crate) async fn is_ready(&self, node: NodeId) -> Result<(), String> {
-        let Some(pid) = self.cluster.read().await.pid(node) else { return Err("it is down".to_owned()) };
+        let Some(pid) = self.placement.pid(node) else { return Err("it is down".to_owned()) };
         if let Some(probes) = self.target.probes() {
             return probes.ready(node).await;
         }
@@ -231,13 +252,13 @@ impl<'t> World<'t> {
 
     /// The nodes whose processes ended without a request to stop.
     pub(crate) async fn deaths(&self, time: u64) -> Vec<NodeDeath> {
-        let cluster = self.cluster.read().await;
-        let died = |node: &NodeId| {
-            let exit = cluster.try_exit(*node).filter(|exit| !exit.asked)?;
-            let log_tail = cluster.log_tail(*node, LOG_LINES);
-            Some(NodeDeath { time, node: node.to_string(), how: ending(exit), log_tail })
-        };
-        self.nodes.iter().filter_map(died).collect()
+        let mut deaths = Vec::new();
+        for &node in &self.nodes {
+            let Some(exit) = self.placement.try_exit(node).filter(|exit| !exit.asked) else { continue };
+            let log_tail = self.log_tail(node).await;
+            deaths.push(NodeDeath { time, node: node.to_string(), how: ending(exit), log_tail });
+        }
+        deaths
     }
 
     /// The number of fsync calls of each node; empty if no node reports it. Polls the nodes once more, so they must

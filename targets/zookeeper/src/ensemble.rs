@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use ordalia_node::{ExternalService, Group, NodeId};
-use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::placement::{LaunchSpec, Placement};
 use ordalia_runner::target::{
     Async, Client, Companion, Layout, NodePlace, NodeReport, Setup, Target, TargetInfo,
 };
@@ -71,7 +71,7 @@ impl Setup for WithZookeeper {
         self.own.setup().external_service(seed, directory)
     }
 
-    fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
+    fn start_companion(&self, places: &[NodePlace], _: Weak<dyn Placement>) -> io::Result<Option<Companion>> {
         let places: Vec<EndpointPlace> = places
             .iter()
             .filter(|place| Self::is_server(place.node))

@@ -117,9 +117,9 @@ impl Exec {
             Ok(Err(_)) => "it ended".to_owned(),
             Err(_) => format!("nothing came within {START_LIMIT:?}; does it flush its output?"),
         };
+        let log = exec.process.last_words().await;
         Err(impossible(format!(
-            "the client must print {{\"type\": \"ready\"}} first, before it connects, but {found}{}",
-            exec.process.last_words()
+            "the client must print {{\"type\": \"ready\"}} first, before it connects, but {found}{log}"
         )))
     }
 

@@ -46,6 +46,8 @@ pub(crate) struct Hub {
     settings: Settings,
     switch: Mutex<Switch>,
     links: BTreeMap<(NodeId, NodeId), Queue>,
+    /// For each node, the task that serves its incarnations one after the other.
+    incarnations: BTreeMap<NodeId, mpsc::UnboundedSender<Pipes>>,
     protocol_error: Arc<OnceLock<String>>,
 }
 
@@ -59,13 +61,16 @@ impl Hub {
         let links = places.iter().flat_map(|place| {
             place.peers.iter().map(|(peer, address)| ((place.node, *peer), link(*address)))
         });
+        let (senders, receivers): (Vec<_>, Vec<_>) = places.iter().map(|_| mpsc::unbounded_channel()).unzip();
         let hub = Arc::new(Self {
             settings,
             switch: Mutex::new(Switch::new(first, settings)?),
             links: links.collect(),
+            incarnations: places.iter().map(|place| place.node).zip(senders).collect(),
             protocol_error,
         });
-        for place in places {
+        for (place, incarnations) in places.iter().zip(receivers) {
+            tokio::spawn(Arc::clone(&hub).attend_all(place.node, incarnations));
             let listener = std::net::TcpListener::bind(place.listen)?;
             listener.set_nonblocking(true)?;
             tokio::spawn(Arc::clone(&hub).listen(place.node, TcpListener::from_std(listener)?));
@@ -73,15 +78,16 @@ impl Hub {
         Ok(hub)
     }
 
-    /// Where the cluster hands over the pipes of each incarnation of a node.
-    pub fn pipes_of(self: &Arc<Self>, node: NodeId) -> Pipes {
-        let (hub, (pipes, mut opened)) = (Arc::clone(self), mpsc::unbounded_channel());
-        tokio::spawn(async move {
-            while let Some((input, output)) = opened.recv().await {
-                hub.attend(node, input, output).await;
-            }
-        });
-        pipes
+    /// Takes the pipes of a node's next incarnation.
+    pub fn attach(&self, node: NodeId, pipes: Pipes) {
+        // The task that receives them ends only with the runtime.
+        let _ = self.incarnations[&node].send(pipes);
+    }
+
+    async fn attend_all(self: Arc<Self>, node: NodeId, mut incarnations: mpsc::UnboundedReceiver<Pipes>) {
+        while let Some((input, output)) = incarnations.recv().await {
+            self.attend(node, input, output).await;
+        }
     }
 
     pub fn is_ready(&self, node: NodeId) -> Result<(), String> {

@@ -5,13 +5,13 @@ mod network;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::FaultKind;
 use ordalia_node::{Group, NodeId, NodeInfo, Status};
-use ordalia_runner::placement::LaunchSpec;
+use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement};
 use ordalia_runner::target::{
     Async, Client, ClientKind, Companion, Inspector, Layout, NodePlace, NodeReport, Ports, Probes, Setup,
     Target, TargetInfo, Timing, Wiring,
@@ -21,7 +21,7 @@ use ordalia_store::record::{Finding, TargetSettings, Traffic};
 use crate::clients::{CLIENT_LOG, Caller, EqualValues, Spellings, etcd, nats};
 use crate::deployment::{Deployment, Member};
 use crate::file::{Description, Probe, Protocol};
-use crate::process::{in_directory, run};
+use crate::process::{ONLY, in_directory, run};
 use crate::stdio::{self, Hub};
 use crate::system::{Described, LEVEL, NETWORK};
 use crate::template::Values;
@@ -175,12 +175,17 @@ impl Setup for External {
                 log_file: run_directory.join("build.log"),
                 ..spec
             };
-            run(spec, COMMAND_LIMIT).await.map(drop).map_err(|why| format!("build: {why}"))
+            let here = Local::new().map_err(|why| format!("build: {why}"))?;
+            run(&here, ONLY, spec, COMMAND_LIMIT).await.map(drop).map_err(|why| format!("build: {why}"))
         })
     }
 
-    fn start_companion(&self, places: &[NodePlace]) -> io::Result<Option<Companion>> {
-        let deployment = Arc::new(Deployment::new(&self.file, &self.common, places));
+    fn start_companion(
+        &self,
+        places: &[NodePlace],
+        placement: Weak<dyn Placement>,
+    ) -> io::Result<Option<Companion>> {
+        let deployment = Arc::new(Deployment::new(&self.file, &self.common, places, placement));
         self.deployment
             .set(Arc::clone(&deployment))
             .map_err(|_| io::Error::other("this target has run already"))?;
@@ -196,19 +201,25 @@ impl Setup for External {
             self.deployment().check()?;
             for (node, member) in &self.deployment().members {
                 let Some(command) = &member.role.reset else { continue };
-                run(self.deployment().launch(member, command), COMMAND_LIMIT)
-                    .await
-                    .map_err(|why| format!("reset of {node}: {why}"))?;
+                let reset = self.deployment().run(member, command, COMMAND_LIMIT).await;
+                reset.map_err(|why| format!("reset of {node}: {why}"))?;
             }
             Ok(())
         })
+    }
+
+    fn attach(&self, node: NodeId, pipes: Pipes) {
+        if let Some(hub) = self.hub.get() {
+            hub.attach(node, pipes);
+        }
     }
 
     fn set_up(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async move {
             let Some(first) = self.deployment().members.values().next() else { return Ok(()) };
             if let Some(command) = &self.file.setup {
-                run(self.deployment().launch(first, command), COMMAND_LIMIT)
+                self.deployment()
+                    .run(first, command, COMMAND_LIMIT)
                     .await
                     .map_err(|why| format!("setup: {why}"))?;
             }
@@ -335,7 +346,7 @@ impl Target for External {
             log_file: member.path("{log}"),
             files: member.render_all(&member.role.files),
             pid_namespace: self.file.pid_namespace.unwrap_or(true),
-            pipes: self.hub.get().map(|hub| hub.pipes_of(place.node)),
+            piped: self.hub.get().is_some(),
             ..member
                 .role
                 .command

@@ -3,12 +3,21 @@
 use std::fs;
 
 use ordalia_node::NodeId;
-use ordalia_node::byzantine::Order;
+use ordalia_node::byzantine::{ORDER_VARIABLE, Order};
 use ordalia_store::record::{ConfinedPath, read_json, write_json};
 use serde_json::json;
 
+use crate::placement::Amendment;
 use crate::world::World;
 use ordalia_nemesis::Outcome;
+
+/// Tells each node the file in which it finds its orders.
+pub(super) fn amendment(world: &World<'_>) -> Amendment {
+    let files = world.order_files.clone();
+    Box::new(move |node, launch| {
+        launch.env.insert(ORDER_VARIABLE.to_owned(), files[&node].display().to_string());
+    })
+}
 
 pub(super) fn begin(world: &World<'_>, nodes: &[NodeId], order: Order) -> Outcome {
     let written =

@@ -26,6 +26,7 @@ use tokio::time::{Instant, sleep};
 
 use crate::journal::Journal;
 use crate::monitor::ask_all;
+use crate::placement::Amendment;
 use crate::world::{POLL_INTERVAL, World};
 
 /// The error for a fault that needs the simulator. Such schedules are refused before the start.
@@ -34,6 +35,11 @@ const SIMULATED: &str =
 
 /// The timeout of a status request for a role or a trigger.
 const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
+
+/// What the injectors add to the launch of every node, in this order.
+pub(crate) fn amendments(world: &World<'_>) -> Vec<Amendment> {
+    vec![liars::amendment(world)]
+}
 
 /// Carries out what the nemesis of a real run decides.
 pub(crate) struct Driver<'a> {

@@ -9,7 +9,7 @@ use ordalia_node::NodeId;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::placement::ClusterError;
+use crate::placement::PlacementError;
 use crate::world::World;
 use ordalia_nemesis::Outcome;
 
@@ -37,7 +37,7 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| first(&mut holds.killed_by, fault)) {
                 return superseded(*node, "killed already by another fault");
             }
-            let killed = self.world.cluster.read().await.kill(*node).await;
+            let killed = self.world.placement.kill(*node).await;
             done(*node, killed.inspect(|_| self.world.stopped.begin(*node)))
         });
         Outcome::gather(join_all(kills).await)
@@ -53,7 +53,7 @@ impl<'a> Processes<'a> {
             if answers > 0 {
                 self.world.stopped.note_survivor(*node);
             }
-            let started = self.world.cluster.write().await.start(*node).await;
+            let started = self.world.start_node(*node).await;
             let mut effect = done(*node, started);
             effect.error =
                 self.world.wait_ready(*node).await.err().map(|error| error.to_string()).or(effect.error);
@@ -72,7 +72,7 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| first(&mut holds.paused_by, fault)) {
                 return superseded(*node, "paused already by another fault");
             }
-            let paused = self.world.cluster.read().await.pause(*node).await;
+            let paused = self.world.placement.pause(*node).await;
             done(*node, paused.inspect(|_| self.world.stopped.begin(*node)))
         });
         Outcome::gather(join_all(pauses).await)
@@ -86,9 +86,9 @@ impl<'a> Processes<'a> {
             }
             let is_killed = self.hold(*node, |holds| !holds.killed_by.is_empty());
             let answers = if is_killed { 0 } else { self.world.end_stop(*node).await };
-            match self.world.cluster.read().await.resume(*node).await {
+            match self.world.placement.resume(*node).await {
                 // A kill in the meantime has ended the pause too.
-                Err(ClusterError::NotRunning { .. }) => superseded(*node, "killed in the meantime"),
+                Err(PlacementError::NotRunning { .. }) => superseded(*node, "killed in the meantime"),
                 outcome => ended(*node, "paused", answers, done(*node, outcome)),
             }
         });
@@ -133,7 +133,7 @@ fn ended(node: NodeId, state: &str, answers: u64, effect: Outcome) -> Outcome {
 }
 
 /// The effect of an operation on a process.
-fn done(node: NodeId, outcome: Result<impl Serialize, ClusterError>) -> Outcome {
+fn done(node: NodeId, outcome: Result<impl Serialize, PlacementError>) -> Outcome {
     match outcome {
         Ok(evidence) => Outcome {
             effective: Some(true),
@@ -141,7 +141,7 @@ fn done(node: NodeId, outcome: Result<impl Serialize, ClusterError>) -> Outcome 
             error: None,
         },
         // The process ended by itself. This is judged separately. The fault is not possible any more.
-        Err(error @ ClusterError::NotRunning { .. }) => {
+        Err(error @ PlacementError::NotRunning { .. }) => {
             Outcome { error: Some(error.to_string()), ..superseded(node, "is down") }
         }
         Err(error) => Outcome::failed(&error),

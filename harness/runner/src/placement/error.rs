@@ -11,13 +11,10 @@ use crate::placement::Exit;
 
 /// An error of a process.
 #[derive(Debug, Error)]
-pub enum ClusterError {
+pub enum PlacementError {
     /// The thread that starts processes could not be started, or the controller cannot adopt orphans.
     #[error("the controller cannot manage processes: {0}")]
     Controller(io::Error),
-    /// There is no such node.
-    #[error("there is no node {0} in this cluster")]
-    UnknownNode(NodeId),
     /// The data directory cannot be created or written.
     #[error("{node}: expected a data directory that can be written at {}: {source}", path.display())]
     DataDirectory {

@@ -15,7 +15,6 @@ use std::io::{self, PipeWriter, Read, Write};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use std::sync::Arc;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
@@ -92,10 +91,10 @@ pub(crate) fn put_before(command: &mut Command, pid_pipe: PipeWriter, with_names
 }
 
 /// Lets the command run in a network namespace.
-pub(crate) fn enter(command: &mut Command, namespace: Arc<File>) {
+pub(crate) fn enter(command: &mut Command, namespace: File) {
     // SAFETY: the closure runs between fork and exec, and makes one async-signal-safe system call.
     unsafe {
-        command.pre_exec(move || Ok(setns(&*namespace, CloneFlags::CLONE_NEWNET)?));
+        command.pre_exec(move || Ok(setns(&namespace, CloneFlags::CLONE_NEWNET)?));
     }
 }
 

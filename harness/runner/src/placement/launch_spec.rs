@@ -1,18 +1,20 @@
 //! How to start a node.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::path::PathBuf;
-use std::sync::Arc;
 
+use ordalia_node::NodeId;
+use serde::{Deserialize, Serialize};
 use tokio::net::unix::pipe::{Receiver, Sender};
-use tokio::sync::mpsc;
 
-/// Who gets the standard input and output of each incarnation.
-pub type Pipes = mpsc::UnboundedSender<(Sender, Receiver)>;
+/// The controller's ends of the standard input and the standard output of one process.
+pub type Pipes = (Sender, Receiver);
 
-/// How to start a node, at first and after every kill.
-#[derive(Clone, Debug, Default)]
+/// Changes the launch of a node before each of its starts, so that a fault can be injected into the process later.
+pub type Amendment = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
+
+/// How to start a node, at first and after every kill. It is plain data, so it can be sent to another machine.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LaunchSpec {
     /// The program: a path, or a name in `PATH`.
     pub program: PathBuf,
@@ -28,11 +30,20 @@ pub struct LaunchSpec {
     pub files: BTreeMap<String, String>,
     /// The file for its standard output and standard error. Restarts append to it.
     pub log_file: PathBuf,
-    /// With this, only standard error goes to the log.
-    pub pipes: Option<Pipes>,
-    /// The network namespace in which it runs.
-    pub namespace: Option<Arc<File>>,
+    /// Whether the controller gets its standard input and output as [`Pipes`]. Then only standard error goes to the log.
+    pub piped: bool,
+    /// A file that refers to the network namespace in which it runs; that of the controller if absent.
+    pub network_namespace: Option<PathBuf>,
     /// Whether each incarnation gets a PID namespace, where the machine allows that. Then none of its processes survives,
     /// even if the controller and the guard are killed together. The process ids that it sees are not those outside.
     pub pid_namespace: bool,
+}
+
+impl LaunchSpec {
+    /// Puts a command in front of the program, such as a supervisor. It gets the former command line after its own
+    /// arguments, and must run it in the foreground. The wrapper that is added last runs first.
+    pub fn wrap(&mut self, wrapper: impl Into<PathBuf>, args: impl IntoIterator<Item = String>) {
+        let wrapped = std::mem::replace(&mut self.program, wrapper.into());
+        self.args.splice(..0, args.into_iter().chain([wrapped.display().to_string()]));
+    }
 }

@@ -7,6 +7,9 @@ use std::path::Path;
 /// The beginning of the line between two incarnations in a log.
 pub const RESTART_MARK: &str = "--- ordalia: started again";
 
+/// The number of log lines that are shown with an error.
+pub(crate) const SHOWN_LINES: usize = 12;
+
 /// At most this many bytes at the end of a log are read.
 const TAIL_BYTES: u64 = 256 * 1024;
 
@@ -37,10 +40,7 @@ fn ends_in_newline(file: &mut File) -> io::Result<bool> {
 
 /// The last lines of a log, oldest first. Invalid UTF-8 is replaced. The frames of a backtrace are left out: there are
 /// often a hundred, and the message that says what happened stands before them.
-///
-/// # Errors
-/// The log cannot be read.
-pub fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
+pub(crate) fn tail(path: &Path, lines: usize) -> io::Result<Vec<String>> {
     let mut file = File::open(path)?;
     let length = file.metadata()?.len();
     let start = length.saturating_sub(TAIL_BYTES);

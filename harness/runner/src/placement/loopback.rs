@@ -30,12 +30,12 @@ pub fn installed_program(name: &str) -> Option<PathBuf> {
         .find(|file| file.is_file())
 }
 
-/// A cache of [`listening_process`], which has to look at all processes.
+/// Finds the process that listens on an address. It keeps its results, because a search has to look at all processes.
 #[derive(Debug, Default)]
 pub struct Listeners(Mutex<BTreeMap<SocketAddrV4, u32>>);
 
 impl Listeners {
-    /// See [`listening_process`].
+    /// The process that listens on an address; `None` if there is none, or if it belongs to another user.
     pub fn process(&self, address: SocketAddrV4) -> Option<u32> {
         let is_alive = |id: &u32| Path::new(&format!("/proc/{id}/fd")).exists();
         let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -49,7 +49,7 @@ impl Listeners {
 }
 
 /// The process that listens on an address; `None` if there is none, or if it belongs to another user.
-pub fn listening_process(address: SocketAddrV4) -> Option<u32> {
+fn listening_process(address: SocketAddrV4) -> Option<u32> {
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
     let socket = format!("socket:[{}]", listening_socket(&table, address)?);
     let processes = fs::read_dir("/proc").ok()?.flatten();
@@ -64,7 +64,7 @@ pub fn listening_process(address: SocketAddrV4) -> Option<u32> {
 
 /// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses. False if the listener
 /// belongs to another user.
-pub fn has_running_listener(address: SocketAddr) -> bool {
+pub(crate) fn has_running_listener(address: SocketAddr) -> bool {
     let SocketAddr::V4(address) = address else { return false };
     let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, address.port());
     let listener = listening_process(address).or_else(|| listening_process(anywhere));

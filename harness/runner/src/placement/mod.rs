@@ -1,10 +1,10 @@
-//! Starts, kills, pauses and restarts the processes of a cluster, with evidence. No process outlives its controller.
+//! Where nodes run. A [`Placement`] starts, kills and pauses their processes, and returns evidence of each step.
 //!
-//! A [`Cluster`] has a [`LaunchSpec`] and a process for each node. This crate knows nothing about the programs and the
-//! network between them.
+//! [`Local`] runs them as children of the controller. This module knows nothing about the programs and the network
+//! between them.
 //!
-//! # No process outlives the controller
-//! - Dropping a [`Cluster`], also in a panic, kills all processes and waits for their end.
+//! # No local process outlives the controller
+//! - Dropping [`Local`], also in a panic, kills all processes and waits for their end.
 //! - Between the controller and each node is a guard process. It adopts what the node leaves behind, in whatever
 //!   session or process group, and kills all of it when the node ends, or when the controller is killed. A node whose
 //!   controller died before the guard was ready does not run its program.
@@ -23,11 +23,11 @@
 //! [`reserve_port`] reserves a port for all incarnations of a node. Programs that cannot bind a reserved port listen
 //! on an [address of their own](own_address) instead, or get a [`PortBlock`].
 
-mod cluster;
 mod error;
 mod evidence;
 mod guard;
 mod launch_spec;
+mod local;
 mod log;
 mod log_cap;
 mod loopback;
@@ -40,14 +40,80 @@ mod reaper;
 mod spawner;
 mod traceback;
 
-pub use cluster::Cluster;
-pub use error::ClusterError;
+use std::io;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+pub use error::PlacementError;
 pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
-pub use launch_spec::{LaunchSpec, Pipes};
-pub use log::{RESTART_MARK, tail as log_tail};
+pub use launch_spec::{Amendment, LaunchSpec, Pipes};
+pub use local::Local;
+pub use log::RESTART_MARK;
+pub(crate) use log::{SHOWN_LINES, tail as log_tail};
 pub use log_cap::{LogGaps, copy_log, is_capped};
-pub use loopback::{Listeners, has_running_listener, installed_program, listening_process, own_address};
+pub use loopback::{Listeners, installed_program, own_address};
+
+use ordalia_node::NodeId;
 pub use port::{PortReservation, allow_many_files, reserve_port};
 pub use port_block::PortBlock;
-pub use process::ExitNotice;
-pub use traceback::first_traceback;
+
+pub(crate) use traceback::first_traceback;
+
+use crate::target::{Async, Ports};
+
+/// Where the nodes of a test run. Dropping it ends all their processes.
+///
+/// Several calls may be in progress at once. A signal for a node that is just being started reaches the new process.
+pub trait Placement: Send + Sync {
+    /// Reserves the address at which one node of a cluster of this size listens in all its incarnations.
+    ///
+    /// # Errors
+    /// Fails if no port is free, or if a fixed port is taken.
+    fn reserve_address(&mut self, node: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr>;
+
+    /// Starts the next incarnation of a node. Success means that its program was executed, not that the node is ready.
+    /// The pipes are present if the launch is [`piped`](LaunchSpec::piped).
+    fn start<'a>(
+        &'a self,
+        node: NodeId,
+        spec: &'a LaunchSpec,
+    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>>;
+
+    /// Runs a command to its end on the machine of a node. Returns how it ended, and the first MiB of its standard output.
+    /// Its standard error goes to its log. Dropping the future kills it.
+    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>>;
+
+    /// Kills a node and everything that it started with SIGKILL, and waits until all these processes are gone.
+    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>>;
+
+    /// Pauses a node with SIGSTOP, and waits until all its threads are stopped.
+    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>>;
+
+    /// Resumes a node with SIGCONT, and waits until none of its threads is stopped. A running node is not affected.
+    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>>;
+
+    /// Sends SIGTERM to all running nodes, and SIGKILL to those that still run after the grace period. It handles all
+    /// nodes before it returns the first error.
+    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>>;
+
+    /// The id of a node's process, paused or not; `None` while the node is down.
+    fn pid(&self, node: NodeId) -> Option<i32>;
+
+    /// How the last incarnation of a node ended; `None` while it runs and before its first start.
+    fn try_exit(&self, node: NodeId) -> Option<Exit>;
+
+    /// Whether a process that is not paused listens at the address of a node. False if that cannot be seen.
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool>;
+
+    /// Returns a path at which the controller can read what a file of a node contains now.
+    fn fetch<'a>(&'a self, node: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>>;
+}
+
+impl dyn Placement {
+    /// The last lines of a log of a node, oldest first, for an error message. If the log cannot be read, one line says so.
+    pub async fn log_tail(&self, node: NodeId, log: &Path) -> Vec<String> {
+        let lines = self.fetch(node, log).await.and_then(|copy| log::tail(&copy, SHOWN_LINES));
+        lines.unwrap_or_else(|error| vec![format!("(the log {} cannot be read: {error})", log.display())])
+    }
+}

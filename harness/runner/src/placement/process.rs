@@ -6,12 +6,11 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
 use ordalia_node::NodeId;
-use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::proc_stat::thread_states;
 use crate::placement::reaper::{Running, Whom, ended};
-use crate::placement::{ClusterError, Exit, PauseEvidence, StopEvidence};
+use crate::placement::{Exit, PauseEvidence, PlacementError, StopEvidence};
 
 /// How long a signal that cannot be ignored may take to have its effect.
 const EFFECT_DEADLINE: Duration = Duration::from_secs(10);
@@ -23,26 +22,6 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 pub(crate) struct NodeProcess {
     node: NodeId,
     running: Running,
-}
-
-/// A notice of the end of an incarnation. It does not borrow the cluster, so another task can wait for it.
-#[derive(Clone, Debug)]
-pub struct ExitNotice {
-    node: NodeId,
-    exit: watch::Receiver<Option<Exit>>,
-}
-
-impl ExitNotice {
-    /// The node.
-    pub fn node(&self) -> NodeId {
-        self.node
-    }
-
-    /// Waits until the process and everything that it started have ended. [`Exit::asked`] says whether the controller
-    /// ended it.
-    pub async fn wait(self) -> Exit {
-        ended(self.exit).await
-    }
 }
 
 impl NodeProcess {
@@ -58,8 +37,9 @@ impl NodeProcess {
         self.running.exit()
     }
 
-    pub fn exit_notice(&self) -> ExitNotice {
-        ExitNotice { node: self.node, exit: self.running.subscribe() }
+    /// Waits until the process and everything that it started have ended.
+    pub async fn wait(&self) -> Exit {
+        ended(self.running.subscribe()).await
     }
 
     /// Sends SIGKILL and does not wait.
@@ -69,39 +49,30 @@ impl NodeProcess {
     }
 
     /// Sends SIGKILL, and waits until everything that it started has ended.
-    pub async fn kill(&self) -> Result<StopEvidence, ClusterError> {
+    pub async fn kill(&self) -> Result<StopEvidence, PlacementError> {
         let begun = Instant::now();
         self.signal(Whom::Group, Signal::SIGKILL).await?;
         self.wait_for_end(begun, true).await
     }
 
-    /// Sends SIGTERM, and SIGCONT in case the process is paused.
-    pub async fn begin_termination(&self) -> Result<(), ClusterError> {
+    /// Sends SIGTERM, and SIGKILL after the grace period. Waits until everything that the process started has ended.
+    pub async fn terminate(&self, grace: Duration) -> Result<StopEvidence, PlacementError> {
+        let begun = Instant::now();
         self.signal(Whom::Group, Signal::SIGTERM).await?;
-        // It may have ended in the meantime.
+        // A paused process must continue to handle the signal. It may have ended in the meantime.
         let _ = self.running.signal(Whom::Group, Signal::SIGCONT);
-        Ok(())
-    }
-
-    /// Waits for its end, and kills it after the grace period.
-    pub async fn finish_termination(
-        &self,
-        begun: Instant,
-        grace: Duration,
-    ) -> Result<StopEvidence, ClusterError> {
-        let left = grace.saturating_sub(begun.elapsed());
-        if timeout(left, ended(self.running.subscribe())).await.is_ok() {
-            return self.wait_for_end(begun, false).await;
+        let forced = timeout(grace, self.wait()).await.is_err();
+        if forced {
+            self.begin_kill();
         }
-        self.begin_kill();
-        self.wait_for_end(begun, true).await
+        self.wait_for_end(begun, forced).await
     }
 
     /// Sends SIGSTOP, and waits until all threads are stopped.
     ///
     /// The leader is stopped before its group. During a vfork it can stop only after its child has continued, which
     /// would never happen if both were stopped at the same time.
-    pub async fn pause(&self) -> Result<PauseEvidence, ClusterError> {
+    pub async fn pause(&self) -> Result<PauseEvidence, PlacementError> {
         let all_stopped = |states: &[char]| !states.is_empty() && states.iter().all(|state| *state == 'T');
         let begun = Instant::now();
         self.signal(Whom::Leader, Signal::SIGSTOP).await?;
@@ -111,7 +82,7 @@ impl NodeProcess {
     }
 
     /// Sends SIGCONT, and waits until no thread is stopped.
-    pub async fn resume(&self) -> Result<PauseEvidence, ClusterError> {
+    pub async fn resume(&self) -> Result<PauseEvidence, PlacementError> {
         let none_stopped = |states: &[char]| {
             !states.is_empty() && !states.iter().any(|state| matches!(state, 'T' | 'Z' | 'X'))
         };
@@ -125,7 +96,7 @@ impl NodeProcess {
         begun: Instant,
         expected: &'static str,
         reached: impl Fn(&[char]) -> bool,
-    ) -> Result<PauseEvidence, ClusterError> {
+    ) -> Result<PauseEvidence, PlacementError> {
         let (node, pid) = (self.node, self.pid());
         loop {
             let states = thread_states(pid);
@@ -134,24 +105,23 @@ impl NodeProcess {
                 return Ok(PauseEvidence { node, pid, state, threads, took_us: elapsed_us(begun) });
             }
             if let Some(exit) = self.exit() {
-                return Err(ClusterError::NotRunning { node, exit: Some(exit) });
+                return Err(PlacementError::NotRunning { node, exit: Some(exit) });
             }
             if begun.elapsed() > EFFECT_DEADLINE {
                 let found = format!("threads in the states {states:?}");
-                return Err(ClusterError::NoEffect { node, pid, expected, within: EFFECT_DEADLINE, found });
+                return Err(PlacementError::NoEffect { node, pid, expected, within: EFFECT_DEADLINE, found });
             }
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    async fn signal(&self, whom: Whom, signal: Signal) -> Result<(), ClusterError> {
+    async fn signal(&self, whom: Whom, signal: Signal) -> Result<(), PlacementError> {
         match self.running.signal(whom, signal) {
             Ok(()) => Ok(()),
             Err(Errno::ESRCH) => {
-                let exit = ended(self.running.subscribe()).await;
-                Err(ClusterError::NotRunning { node: self.node, exit: Some(exit) })
+                Err(PlacementError::NotRunning { node: self.node, exit: Some(self.wait().await) })
             }
-            Err(errno) => Err(ClusterError::Signal {
+            Err(errno) => Err(PlacementError::Signal {
                 node: self.node,
                 pid: self.pid(),
                 signal: signal.as_str(),
@@ -160,11 +130,11 @@ impl NodeProcess {
         }
     }
 
-    async fn wait_for_end(&self, begun: Instant, forced: bool) -> Result<StopEvidence, ClusterError> {
+    async fn wait_for_end(&self, begun: Instant, forced: bool) -> Result<StopEvidence, PlacementError> {
         let (node, pid) = (self.node, self.pid());
-        match timeout(EFFECT_DEADLINE, ended(self.running.subscribe())).await {
+        match timeout(EFFECT_DEADLINE, self.wait()).await {
             Ok(exit) => Ok(StopEvidence { node, pid, exit, forced, took_us: elapsed_us(begun) }),
-            Err(_) => Err(ClusterError::NoEffect {
+            Err(_) => Err(PlacementError::NoEffect {
                 node,
                 pid,
                 expected: "gone",

@@ -2,10 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::placement::log_tail;
-
-/// The number of lines of a client's standard error that are shown with its mistake.
-const STDERR_LINES: usize = 12;
+use crate::placement::{SHOWN_LINES, log_tail};
 
 /// How the clients of a target talk to a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -32,7 +29,7 @@ impl ClientKind {
             Self::Described => "compare the target file with this answer: `value` must point to the result, as in \
                                 value = \"/value\", and [errors] must list the answers without one, such as `absent`"
                 .to_owned(),
-            Self::Program { stderr } => match log_tail(stderr, STDERR_LINES).unwrap_or_default().join("\n    ") {
+            Self::Program { stderr } => match log_tail(stderr, SHOWN_LINES).unwrap_or_default().join("\n    ") {
                 lines if lines.is_empty() => "fix the client program; its standard error is empty".to_owned(),
                 lines => format!("fix the client program; its standard error ends with:\n    {lines}"),
             },

@@ -38,7 +38,7 @@ use ordalia_node::{Body, ExternalService, NodeId, Status};
 pub use system::{Expected, Sample, Samples, System};
 pub use wiring::{Ports, Transport, Wiring};
 
-use crate::placement::LaunchSpec;
+use crate::placement::{LaunchSpec, Local, Placement, PlacementError};
 
 /// A boxed future, so that traits with asynchronous methods can be trait objects.
 pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -70,13 +70,6 @@ pub struct NodePlace {
     pub seed: u64,
     /// The file for the messages of all nodes, if the target sees them.
     pub trace: PathBuf,
-}
-
-impl NodePlace {
-    /// The file from which one of our own nodes reads an order for Byzantine behaviour.
-    pub fn order_file(&self) -> PathBuf {
-        self.log.with_file_name(ordalia_node::byzantine::ORDER_FILE)
-    }
 }
 
 /// A function that makes the client of a node at an address.
@@ -113,6 +106,14 @@ pub trait Target: Send + Sync {
 
     /// A client for one node. It connects when it is first called.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;
+
+    /// Where its nodes run. By default they are child processes of the controller. It is called once for a run.
+    ///
+    /// # Errors
+    /// Fails if the machines of the nodes cannot be controlled.
+    fn placement(&self) -> Result<Box<dyn Placement>, PlacementError> {
+        Ok(Box::new(Local::new()?))
+    }
 
     /// The structure of its cluster. By default all nodes are equal, and each is connected to all others.
     fn layout(&self) -> &dyn Layout {

@@ -2,10 +2,12 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::Weak;
 
 use ordalia_node::{ExternalService, Group, NodeId};
 use ordalia_store::record::{Finding, Traffic};
 
+use crate::placement::{Pipes, Placement};
 use crate::target::{Async, ClientKind, Companion, NodePlace};
 
 /// The structure of a cluster whose nodes are not all equal.
@@ -44,11 +46,15 @@ pub trait Setup: Sync {
     }
 
     /// Starts a companion in this process, for nodes that do not speak the wire protocol themselves. It is dropped when
-    /// the nodes have stopped. Process faults do not affect it.
+    /// the nodes have stopped. Process faults do not affect it. It can run commands through the placement until the run ends.
     ///
     /// # Errors
     /// Fails if the operating system refuses something that the companion needs.
-    fn start_companion(&self, _places: &[NodePlace]) -> io::Result<Option<Companion>> {
+    fn start_companion(
+        &self,
+        _places: &[NodePlace],
+        _placement: Weak<dyn Placement>,
+    ) -> io::Result<Option<Companion>> {
         Ok(None)
     }
 
@@ -56,6 +62,10 @@ pub trait Setup: Sync {
     fn reset(&self) -> Async<'_, Result<(), String>> {
         Box::pin(async { Ok(()) })
     }
+
+    /// Takes the standard input and output of a node whose launch is [`piped`](crate::placement::LaunchSpec::piped).
+    /// Unlike the other steps, it is called after every start of every such node.
+    fn attach(&self, _node: NodeId, _pipes: Pipes) {}
 
     /// Joins the nodes to a cluster, when all of them are ready for the first time.
     fn set_up(&self) -> Async<'_, Result<(), String>> {

@@ -11,8 +11,8 @@ use ordalia_generator::{
 };
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{
-    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, TargetSettings, binary_checksum, merge_node_events,
-    read_assertions, time_stamp, time_text, write_json,
+    HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, TargetSettings, binary_checksum,
+    merge_node_events, read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -92,7 +92,8 @@ impl Test<'_> {
         let events = ServiceEvents::default();
         let service = self.start_service(&events).await?;
         let url = service.as_ref().map(|server| format!("http://{}", server.address()));
-        let world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
+        let mut world = World::new(self.target, self.settings, &self.directory, url.as_deref()).await?;
+        world.amendments = crate::faults::amendments(&world);
         match world.start().await {
             Err(RunError::Unresponsive(logs)) => return self.end_without_load(logs),
             started => started?,
@@ -111,7 +112,7 @@ impl Test<'_> {
         if self.node_events.end_ns.is_none() {
             self.end_records(&world, &recorder).await?;
         }
-        world.cluster.read().await.stop_all(STOP_GRACE).await?;
+        world.placement.stop_all(STOP_GRACE).await?;
         drop(service);
         recorder.sync().map_err(recording(&path))?;
         merge_node_events(&self.directory, &self.info.deaths)?;

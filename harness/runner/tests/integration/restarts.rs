@@ -19,8 +19,8 @@ use ordalia_store::record::{FaultRecord, TargetSettings, read_json_lines};
 use tokio::sync::watch;
 
 /// A node that responds half a second after its start.
-struct Slow {
-    directory: PathBuf,
+pub struct Slow {
+    pub directory: PathBuf,
 }
 
 impl Slow {
@@ -71,7 +71,7 @@ impl Client for Nobody {
 }
 
 /// A workload with almost no operations, which only waits for the faults.
-struct Idle;
+pub struct Idle;
 
 impl Workload for Idle {
     fn name(&self) -> &'static str {
@@ -98,7 +98,7 @@ impl Workload for Idle {
     }
 }
 
-fn settings(results: &Path, schedule: Schedule) -> TestSettings {
+pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
     let plan = TestPlan {
         mode: Mode::Real,
         concurrency: Some(Concurrency::Total(1)),

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, UdpSocket};
-use std::sync::Arc;
+use std::os::fd::AsRawFd;
+use std::path::PathBuf;
 use std::time::Duration;
 use std::{io, thread};
 
@@ -35,7 +36,7 @@ pub struct Router {
 
 #[derive(Debug)]
 struct Host {
-    namespace: Arc<File>,
+    namespace: File,
     /// A socket inside, for test packets.
     socket: UdpSocket,
 }
@@ -60,9 +61,9 @@ impl Router {
         Ok(Self { hosts })
     }
 
-    /// The namespace in which a node must run.
-    pub fn namespace(&self, node: NodeId) -> Option<Arc<File>> {
-        self.hosts.get(&node).map(|host| Arc::clone(&host.namespace))
+    /// A file that refers to the namespace in which a node must run. Only this process can use its path.
+    pub fn namespace(&self, node: NodeId) -> Option<PathBuf> {
+        self.hosts.get(&node).map(|host| format!("/proc/self/fd/{}", host.namespace.as_raw_fd()).into())
     }
 
     /// Replaces the rules of some paths, all at the same moment.
@@ -110,6 +111,6 @@ impl Host {
         run("ip", &["-batch", "-"], &commands.join("\n"))?;
         let socket = UdpSocket::bind((address(node), 0))?;
         socket.set_read_timeout(Some(TEST_TIMEOUT))?;
-        Ok(Self { namespace: Arc::new(File::open("/proc/thread-self/ns/net")?), socket })
+        Ok(Self { namespace: File::open("/proc/thread-self/ns/net")?, socket })
     }
 }

@@ -5,10 +5,10 @@ use std::fs;
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Cluster, ClusterError, Exit};
+use ordalia_runner::placement::{Exit, LaunchSpec, Placement, PlacementError};
 
 use crate::placement::support;
-use crate::placement::support::{eventually, numbers_in_log, one, runs, script};
+use crate::placement::support::{Cluster, eventually, numbers_in_log, one, runs, script};
 
 fn by_signal(signal: &str, asked: bool) -> Exit {
     Exit { code: None, signal: Some(signal.to_owned()), asked }
@@ -17,19 +17,17 @@ fn by_signal(signal: &str, asked: bool) -> Exit {
 #[tokio::test]
 async fn a_kill_reaps_the_process_and_returns_evidence() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "exec sleep 1000");
+    let (cluster, node) = one(root.path(), "exec sleep 1000");
     let started = cluster.start(node).await.unwrap();
     assert_eq!((started.pid, started.incarnation), (cluster.pid(node).unwrap(), 1));
     assert!(cluster.is_alive(node) && runs(started.pid));
-    let notice = cluster.exit_notice(node).unwrap();
-
     let evidence = cluster.kill(node).await.unwrap();
     assert_eq!((evidence.pid, evidence.exit.clone()), (started.pid, by_signal("SIGKILL", true)));
     assert!(evidence.forced);
     assert!(!fs::exists(format!("/proc/{}", started.pid)).unwrap(), "reaped, not a zombie");
     assert!(!cluster.is_alive(node));
-    assert_eq!(cluster.try_exit(node), Some(evidence.exit.clone()));
-    assert_eq!(notice.wait().await, evidence.exit);
+    assert_eq!(cluster.try_exit(node), Some(evidence.exit));
+
     let again = cluster.kill(node).await.unwrap_err();
     assert_eq!(again.to_string(), "n1: expected it to run, but it ended by SIGKILL");
 }
@@ -39,7 +37,7 @@ async fn a_kill_ends_all_descendants() {
     let root = tempfile::tempdir().unwrap();
     // The inner shell has a child of its own. The daemon has left the process group, and its parent has ended.
     let text = "sh -c 'echo $$; sleep 1000 & echo $!; wait' & echo $!; (setsid sleep 1000 & echo $!); wait";
-    let (mut cluster, node) = one(root.path(), text);
+    let (cluster, node) = one(root.path(), text);
     cluster.start(node).await.unwrap();
     let descendants = numbers_in_log(&cluster, node, 4);
     assert!(descendants.iter().all(|pid| runs(*pid)));
@@ -55,10 +53,9 @@ async fn a_kill_ends_all_descendants() {
 #[tokio::test]
 async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "sleep 1000 & echo $!; setsid sleep 1000 & echo $!; exit 3");
+    let (cluster, node) = one(root.path(), "sleep 1000 & echo $!; setsid sleep 1000 & echo $!; exit 3");
     cluster.start(node).await.unwrap();
-    let exit =
-        tokio::time::timeout(support::DEADLINE, cluster.exit_notice(node).unwrap().wait()).await.unwrap();
+    let exit = cluster.exit(node);
     assert_eq!(exit, Exit { code: Some(3), signal: None, asked: false });
     assert!(!numbers_in_log(&cluster, node, 2).into_iter().any(runs));
     let error = cluster.pause(node).await.unwrap_err();
@@ -68,15 +65,15 @@ async fn if_a_node_ends_by_itself_its_descendants_are_killed() {
 #[tokio::test]
 async fn a_signal_from_another_process_is_distinguished_from_a_kill() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "kill -SEGV $$");
+    let (cluster, node) = one(root.path(), "kill -SEGV $$");
     cluster.start(node).await.unwrap();
-    assert_eq!(cluster.exit_notice(node).unwrap().wait().await, by_signal("SIGSEGV", false));
+    assert_eq!(cluster.exit(node), by_signal("SIGSEGV", false));
 }
 
 #[tokio::test]
 async fn pause_and_resume_are_visible_in_proc() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "exec sleep 1000");
+    let (cluster, node) = one(root.path(), "exec sleep 1000");
     cluster.start(node).await.unwrap();
     let paused = cluster.pause(node).await.unwrap();
     assert_eq!((paused.state, paused.threads), ('T', 1));
@@ -91,7 +88,7 @@ async fn pause_and_resume_are_visible_in_proc() {
 #[tokio::test]
 async fn a_program_that_forks_continuously_can_be_paused() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "echo 1; while :; do /bin/true; done");
+    let (cluster, node) = one(root.path(), "echo 1; while :; do /bin/true; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     for _ in 0..50 {
@@ -106,38 +103,63 @@ async fn a_restart_keeps_data_and_log() {
     let data = root.path().join("nodes/n1/data");
     let count =
         format!("echo x >> {0}/starts; wc -l < {0}/starts; printf half >&2; exec sleep 1000", data.display());
-    let (mut cluster, node) = one(root.path(), &count);
+    let (cluster, node) = one(root.path(), &count);
     cluster.start(node).await.unwrap();
     eventually("the first incarnation wrote its log", || cluster.log_tail(node, 9) == ["1", "half"]);
-    let again = cluster.restart(node).await.unwrap();
+    cluster.kill(node).await.unwrap();
+    let again = cluster.start(node).await.unwrap();
     assert_eq!(again.incarnation, 2);
     let expected = ["1", "half", "--- ordalia: started again, incarnation 2 ---", "2", "half"];
     eventually("the second incarnation wrote its log", || cluster.log_tail(node, 9) == expected);
-    // A restart also works if the node is down.
+
     cluster.kill(node).await.unwrap();
-    assert_eq!(cluster.restart(node).await.unwrap().incarnation, 3);
+    assert_eq!(cluster.start(node).await.unwrap().incarnation, 3);
     eventually("the third incarnation found the data", || cluster.log_tail(node, 2) == ["3", "half"]);
+}
+
+#[tokio::test]
+async fn a_launch_can_be_amended_and_sent_as_json() {
+    let root = tempfile::tempdir().unwrap();
+    let node = NodeId::new(1);
+    let mut spec = script(root.path(), node, "echo $WRAPPED $ADDED; exec sleep 1000");
+    spec.wrap("env", ["WRAPPED=inner".to_owned()]);
+    spec.wrap("env", ["WRAPPED=outer".to_owned()]);
+    spec.env.insert("ADDED".to_owned(), "added".to_owned());
+    let received: LaunchSpec = serde_json::from_str(&serde_json::to_string(&spec).unwrap()).unwrap();
+    assert_eq!(received, spec);
+    let cluster = Cluster::new([(node, received)].into());
+    cluster.start(node).await.unwrap();
+    eventually("the script wrote its line", || !cluster.log_tail(node, 1).is_empty());
+    assert_eq!(cluster.log_tail(node, 1), ["inner added"]);
+}
+
+#[tokio::test]
+async fn a_kill_during_a_start_reaches_the_new_process() {
+    let root = tempfile::tempdir().unwrap();
+    let (cluster, node) = one(root.path(), "exec sleep 1000");
+    let (started, killed) = tokio::join!(cluster.start(node), cluster.kill(node));
+    assert_eq!(started.unwrap().pid, killed.unwrap().pid);
 }
 
 #[tokio::test]
 async fn a_termination_sends_sigterm_first() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "trap 'exit 7' TERM; echo 1; while :; do sleep 0.01; done");
+    let (cluster, node) = one(root.path(), "trap 'exit 7' TERM; echo 1; while :; do sleep 0.01; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
     // A paused process must be able to handle the signal.
     cluster.pause(node).await.unwrap();
-    let evidence = cluster.terminate(node, support::DEADLINE).await.unwrap();
+    let evidence = cluster.stop_all(support::DEADLINE).await.unwrap().remove(0);
     assert_eq!((evidence.exit.code, evidence.forced), (Some(7), false));
 }
 
 #[tokio::test]
 async fn a_node_that_ignores_sigterm_is_killed() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "trap '' TERM; echo 1; while :; do sleep 1000; done");
+    let (cluster, node) = one(root.path(), "trap '' TERM; echo 1; while :; do sleep 1000; done");
     cluster.start(node).await.unwrap();
     numbers_in_log(&cluster, node, 1);
-    let evidence = cluster.terminate(node, Duration::from_millis(1)).await.unwrap();
+    let evidence = cluster.stop_all(Duration::from_millis(1)).await.unwrap().remove(0);
     assert_eq!((evidence.exit, evidence.forced), (by_signal("SIGKILL", true), true));
 }
 
@@ -145,8 +167,8 @@ async fn a_node_that_ignores_sigterm_is_killed() {
 async fn stop_all_returns_evidence_for_running_nodes_only() {
     let root = tempfile::tempdir().unwrap();
     let spec = |node| (node, script(root.path(), node, "exec sleep 1000"));
-    let mut cluster = Cluster::new(NodeId::all(3).into_iter().map(spec).collect()).unwrap();
-    let started = cluster.start_all().await.unwrap();
+    let cluster = Cluster::new(NodeId::all(3).into_iter().map(spec).collect());
+    let started = cluster.start_all().await;
     cluster.kill(NodeId::new(2)).await.unwrap();
     let stopped = cluster.stop_all(support::DEADLINE).await.unwrap();
     let nodes: Vec<_> = stopped.iter().map(|evidence| evidence.node.number()).collect();
@@ -158,7 +180,7 @@ async fn stop_all_returns_evidence_for_running_nodes_only() {
 #[tokio::test]
 async fn dropping_the_cluster_kills_and_reaps_all_processes() {
     let root = tempfile::tempdir().unwrap();
-    let (mut cluster, node) = one(root.path(), "trap '' TERM; sleep 1000 & echo $!; wait");
+    let (cluster, node) = one(root.path(), "trap '' TERM; sleep 1000 & echo $!; wait");
     let pid = cluster.start(node).await.unwrap().pid;
     let child = numbers_in_log(&cluster, node, 1)[0];
     cluster.pause(node).await.unwrap();
@@ -172,17 +194,15 @@ async fn errors_name_the_node_and_the_expectation() {
     let root = tempfile::tempdir().unwrap();
     let node = NodeId::new(1);
     let good = script(root.path(), node, "exec sleep 1000");
-    let mut cluster = Cluster::new(BTreeMap::from([(node, good.clone())])).unwrap();
-    let message = |error: ClusterError| error.to_string();
+    let mut cluster = Cluster::new(BTreeMap::from([(node, good.clone())]));
+    let message = |error: PlacementError| error.to_string();
 
-    let unknown = message(cluster.start(NodeId::new(9)).await.unwrap_err());
-    assert_eq!(unknown, "there is no node n9 in this cluster");
     let early = message(cluster.kill(node).await.unwrap_err());
     assert_eq!(early, "n1: expected it to run, but it was never started");
 
     let mut spec = good.clone();
     spec.program = "/nowhere/program".into();
-    cluster.set_launch_spec(node, spec).unwrap();
+    cluster.specs.insert(node, spec);
     let missing = message(cluster.start(node).await.unwrap_err());
     assert!(missing.starts_with("n1: expected to start /nowhere/program: No such file"), "{missing}");
 
@@ -190,18 +210,19 @@ async fn errors_name_the_node_and_the_expectation() {
     fs::write(&file, "").unwrap();
     let mut spec = good.clone();
     spec.data_directory = file.join("data");
-    cluster.set_launch_spec(node, spec).unwrap();
+    cluster.specs.insert(node, spec);
     let no_data = message(cluster.start(node).await.unwrap_err());
     assert!(no_data.starts_with("n1: expected a data directory that can be written at"), "{no_data}");
 
     let mut spec = good.clone();
     spec.log_file = file.join("log");
-    cluster.set_launch_spec(node, spec).unwrap();
+    cluster.specs.insert(node, spec);
     let no_log = message(cluster.start(node).await.unwrap_err());
     assert!(no_log.starts_with("n1: expected a log that can be appended to at"), "{no_log}");
-    assert!(cluster.log_tail(node, 5)[0].contains("cannot be read"));
+    let placement: &dyn Placement = &*cluster;
+    assert!(placement.log_tail(node, &file.join("log")).await[0].contains("cannot be read"));
 
-    cluster.set_launch_spec(node, good).unwrap();
+    cluster.specs.insert(node, good);
     let evidence = cluster.start(node).await.unwrap();
     assert_eq!(evidence.incarnation, 1, "failed starts do not count");
     let twice = message(cluster.start(node).await.unwrap_err());

@@ -3,4 +3,5 @@
 mod lifecycle;
 mod orphans;
 mod ports;
+mod seam;
 mod support;

@@ -10,9 +10,9 @@ use std::time::{Duration, Instant};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Cluster, LaunchSpec};
+use ordalia_runner::placement::{LaunchSpec, Placement};
 
-use crate::placement::support::{DEADLINE, eventually, numbers_in_log, one, runs, script};
+use crate::placement::support::{Cluster, DEADLINE, eventually, numbers_in_log, one, runs, script};
 
 /// The environment variable with the directory, for the test executable as the controller.
 const ROOT: &str = "ORDALIA_TEST_ROOT";
@@ -34,8 +34,8 @@ fn controller() {
         ];
         let nodes = NodeId::all(5).into_iter().zip(scripts);
         let specs = nodes.map(|(node, text)| (node, script(&root, node, text))).collect();
-        let mut cluster = Cluster::new(specs).unwrap();
-        let started = cluster.start_all().await.unwrap();
+        let cluster = Cluster::new(specs);
+        let started = cluster.start_all().await;
         cluster.pause(NodeId::new(4)).await.unwrap();
         let daemon = numbers_in_log(&cluster, NodeId::new(5), 1);
         let pids = started.iter().map(|evidence| evidence.pid).chain(daemon);
@@ -104,9 +104,8 @@ fn has_name(pid: i32, name: &str) -> bool {
 fn controller_with_namespaces() {
     let root = PathBuf::from(std::env::var(ROOT).unwrap());
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-        let mut cluster =
-            Cluster::new(NodeId::all(3).into_iter().map(|node| isolated(&root, node)).collect()).unwrap();
-        cluster.start_all().await.unwrap();
+        let cluster = Cluster::new(NodeId::all(3).into_iter().map(|node| isolated(&root, node)).collect());
+        cluster.start_all().await;
         std::future::pending::<()>().await;
     });
 }
@@ -141,8 +140,8 @@ async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
         return;
     }
     let (root, [n1, n2]) = (tempfile::tempdir().unwrap(), [1, 2].map(NodeId::new));
-    let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into()).unwrap();
-    cluster.start_all().await.unwrap();
+    let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into());
+    cluster.start_all().await;
     let [guard, other] = [n1, n2].map(|node| numbers_in_log(&cluster, node, 1)[0]);
     assert!(guard != other && has_name(guard, "ordalia-guard"));
     let processes = descendants(guard);
@@ -150,16 +149,12 @@ async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
     assert_ne!(cluster.resume(n1).await.unwrap().state, 'T');
     assert_eq!(cluster.kill(n1).await.unwrap().exit.signal.as_deref(), Some("SIGKILL"));
     assert!(processes.len() >= 3 && !processes.iter().any(|pid| fs::exists(format!("/proc/{pid}")).unwrap()));
-    assert_eq!(cluster.terminate(n2, DEADLINE).await.unwrap().exit.signal.as_deref(), Some("SIGTERM"));
+    assert_eq!(cluster.stop_all(DEADLINE).await.unwrap()[0].exit.signal.as_deref(), Some("SIGTERM"));
 
-    cluster
-        .set_launch_spec(n1, LaunchSpec { pid_namespace: true, ..script(root.path(), n1, "exit 3") })
-        .unwrap();
+    cluster.specs.insert(n1, LaunchSpec { pid_namespace: true, ..script(root.path(), n1, "exit 3") });
     cluster.start(n1).await.unwrap();
-    assert_eq!(cluster.exit_notice(n1).unwrap().wait().await.code, Some(3));
-    cluster
-        .set_launch_spec(n1, LaunchSpec { program: "/nowhere".into(), ..isolated(root.path(), n1).1 })
-        .unwrap();
+    assert_eq!(cluster.exit(n1).code, Some(3));
+    cluster.specs.insert(n1, LaunchSpec { program: "/nowhere".into(), ..isolated(root.path(), n1).1 });
     assert!(cluster.start(n1).await.unwrap_err().to_string().contains("No such file"));
 }
 
@@ -169,7 +164,7 @@ fn a_node_survives_the_end_of_the_calling_thread() {
     let path = root.path().to_owned();
     let starter = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-        let (mut cluster, node) = one(&path, "exec sleep 1000");
+        let (cluster, node) = one(&path, "exec sleep 1000");
         runtime.block_on(cluster.start(node)).unwrap();
         (cluster, node, nix::unistd::gettid())
     });

@@ -5,10 +5,10 @@ use std::io::{ErrorKind, Read};
 use std::net::{SocketAddr, TcpListener, TcpStream};
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Cluster, LaunchSpec, reserve_port};
+use ordalia_runner::placement::{LaunchSpec, Placement, reserve_port};
 use socket2::{Domain, Socket, Type};
 
-use crate::placement::support::{DEADLINE, eventually, script};
+use crate::placement::support::{Cluster, DEADLINE, eventually, script};
 
 /// The environment variable with the address, for the test executable as the node.
 const ADDRESS: &str = "ORDALIA_TEST_ADDRESS";
@@ -46,7 +46,7 @@ async fn a_node_keeps_its_port_and_connections_are_refused_while_it_is_down() {
         env: BTreeMap::from([(ADDRESS.to_owned(), port.addr.to_string())]),
         ..script(root.path(), node, "")
     };
-    let mut cluster = Cluster::new(BTreeMap::from([(node, spec)])).unwrap();
+    let cluster = Cluster::new(BTreeMap::from([(node, spec)]));
     let refused = || TcpStream::connect(port.addr).unwrap_err().kind();
     assert_eq!(refused(), ErrorKind::ConnectionRefused);
     for _ in 0..2 {

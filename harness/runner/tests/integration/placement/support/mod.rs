@@ -7,10 +7,58 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use ordalia_node::NodeId;
-use ordalia_runner::placement::{Cluster, LaunchSpec};
+use ordalia_runner::placement::{Exit, LaunchSpec, Local, Placement, PlacementError, StartEvidence};
 
 /// Longer than any step takes, even on a loaded machine.
 pub const DEADLINE: Duration = Duration::from_secs(30);
+
+/// Local processes, with the launch spec of each node.
+pub struct Cluster {
+    local: Local,
+    pub specs: BTreeMap<NodeId, LaunchSpec>,
+}
+
+impl Cluster {
+    pub fn new(specs: BTreeMap<NodeId, LaunchSpec>) -> Self {
+        Self { local: Local::new().unwrap(), specs }
+    }
+
+    pub async fn start(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
+        self.local.start(node, &self.specs[&node]).await.map(|(evidence, _)| evidence)
+    }
+
+    pub async fn start_all(&self) -> Vec<StartEvidence> {
+        let mut evidence = Vec::new();
+        for node in self.specs.keys() {
+            evidence.push(self.start(*node).await.unwrap());
+        }
+        evidence
+    }
+
+    pub fn log_tail(&self, node: NodeId, lines: usize) -> Vec<String> {
+        let log = std::fs::read_to_string(&self.specs[&node].log_file).unwrap();
+        let all: Vec<String> = log.lines().map(str::to_owned).collect();
+        all[all.len().saturating_sub(lines)..].to_vec()
+    }
+
+    pub fn is_alive(&self, node: NodeId) -> bool {
+        self.pid(node).is_some()
+    }
+
+    /// Waits until the latest process of a node has ended.
+    pub fn exit(&self, node: NodeId) -> Exit {
+        eventually("the node ends", || self.try_exit(node).is_some());
+        self.try_exit(node).unwrap()
+    }
+}
+
+impl std::ops::Deref for Cluster {
+    type Target = Local;
+
+    fn deref(&self) -> &Local {
+        &self.local
+    }
+}
 
 /// A shell script as a node with its directories under `root`.
 pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
@@ -30,7 +78,7 @@ pub fn script(root: &Path, node: NodeId, text: &str) -> LaunchSpec {
 /// A cluster of one node, n1, that runs a shell script.
 pub fn one(root: &Path, text: &str) -> (Cluster, NodeId) {
     let node = NodeId::new(1);
-    (Cluster::new(BTreeMap::from([(node, script(root, node, text))])).unwrap(), node)
+    (Cluster::new(BTreeMap::from([(node, script(root, node, text))])), node)
 }
 
 /// Waits until a condition is true.

@@ -1,0 +1,250 @@
+//! Nodes as child processes of the controller.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File};
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use nix::sys::prctl;
+use ordalia_node::NodeId;
+use ordalia_node::assertion::{FILES, LOCAL_OUTPUT};
+use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe::pipe;
+use tokio::sync::RwLock;
+
+use crate::placement::loopback::has_running_listener;
+use crate::placement::process::NodeProcess;
+use crate::placement::spawner::Spawner;
+use crate::placement::{
+    Exit, LaunchSpec, PauseEvidence, Pipes, Placement, PlacementError, PortBlock, PortReservation,
+    StartEvidence, StopEvidence, guard, log, own_address, reserve_port,
+};
+use crate::target::{Async, Ports};
+
+/// A file that is created and removed to check that a data directory is writable.
+const TEST_FILE: &str = ".ordalia-writable";
+
+/// The most bytes of the output of a command that are kept.
+const MOST_OUTPUT: u64 = 1 << 20;
+
+/// The [`Placement`] of nodes as child processes of the controller. Dropping it kills all processes and blocks until they
+/// are gone, which takes milliseconds.
+#[derive(Debug)]
+pub struct Local {
+    // Dropped before the spawner, whose thread must outlive the processes.
+    nodes: Mutex<BTreeMap<NodeId, Incarnation>>,
+    /// A start holds it for writing and a signal for reading, so that no signal misses a process that is being started.
+    starting: RwLock<()>,
+    spawner: Spawner,
+    ports: Vec<PortReservation>,
+    blocks: Vec<PortBlock>,
+}
+
+/// The latest incarnation of a node.
+#[derive(Debug)]
+struct Incarnation {
+    number: u32,
+    process: Arc<NodeProcess>,
+    has_own_network: bool,
+}
+
+impl Local {
+    /// Creates a placement without nodes. From now on the calling process adopts its orphaned descendants
+    /// (`PR_SET_CHILD_SUBREAPER`).
+    ///
+    /// # Errors
+    /// Fails if no thread can be started, or if the process cannot adopt orphans.
+    pub fn new() -> Result<Self, PlacementError> {
+        prctl::set_child_subreaper(true).map_err(|errno| PlacementError::Controller(errno.into()))?;
+        let spawner = Spawner::start().map_err(PlacementError::Controller)?;
+        Ok(Self {
+            nodes: Mutex::default(),
+            starting: RwLock::default(),
+            spawner,
+            ports: Vec::new(),
+            blocks: Vec::new(),
+        })
+    }
+
+    fn process(&self, node: NodeId) -> Result<Arc<NodeProcess>, PlacementError> {
+        let process = self.lock().get(&node).map(|latest| Arc::clone(&latest.process));
+        process.ok_or(PlacementError::NotRunning { node, exit: None })
+    }
+
+    fn running(&self) -> Vec<Arc<NodeProcess>> {
+        let alive =
+            |latest: &Incarnation| latest.process.exit().is_none().then(|| Arc::clone(&latest.process));
+        self.lock().values().filter_map(alive).collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Incarnation>> {
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Placement for Local {
+    fn reserve_address(&mut self, _: NodeId, ports: Ports, nodes: usize) -> io::Result<SocketAddr> {
+        if ports == Ports::Block {
+            let block = PortBlock::reserve()?;
+            let address = (Ipv4Addr::LOCALHOST, block.first).into();
+            self.blocks.push(block);
+            return Ok(address);
+        }
+        let reservation = reserve_port()?;
+        let reserved = reservation.addr;
+        self.ports.push(reservation);
+        let Ports::Fixed(port) = ports else { return Ok(reserved) };
+        let address =
+            SocketAddr::from((if nodes == 1 { Ipv4Addr::LOCALHOST } else { own_address(reserved) }, port));
+        // Otherwise the test would talk to a stranger, and change its data.
+        let taken = |error| {
+            io::Error::other(format!(
+                "{address} is taken ({error}); stop what listens there, or use --network userns"
+            ))
+        };
+        TcpListener::bind(address).map(|_| address).map_err(taken)
+    }
+
+    fn start<'a>(
+        &'a self,
+        node: NodeId,
+        spec: &'a LaunchSpec,
+    ) -> Async<'a, Result<(StartEvidence, Option<Pipes>), PlacementError>> {
+        Box::pin(async move {
+            let _no_signal = self.starting.write().await;
+            if let Some(pid) = self.pid(node) {
+                return Err(PlacementError::Running { node, pid });
+            }
+            let number = self.lock().get(&node).map_or(0, |latest| latest.number) + 1;
+            let mut command = spec.command(node, number)?;
+            let pipes =
+                spec.piped.then(|| connect(&mut command)).transpose().map_err(PlacementError::Controller)?;
+            let not_started = |source| PlacementError::Spawn { node, program: spec.program.clone(), source };
+            let running = self.spawner.spawn(command, spec).await.map_err(not_started)?;
+            let (pid, has_own_network) = (running.pid(), spec.network_namespace.is_some());
+            let process = Arc::new(NodeProcess::new(node, running));
+            self.lock().insert(node, Incarnation { number, process, has_own_network });
+            tracing::debug!(%node, pid, incarnation = number, "started");
+            Ok((StartEvidence { node, pid, incarnation: number }, pipes))
+        })
+    }
+
+    fn exec(&self, node: NodeId, command: LaunchSpec) -> Async<'_, Result<(Exit, String), PlacementError>> {
+        Box::pin(async move {
+            // A placement of its own ends the command with this future, and starts it in the network of this thread.
+            let (own, mut bytes) = (Self::new()?, Vec::new());
+            let (_, pipes) = own.start(node, &LaunchSpec { piped: true, ..command }).await?;
+            if let Some(mut output) = pipes.map(|(_, output)| output) {
+                let kept = (&mut output).take(MOST_OUTPUT).read_to_end(&mut bytes).await;
+                let rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
+                kept.and(rest).map_err(PlacementError::Controller)?;
+            }
+            Ok((own.process(node)?.wait().await, String::from_utf8_lossy(&bytes).into_owned()))
+        })
+    }
+
+    fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
+        Box::pin(async move {
+            let _no_start = self.starting.read().await;
+            self.process(node)?.kill().await
+        })
+    }
+
+    fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+        Box::pin(async move {
+            let _no_start = self.starting.read().await;
+            self.process(node)?.pause().await
+        })
+    }
+
+    fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
+        Box::pin(async move {
+            let _no_start = self.starting.read().await;
+            self.process(node)?.resume().await
+        })
+    }
+
+    fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
+        Box::pin(async move {
+            let (_no_start, running) = (self.starting.read().await, self.running());
+            let ends = join_all(running.iter().map(|process| process.terminate(grace))).await;
+            ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
+        })
+    }
+
+    fn pid(&self, node: NodeId) -> Option<i32> {
+        self.process(node).ok().filter(|process| process.exit().is_none()).map(|process| process.pid())
+    }
+
+    fn try_exit(&self, node: NodeId) -> Option<Exit> {
+        self.process(node).ok()?.exit()
+    }
+
+    fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
+        // The sockets of another network namespace are not visible.
+        let is_visible = self.lock().get(&node).is_some_and(|latest| !latest.has_own_network);
+        Box::pin(async move { is_visible && has_running_listener(address) })
+    }
+
+    fn fetch<'a>(&'a self, _: NodeId, file: &'a Path) -> Async<'a, io::Result<PathBuf>> {
+        Box::pin(async { Ok(file.to_owned()) })
+    }
+}
+
+impl Drop for Local {
+    fn drop(&mut self) {
+        // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
+        self.running().iter().for_each(|process| process.begin_kill());
+    }
+}
+
+impl LaunchSpec {
+    /// Creates the directories and files, opens the log, and returns the command. Programs that use Antithesis's SDK write
+    /// their assertions beside the log.
+    fn command(&self, node: NodeId, incarnation: u32) -> Result<Command, PlacementError> {
+        let directory = &self.data_directory;
+        let no_data = |source| PlacementError::DataDirectory { node, path: directory.clone(), source };
+        ensure_writable(directory).map_err(no_data)?;
+        for (name, text) in self.files.iter().filter(|_| incarnation == 1) {
+            fs::write(directory.join(name), text).map_err(no_data)?;
+        }
+        let no_log = |source| PlacementError::Log { node, path: self.log_file.clone(), source };
+        let output = log::open(&self.log_file, incarnation).map_err(no_log)?;
+        let errors = output.try_clone().map_err(no_log)?;
+        let assertions = self.log_file.with_file_name(format!("{FILES}{incarnation}.jsonl"));
+        let mut command = Command::new(&self.program);
+        command.args(&self.args).env(LOCAL_OUTPUT, assertions).envs(&self.env);
+        command.stdin(Stdio::piped()).stdout(output).stderr(errors);
+        if let Some(namespace) = &self.network_namespace {
+            guard::enter(&mut command, File::open(namespace).map_err(PlacementError::Controller)?);
+        }
+        if let Some(working_directory) = &self.working_directory {
+            // Otherwise the error would look like that of a missing program.
+            fs::metadata(working_directory).map_err(|source| PlacementError::WorkingDirectory {
+                node,
+                path: working_directory.clone(),
+                source,
+            })?;
+            command.current_dir(working_directory);
+        }
+        Ok(command)
+    }
+}
+
+fn connect(command: &mut Command) -> io::Result<Pipes> {
+    let ((input, stdin), (stdout, output)) = (pipe()?, pipe()?);
+    command.stdin(stdin.into_blocking_fd()?).stdout(stdout.into_blocking_fd()?);
+    Ok((input, output))
+}
+
+fn ensure_writable(directory: &Path) -> io::Result<()> {
+    fs::create_dir_all(directory)?;
+    let test_file = directory.join(TEST_FILE);
+    File::create(&test_file)?;
+    fs::remove_file(test_file)
+}
