@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_generator::{Op, Reply, Thread};
@@ -11,7 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-use crate::client_cuts::ClientCuts;
+use crate::network::Network;
 use crate::stopped::Stopped;
 use crate::target::Client;
 use crate::world::World;
@@ -52,8 +53,8 @@ impl Clients {
                 (*node, world.target.client(*node, *address, &format!("c{thread}")))
             };
             let clients = world.addresses.iter().map(connect).collect();
-            let (cuts, stopped) = (world.client_cuts.clone(), world.stopped.clone());
-            tasks.spawn(serve(thread, clients, receiver, report.clone(), cuts, stopped, timeout));
+            let (network, stopped) = (Arc::clone(&world.network), world.stopped.clone());
+            tasks.spawn(serve(thread, clients, receiver, report.clone(), network, stopped, timeout));
             jobs.push(sender);
         }
         Self { jobs, done, _tasks: tasks }
@@ -82,15 +83,19 @@ async fn serve(
     mut clients: BTreeMap<NodeId, Box<dyn Client>>,
     mut jobs: mpsc::Receiver<Job>,
     report: mpsc::UnboundedSender<Done>,
-    cuts: ClientCuts,
+    network: Arc<dyn Network>,
     stopped: Stopped,
     timeout: Duration,
 ) {
     while let Some(mut job) = jobs.recv().await {
         let Some(client) = clients.get_mut(&job.node) else { return };
         let sent = Instant::now();
-        let reply = if cuts.drops(job.node) { None } else { Some(client.call(&job.request, timeout).await) };
-        let reply = match reply.filter(|_| !cuts.drops(job.node)) {
+        let reply = if network.client_drops(job.node) {
+            None
+        } else {
+            Some(client.call(&job.request, timeout).await)
+        };
+        let reply = match reply.filter(|_| !network.client_drops(job.node)) {
             Some(reply) => reply,
             None => {
                 sleep_until(sent + timeout).await;

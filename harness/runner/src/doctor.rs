@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 
 pub use crate::network::namespaces::acquire;
 use crate::network::namespaces::{End, Path, Router, Rule};
-use crate::network::proxy::{Mode, Network};
+use crate::network::proxy::{Mode, Proxies};
 use crate::placement::{LaunchSpec, Local, Placement};
 
 const ONE: NodeId = NodeId::new(1);
@@ -31,7 +31,7 @@ pub async fn processes() -> Diagnosis {
 /// Cuts a link of proxies.
 pub async fn proxies() -> Diagnosis {
     let (network, receiver) =
-        (Network::start(&[ONE, TWO], 0)?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?);
+        (Proxies::start(&[ONE, TWO], 0)?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?);
     network.set_upstream(TWO, receiver.local_addr()?)?;
     let passes = || network.is_passable(ONE, TWO, Duration::from_secs(5));
     let before = passes().await?;

@@ -78,6 +78,13 @@ pub enum RunError {
     Settings(String),
 }
 
+impl RunError {
+    /// Converts an error of the operating system. `what` says what the test lacks because of it.
+    pub(crate) fn system(what: &'static str) -> impl Fn(io::Error) -> Self + Copy {
+        move |source| Self::System { what, source }
+    }
+}
+
 /// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
 #[derive(Debug, Error)]
 pub enum NotReady {

@@ -20,7 +20,6 @@
 
 mod audit;
 mod builtin;
-mod client_cuts;
 mod clients;
 mod counts;
 mod disks;
@@ -50,6 +49,8 @@ mod unresponsive;
 mod wires;
 mod world;
 
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
 pub use builtin::BuiltIn;
 pub use error::{NotReady, RunError};
 pub use interactive::{Done, Order, Orders, Remote};
@@ -60,3 +61,8 @@ pub use recorder::Recorder;
 pub use settings::TestSettings;
 pub use test::{check_test, run_test};
 pub use world::PANICKED;
+
+/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -45,7 +45,7 @@ impl<'t> Live<'t> {
 
     /// The bytes that the proxies have carried; `None` if there are no proxies.
     pub fn proxied_bytes(&self) -> Option<u64> {
-        self.0.link_totals().iter().map(|link| link.bytes).reduce(u64::saturating_add)
+        self.0.network.totals().iter().map(|link| link.bytes).reduce(u64::saturating_add)
     }
 
     /// Pauses a node.

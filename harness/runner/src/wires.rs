@@ -1,84 +1,70 @@
-//! The addresses of the nodes of one test, and the network between them.
+//! The addresses of the nodes of one test, and the choice of the network between them.
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
+use std::sync::Arc;
 
 use ordalia_node::NodeId;
 
-use crate::network::namespaces::{self, Router};
-use crate::network::proxy::Network;
-use crate::placement::Placement;
-use crate::target::{Ports, Target, Transport, Wiring};
+use crate::network::proxy::Proxies;
+use crate::network::{NamespaceNetwork, Network, ProxyNetwork, namespaces};
+use crate::placement::{Placement, allow_many_files};
+use crate::target::{Ports, Target, Transport};
 use crate::{RunError, TestSettings};
 
 /// The first port of a node that has a namespace, unless its target names one.
 const USUAL_PORT: u16 = 7_000;
 
-/// The addresses and the network. There are proxies, or a router, or neither.
+/// The addresses of the nodes, and their network.
 pub(crate) struct Wires {
     /// Where each node listens for clients.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
     /// Where each node reaches its neighbours.
     pub peers: BTreeMap<NodeId, BTreeMap<NodeId, SocketAddr>>,
-    pub proxies: Option<Network>,
-    pub router: Option<Router>,
+    pub network: Arc<dyn Network>,
 }
 
 impl Wires {
+    /// Reserves the addresses, and opens the network that the target needs. With a direct plan it has no proxies.
     pub fn lay(
         target: &dyn Target,
         settings: &TestSettings,
         placement: &mut dyn Placement,
     ) -> Result<Self, RunError> {
         let (wiring, nodes) = (target.info().wiring, NodeId::all(settings.schedule.nodes));
-        let router = has_router(target, settings).then(|| Router::enter(&nodes)).transpose();
-        let what = "the network namespaces cannot be made; see `ordalia doctor`";
-        let router = router.map_err(|source| RunError::System { what, source })?;
-        let mut wires = Self { addresses: BTreeMap::new(), peers: BTreeMap::new(), proxies: None, router };
-        for node in &nodes {
-            let address = match wiring.ports {
-                ports if wires.router.is_none() => placement.reserve_address(*node, ports, nodes.len()),
-                Ports::Fixed(port) => Ok((namespaces::address(*node), port).into()),
-                _ => Ok((namespaces::address(*node), USUAL_PORT).into()),
-            };
-            let what = "no port is available for a node";
-            wires.addresses.insert(*node, address.map_err(|source| RunError::System { what, source })?);
+        let has_router = has_router(target, settings);
+        let address = |&node: &NodeId| match wiring.ports {
+            ports if !has_router => Ok((node, placement.reserve_address(node, ports, nodes.len())?)),
+            Ports::Fixed(port) => Ok((node, (namespaces::address(node), port).into())),
+            _ => Ok((node, (namespaces::address(node), USUAL_PORT).into())),
+        };
+        let addresses: io::Result<BTreeMap<NodeId, SocketAddr>> = nodes.iter().map(address).collect();
+        let addresses = addresses.map_err(RunError::system("no port is available for a node"))?;
+        let for_peers = |first: SocketAddr| {
+            SocketAddr::new(first.ip(), first.port().saturating_add(wiring.has_peer_port.into()))
+        };
+        let reached = |peer: NodeId| Some((peer, for_peers(*addresses.get(&peer)?)));
+        let neighbours = |node| target.layout().neighbours(node, &nodes).into_iter().filter_map(reached);
+        let mut peers: BTreeMap<_, BTreeMap<_, _>> =
+            nodes.iter().map(|&node| (node, neighbours(node).collect())).collect();
+        if has_router {
+            let failed = RunError::system("the network namespaces cannot be made; see `ordalia doctor`");
+            let network = Arc::new(NamespaceNetwork::enter(&nodes).map_err(failed)?);
+            return Ok(Self { addresses, peers, network });
         }
-        for node in &nodes {
-            let reached = |peer| Some((peer, for_peers(*wires.addresses.get(&peer)?, wiring)));
-            wires.peers.insert(
-                *node,
-                target.layout().neighbours(*node, &nodes).into_iter().filter_map(reached).collect(),
-            );
+        allow_many_files();
+        let has_proxy = |from: NodeId, to: NodeId| !settings.plan.direct && peers[&from].contains_key(&to);
+        let proxies = Proxies::start_where(&nodes, settings.seed(), has_proxy)?;
+        for (from, to) in proxies.links() {
+            proxies.set_upstream(to, for_peers(addresses[&to]))?;
+            peers.entry(from).or_default().insert(to, proxies.address(from, to)?);
         }
-        if !settings.plan.direct && wires.router.is_none() {
-            wires.insert_proxies(&nodes, wiring, settings.seed())?;
-        }
-        Ok(wires)
-    }
-
-    fn insert_proxies(&mut self, nodes: &[NodeId], wiring: Wiring, seed: u64) -> Result<(), RunError> {
-        crate::placement::allow_many_files();
-        let proxies = Network::start_where(nodes, seed, |from, to| self.peers[&from].contains_key(&to))?;
-        if wiring.transport == Transport::Streams {
-            proxies.carry_streams();
-        }
-        for (node, peers) in &mut self.peers {
-            proxies.set_upstream(*node, for_peers(self.addresses[node], wiring))?;
-            for (peer, address) in peers {
-                *address = proxies.address(*node, *peer)?;
-            }
-        }
-        self.proxies = Some(proxies);
-        Ok(())
+        Ok(Self { addresses, peers, network: Arc::new(ProxyNetwork::new(proxies, wiring)) })
     }
 }
 
 /// Whether the nodes of a test run in network namespaces.
 pub(crate) fn has_router(target: &dyn Target, settings: &TestSettings) -> bool {
     target.info().wiring.transport == Transport::Packets && !settings.plan.direct
-}
-
-fn for_peers(first: SocketAddr, wiring: Wiring) -> SocketAddr {
-    SocketAddr::new(first.ip(), first.port().saturating_add(wiring.has_peer_port.into()))
 }

@@ -8,17 +8,15 @@ use std::time::{Duration, Instant};
 
 use ordalia_node::byzantine::ORDER_FILE;
 use ordalia_node::{Group, NodeId};
-use ordalia_store::record::{DiskTotals, Ending, LinkTotals, NodeDeath, RunDirectory};
+use ordalia_store::record::{DiskTotals, Ending, NodeDeath, RunDirectory};
 use tokio::time::sleep;
 
-use crate::client_cuts::ClientCuts;
 use crate::disks::DiskCounts;
 use crate::monitor::{SharedView, ask_all};
-use crate::network::namespaces::Router;
-use crate::network::proxy::Network;
+use crate::network::Network;
 use crate::placement::{Amendment, Exit, LaunchSpec, Placement, PlacementError, StartEvidence};
 use crate::stopped::Stopped;
-use crate::target::{ClientKind, Companion, NodePlace, Target};
+use crate::target::{ClientKind, Companion, NodePlace, Target, TargetInfo};
 use crate::wires::Wires;
 use crate::{NotReady, RunError, TestSettings};
 
@@ -34,15 +32,15 @@ pub const PANICKED: u8 = 101;
 /// The processes and the network of one test. Dropping it ends all of them.
 pub(crate) struct World<'t> {
     pub(crate) target: &'t dyn Target,
+    /// The facts about the target. Its faults are only those that are possible in this test.
+    pub(crate) info: TargetInfo,
     pub(crate) nodes: Vec<NodeId>,
     pub(crate) addresses: BTreeMap<NodeId, SocketAddr>,
     /// The addresses of the nodes that elect a leader.
     pub(crate) electing: BTreeMap<NodeId, SocketAddr>,
     /// The nodes that serve clients.
     pub(crate) for_clients: Vec<NodeId>,
-    pub(crate) network: Option<Network>,
-    pub(crate) router: Option<Router>,
-    pub(crate) client_cuts: ClientCuts,
+    pub(crate) network: Arc<dyn Network>,
     pub(crate) stopped: Stopped,
     /// The first sign that the clients cannot work with this system. It ends the run.
     pub(crate) client_error: OnceLock<String>,
@@ -71,24 +69,21 @@ impl<'t> World<'t> {
         let wires = Wires::lay(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
         let places = places(&wires, settings, directory, service_url)?;
-        let Wires { addresses, proxies: network, router, .. } = wires;
-        let what = "the companion of the nodes cannot be started";
-        let not_started = |source| RunError::System { what, source };
+        let Wires { addresses, network, .. } = wires;
+        let not_started = RunError::system("the companion of the nodes cannot be started");
         let companion =
             target.setup().start_companion(&places, Arc::downgrade(&placement)).map_err(not_started)?;
-        let launch = |place: &NodePlace| LaunchSpec {
-            network_namespace: router.as_ref().and_then(|router| router.namespace(place.node)),
-            ..target.launch_spec(place)
-        };
-        let launches = places.iter().map(|place| (place.node, launch(place))).collect();
+        let launches = places.iter().map(|place| (place.node, target.launch_spec(place))).collect();
+        let mut info = target.info();
+        info.faults.retain(|kind| !(settings.plan.direct && kind.is_of_links()));
 
         let groups = target.layout().groups(settings.schedule.nodes);
         let electing = Group::electing(&groups).into_iter();
         let electing = electing.filter_map(|node| Some((node, *addresses.get(&node)?))).collect();
         let for_clients = Group::for_clients(&groups);
-        let disks = DiskCounts::default();
         Ok(Self {
             target,
+            info,
             electing,
             stopped: Stopped::new(target, &for_clients),
             client_error: OnceLock::new(),
@@ -96,9 +91,7 @@ impl<'t> World<'t> {
             nodes,
             addresses,
             network,
-            router,
-            client_cuts: ClientCuts::default(),
-            disks,
+            disks: DiskCounts::default(),
             order_files: places
                 .iter()
                 .map(|place| (place.node, place.log.with_file_name(ORDER_FILE)))
@@ -139,6 +132,7 @@ impl<'t> World<'t> {
     pub(crate) async fn start_node(&self, node: NodeId) -> Result<StartEvidence, PlacementError> {
         let mut launch = self.launches[&node].clone();
         self.amendments.iter().for_each(|amend| amend(node, &mut launch));
+        self.network.amend(node, &mut launch);
         let (evidence, pipes) = self.placement.start(node, &launch).await?;
         if let Some(pipes) = pipes {
             self.target.setup().attach(node, pipes);
@@ -159,7 +153,7 @@ impl<'t> World<'t> {
                     return Err(self.not_ready(*node, NotReady::Exited(exit)).await);
                 }
             }
-            if begun.elapsed() > self.target.info().timing.start {
+            if begun.elapsed() > self.info.timing.start {
                 let why = format!("the cluster does not work, although there was no fault: {why}");
                 return Err(self.explain(RunError::Target(why)).await);
             }
@@ -211,7 +205,7 @@ impl<'t> World<'t> {
     /// Waits until the latest process of the node responds. Also returns if another fault has killed it again: then
     /// that fault restarts it.
     pub(crate) async fn wait_ready(&self, node: NodeId) -> Result<(), RunError> {
-        let (begun, limit) = (Instant::now(), self.target.info().timing.start);
+        let (begun, limit) = (Instant::now(), self.info.timing.start);
         loop {
             self.check_target()?;
             let Err(last_seen) = self.is_ready(node).await else { return Ok(()) };
@@ -272,24 +266,6 @@ impl<'t> World<'t> {
         }
         let heard = |node: NodeId| last.iter().any(|(other, report)| *other == node && report.is_some());
         self.disks.totals(heard)
-    }
-
-    /// The traffic of each link.
-    pub(crate) fn link_totals(&self) -> Vec<LinkTotals> {
-        let Some(network) = &self.network else { return Vec::new() };
-        let total = |(from, to)| {
-            let counters = network.counters(from, to).ok()?;
-            Some(LinkTotals {
-                from: NodeId::to_string(&from),
-                to: NodeId::to_string(&to),
-                messages: counters.delivered_messages,
-                bytes: counters.delivered_bytes,
-                dropped: counters.dropped_messages,
-                duplicated: counters.duplicated_messages,
-                connections: counters.connections_accepted,
-            })
-        };
-        network.links().into_iter().filter_map(total).collect()
     }
 }
 

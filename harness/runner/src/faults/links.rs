@@ -1,98 +1,156 @@
-//! Link faults. They are rules of the proxies, and the counters of the links are the evidence.
+//! Faults of a network of proxies. They are rules of the links, whose counters are the evidence. Clients pass no proxy, so
+//! they drop their own requests.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use ordalia_nemesis::{CutMode, Link, LinkChange, LinkState, Outcome, compose};
+use ordalia_node::NodeId;
+use ordalia_store::record::LinkTotals;
 use serde_json::{Value, json};
 
-use crate::network::proxy::{LinkCounters, Mode, Network, ProxyError, Rule};
-use crate::target::Transport;
+use crate::lock;
+use crate::network::proxy::{LinkCounters, Mode, Proxies, ProxyError, Rule};
+use crate::network::{Network, affected};
+use crate::target::{Async, Transport, Wiring};
 
-/// The change of one fault on one link, and the counters when it began.
-#[derive(Clone, Copy, Debug)]
-struct Change {
-    change: LinkChange,
-    before: LinkCounters,
+/// The timeout of a test connection over an idle link.
+const CONNECT_TIMEOUT: Duration = Duration::from_millis(300);
+
+/// For each current fault of links: its change, and the counters of its links when it began.
+type Changes = BTreeMap<u64, (LinkChange, BTreeMap<Link, LinkCounters>)>;
+
+/// The [`Network`] of nodes that reach each other through [`Proxies`]. A link without a proxy can have no fault.
+#[derive(Debug)]
+pub struct ProxyNetwork {
+    proxies: Proxies,
+    wiring: Wiring,
+    changes: Mutex<Changes>,
+    /// For each current cut of clients: its nodes, and how many requests and answers it has dropped.
+    client_cuts: Mutex<BTreeMap<u64, (Vec<NodeId>, u64)>>,
+    /// The links that have delivered nothing since the heal, each with the bytes that it had delivered before.
+    silent: Mutex<BTreeMap<Link, u64>>,
 }
 
-/// Injects link faults.
-pub(super) struct Links<'a> {
-    network: Option<&'a Network>,
-    transport: Transport,
-    changes: Mutex<BTreeMap<Link, BTreeMap<u64, Change>>>,
-}
-
-impl<'a> Links<'a> {
-    pub(super) fn new(network: Option<&'a Network>, transport: Transport) -> Self {
-        Self { network, transport, changes: Mutex::default() }
-    }
-
-    /// Applies a change to links. The rule is active when this returns. Whether it was effective is known when it
-    /// ends.
-    pub(super) fn change(&self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
-        let Some(network) = self.network else { return Outcome::failed("there are no proxies in this test") };
-        let links = existing(network, links);
-        let mut changes = self.lock();
-        for link in &links {
-            let before = network.counters(link.from, link.to).unwrap_or_default();
-            changes.entry(*link).or_default().insert(fault, Change { change, before });
-            if let Err(error) = apply(network, self.transport, *link, &changes) {
-                return Outcome::failed(&error);
-            }
-            // Messages that were in transit before the rule do not count.
-            let before = network.counters(link.from, link.to).unwrap_or_default();
-            changes.entry(*link).or_default().insert(fault, Change { change, before });
+impl ProxyNetwork {
+    /// A network without faults, for nodes with this wiring.
+    pub fn new(proxies: Proxies, wiring: Wiring) -> Self {
+        if wiring.transport == Transport::Streams {
+            proxies.carry_streams();
         }
-        Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() }
+        let (changes, client_cuts, silent) = Default::default();
+        Self { proxies, wiring, changes, client_cuts, silent }
     }
 
-    /// Takes the change back. The counters show whether it was effective.
-    pub(super) fn restore(&self, fault: u64, links: &[Link], change: LinkChange) -> Outcome {
-        let Some(network) = self.network else { return Outcome::failed("there are no proxies in this test") };
-        let mut changes = self.lock();
-        let mut seen = Vec::new();
-        for link in &existing(network, links) {
-            let after = network.counters(link.from, link.to).unwrap_or_default();
-            if let Some(begun) = changes.entry(*link).or_default().remove(&fault) {
-                seen.push((*link, begun.before, after));
-            }
-            if let Err(error) = apply(network, self.transport, *link, &changes) {
-                return Outcome::failed(&error);
-            }
-        }
-        if seen.is_empty() {
-            // There are no links between these nodes.
-            return Outcome::default();
-        }
-        evaluate(change, self.transport, &seen)
+    fn counters(&self, link: Link) -> LinkCounters {
+        self.proxies.counters(link.from, link.to).unwrap_or_default()
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Link, BTreeMap<u64, Change>>> {
-        self.changes.lock().unwrap_or_else(PoisonError::into_inner)
+    fn begin_change(&self, fault: u64, links: &[Link], change: LinkChange) -> Result<Outcome, ProxyError> {
+        // Nodes that never exchange messages have no link.
+        let exists = |link: &Link| self.proxies.address(link.from, link.to).is_ok();
+        let links: Vec<Link> = links.iter().copied().filter(exists).collect();
+        let counted = || (change, links.iter().map(|link| (*link, self.counters(*link))).collect());
+        let mut changes = lock(&self.changes);
+        changes.insert(fault, counted());
+        links.iter().try_for_each(|link| self.apply(*link, &changes))?;
+        // Messages that were delivered before the rule do not count.
+        changes.insert(fault, counted());
+        Ok(Outcome { evidence: json!({"links": links.len(), "rule": change}), ..Outcome::default() })
+    }
+
+    fn end_fault(&self, fault: u64) -> Result<Outcome, ProxyError> {
+        if let Some((_, dropped)) = lock(&self.client_cuts).remove(&fault) {
+            let (effective, evidence) = ((dropped > 0).then_some(true), json!({"dropped": dropped}));
+            return Ok(Outcome { effective, evidence, error: None });
+        }
+        let mut changes = lock(&self.changes);
+        let Some((change, links)) = changes.remove(&fault).filter(|(_, links)| !links.is_empty()) else {
+            return Ok(Outcome::default());
+        };
+        let seen: Vec<_> =
+            links.into_iter().map(|(link, before)| (link, before, self.counters(link))).collect();
+        seen.iter().try_for_each(|(link, ..)| self.apply(*link, &changes))?;
+        Ok(evaluate(change, self.wiring.transport, &seen))
+    }
+
+    /// Sets the rule of a link from the changes of all current faults.
+    fn apply(&self, link: Link, changes: &Changes) -> Result<(), ProxyError> {
+        let current = changes.values().filter(|(_, links)| links.contains_key(&link));
+        let mut state = compose(&current.map(|(change, _)| *change).collect::<Vec<_>>());
+        if self.wiring.transport == Transport::Datagrams && state.cut.take().is_some() {
+            state.loss = 1.0;
+        }
+        self.proxies.set_rule(link.from, link.to, rule(&state))
     }
 }
 
-/// The links of the list that exist. Nodes that never exchange messages have none.
-fn existing(network: &Network, links: &[Link]) -> Vec<Link> {
-    links.iter().copied().filter(|link| network.counters(link.from, link.to).is_ok()).collect()
-}
-
-/// Sets the rule of a link from the changes of all current faults.
-fn apply(
-    network: &Network,
-    transport: Transport,
-    link: Link,
-    changes: &BTreeMap<Link, BTreeMap<u64, Change>>,
-) -> Result<(), ProxyError> {
-    let current: Vec<LinkChange> =
-        changes.get(&link).into_iter().flat_map(BTreeMap::values).map(|change| change.change).collect();
-    let mut state = compose(&current);
-    if transport == Transport::Datagrams && state.cut.take().is_some() {
-        state.loss = 1.0;
+impl Network for ProxyNetwork {
+    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome> {
+        Box::pin(async move {
+            self.begin_change(fault, links, change).unwrap_or_else(|why| Outcome::failed(&why))
+        })
     }
-    network.set_rule(link.from, link.to, rule(&state))
+
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome> {
+        lock(&self.client_cuts).insert(fault, (nodes.to_vec(), 0));
+        Box::pin(async { Outcome::default() })
+    }
+
+    fn client_drops(&self, node: NodeId) -> bool {
+        let mut is_dropped = false;
+        for (_, dropped) in lock(&self.client_cuts).values_mut().filter(|(nodes, _)| nodes.contains(&node)) {
+            *dropped += 1;
+            is_dropped = true;
+        }
+        is_dropped
+    }
+
+    fn end(&self, fault: u64) -> Async<'_, Outcome> {
+        Box::pin(async move { self.end_fault(fault).unwrap_or_else(|why| Outcome::failed(&why)) })
+    }
+
+    fn heal(&self) -> Async<'_, ()> {
+        self.proxies.heal();
+        let links = self.proxies.links().into_iter().map(Link::from);
+        *lock(&self.silent) = links.map(|link| (link, self.counters(link).delivered_bytes)).collect();
+        Box::pin(async {})
+    }
+
+    /// A link works if it has delivered something. If peers may be idle, a test connection is enough.
+    fn broken_links(&self) -> Async<'_, Vec<Link>> {
+        let test = move |link: Link| async move {
+            if self.proxies.is_passable(link.from, link.to, CONNECT_TIMEOUT).await.unwrap_or(false) {
+                lock(&self.silent).remove(&link);
+            }
+        };
+        let silent = move || lock(&self.silent).keys().copied().collect::<Vec<_>>();
+        Box::pin(async move {
+            lock(&self.silent).retain(|link, before| self.counters(*link).delivered_bytes == *before);
+            if !self.wiring.sends_when_idle {
+                join_all(silent().into_iter().map(test)).await;
+            }
+            silent()
+        })
+    }
+
+    fn totals(&self) -> Vec<LinkTotals> {
+        let total = |link: Link| {
+            let counters = self.counters(link);
+            LinkTotals {
+                from: link.from.to_string(),
+                to: link.to.to_string(),
+                messages: counters.delivered_messages,
+                bytes: counters.delivered_bytes,
+                dropped: counters.dropped_messages,
+                duplicated: counters.duplicated_messages,
+                connections: counters.connections_accepted,
+            }
+        };
+        self.proxies.links().into_iter().map(Link::from).map(total).collect()
+    }
 }
 
 /// The proxy's rule for the state of a link.
@@ -167,21 +225,8 @@ fn evaluate(
     Outcome { effective, evidence, error: None }
 }
 
-/// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be
-/// chance.
-pub(super) fn affected(count: u64, offered: u64) -> Option<bool> {
-    const MIN_MESSAGES: u64 = 200;
-    match count {
-        0 if offered < MIN_MESSAGES => None,
-        0 => Some(false),
-        _ => Some(true),
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use ordalia_node::NodeId;
-
     use super::*;
 
     fn seen(before: u64, after: u64) -> Vec<(Link, LinkCounters, LinkCounters)> {

@@ -4,8 +4,8 @@
 //! second one ends, and the changes of a link add up.
 
 mod byzantine;
-mod links;
-mod packets;
+pub(crate) mod links;
+pub(crate) mod packets;
 mod processes;
 
 use std::cell::RefCell;
@@ -13,14 +13,11 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use links::Links;
 use ordalia_nemesis::{
     Alarm, ClusterView, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Schedule, Step,
 };
 use ordalia_node::byzantine::Order;
-use packets::{Change, Filter};
 use processes::Processes;
-use serde_json::json;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -38,7 +35,7 @@ const ROLE_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// What the injectors add to the launch of every node, in this order.
 pub(crate) fn amendments(world: &World<'_>) -> Vec<Amendment> {
-    vec![liars::amendment(world)]
+    vec![byzantine::amendment(world)]
 }
 
 /// Carries out what the nemesis of a real run decides.
@@ -49,8 +46,6 @@ pub(crate) struct Driver<'a> {
     journal: &'a Journal,
     start: Instant,
     processes: Processes<'a>,
-    links: Links<'a>,
-    filter: Option<Filter<'a>>,
 }
 
 /// Where a fault stands when the driver has nothing more to do for it.
@@ -69,7 +64,7 @@ impl<'a> Driver<'a> {
         schedule: &Schedule,
         start: std::time::Instant,
     ) -> Self {
-        let triggers = world.target.info().fault_model.triggers.to_vec();
+        let triggers = world.info.fault_model.triggers.to_vec();
         let polling = Polling { interval_ns: nanos(POLL_INTERVAL), triggers };
         Self {
             world,
@@ -77,8 +72,6 @@ impl<'a> Driver<'a> {
             journal,
             start: start.into(),
             processes: Processes::new(world),
-            links: Links::new(world.network.as_ref(), world.target.info().wiring.transport),
-            filter: world.router.as_ref().map(Filter::new),
         }
     }
 
@@ -147,20 +140,16 @@ impl<'a> Driver<'a> {
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {
-        if let Some((filter, change)) = self.filter.as_ref().zip(Change::of(injection)) {
-            return filter.begin(fault, change).await.unwrap_or_else(|error| Outcome::failed(&error));
-        }
         match injection {
-            Injection::CutClients(nodes) => {
-                self.world.client_cuts.begin(fault, nodes);
-                Outcome::default()
-            }
+            Injection::CutClients(nodes) => self.world.network.cut_clients(fault, nodes).await,
             Injection::Kill(nodes) => self.processes.kill(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.pause(fault, nodes).await,
             Injection::Byzantine { nodes, strategy } => {
                 byzantine::begin(self.world, nodes, Order { fault, strategy: *strategy })
             }
-            Injection::Links { links, change } => self.links.change(fault, links, *change),
+            Injection::Links { links, change } => {
+                self.world.network.change_links(fault, links, *change).await
+            }
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => {
                 Outcome::failed(SIMULATED)
             }
@@ -168,24 +157,13 @@ impl<'a> Driver<'a> {
     }
 
     async fn end(&self, fault: u64, injection: &Injection) -> Outcome {
-        if let Some((filter, _)) = self.filter.as_ref().zip(Change::of(injection)) {
-            return filter.end(fault).await.unwrap_or_else(|error| Outcome::failed(&error));
-        }
         match injection {
-            Injection::CutClients(_) => {
-                let dropped = self.world.client_cuts.end(fault);
-                Outcome {
-                    effective: (dropped > 0).then_some(true),
-                    evidence: json!({"dropped": dropped}),
-                    error: None,
-                }
-            }
+            Injection::Links { .. } | Injection::CutClients(_) => self.world.network.end(fault).await,
             Injection::Kill(nodes) => self.processes.restart(fault, nodes).await,
             Injection::Pause(nodes) => self.processes.resume(fault, nodes).await,
             Injection::Byzantine { nodes, strategy } => {
                 byzantine::end(self.world, nodes, Order { fault, strategy: *strategy })
             }
-            Injection::Links { links, change } => self.links.restore(fault, links, *change),
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => Outcome::default(),
         }
     }

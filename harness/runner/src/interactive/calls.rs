@@ -30,17 +30,13 @@ impl Calls<'_> {
     }
     /// Returns the completion.
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, String> {
-        let (World { target, addresses, for_clients, .. }, request) = (self.world, self.workload.request(op));
+        let (World { target, info, addresses, for_clients, .. }, request) =
+            (self.world, self.workload.request(op));
         // Other objects have a request `read` too.
-        if let Some(kind) = [request.kind(), "write"]
-            .into_iter()
-            .find(|kind| !target.info().supports.iter().any(|known| known == kind))
-        {
-            return Err(format!(
-                "{} has no request {kind}; it has: {}",
-                target.info().settings.name,
-                target.info().supports.join(", ")
-            ));
+        let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
+        if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
+            let (name, supported) = (&info.settings.name, info.supports.join(", "));
+            return Err(format!("{name} has no request {kind}; it has: {supported}"));
         }
         let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {
             let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();

@@ -18,14 +18,11 @@ impl Faults<'_> {
     /// Begins a fault, and returns its label.
     pub async fn inject(&mut self, fault: Fault) -> Result<String, String> {
         let (world, kind) = (self.driver.world, fault.kind());
-        let has_links = world.network.is_some() || world.router.is_some();
-        let is_possible = |kind: &&FaultKind| has_links || !kind.is_of_links();
-        let possible: Vec<&str> =
-            world.target.info().faults.iter().filter(is_possible).map(|kind| kind.name()).collect();
+        let possible: Vec<&str> = world.info.faults.iter().map(|kind| kind.name()).collect();
         if !possible.contains(&kind.name()) {
             return Err(format!(
                 "{} does not support the fault {kind} here; it supports: {}",
-                world.target.info().settings.name,
+                world.info.settings.name,
                 possible.join(", ")
             ));
         }

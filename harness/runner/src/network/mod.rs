@@ -1,4 +1,59 @@
-//! The links between real nodes, in which faults can be injected: proxies, or network namespaces with a packet filter.
+//! The links between real nodes, and between them and the clients. A [`Network`] injects faults into them.
+//!
+//! There are two: [`ProxyNetwork`] has a TCP proxy on each link, and [`NamespaceNetwork`] a packet filter between network
+//! namespaces.
 
 pub mod namespaces;
 pub mod proxy;
+
+use ordalia_nemesis::{Link, LinkChange, Outcome};
+use ordalia_node::NodeId;
+use ordalia_store::record::LinkTotals;
+
+pub use crate::faults::links::ProxyNetwork;
+pub use crate::faults::packets::NamespaceNetwork;
+use crate::placement::LaunchSpec;
+use crate::target::Async;
+
+/// The network of one test. Each fault has a number. Faults may overlap, and then their changes of a link add up.
+pub trait Network: Send + Sync {
+    /// Changes the launch of a node so that its processes run in this network.
+    fn amend(&self, _node: NodeId, _launch: &mut LaunchSpec) {}
+
+    /// Cuts, delays or otherwise disturbs links between nodes. The change is in force when this returns.
+    fn change_links<'a>(&'a self, fault: u64, links: &'a [Link], change: LinkChange) -> Async<'a, Outcome>;
+
+    /// Cuts nodes off from all clients. The cut is in force when this returns.
+    fn cut_clients<'a>(&'a self, fault: u64, nodes: &'a [NodeId]) -> Async<'a, Outcome>;
+
+    /// Whether a client must itself drop a request to this node, or an answer from it, because the network cannot. Each
+    /// `true` is counted as evidence of the cut.
+    fn client_drops(&self, _node: NodeId) -> bool {
+        false
+    }
+
+    /// Ends a fault, and returns the evidence of its effect.
+    fn end(&self, fault: u64) -> Async<'_, Outcome>;
+
+    /// Lets all traffic between nodes pass, even where the end of a fault has failed.
+    fn heal(&self) -> Async<'_, ()>;
+
+    /// The links that have not been seen to work since [`heal`](Self::heal).
+    fn broken_links(&self) -> Async<'_, Vec<Link>>;
+
+    /// The traffic of each link so far; empty if the network does not count messages.
+    fn totals(&self) -> Vec<LinkTotals> {
+        Vec::new()
+    }
+}
+
+/// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be
+/// chance.
+pub(crate) fn affected(count: u64, offered: u64) -> Option<bool> {
+    const MIN_MESSAGES: u64 = 200;
+    match count {
+        0 if offered < MIN_MESSAGES => None,
+        0 => Some(false),
+        _ => Some(true),
+    }
+}

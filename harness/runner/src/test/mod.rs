@@ -137,7 +137,7 @@ impl Test<'_> {
         self.node_events.end_ns = Some(recorder.close());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         self.info.traffic = self.target.inspector().traffic();
-        write_json(&self.directory.links(), &world.link_totals())?;
+        write_json(&self.directory.links(), &world.network.totals())?;
         let disks = world.disk_totals().await;
         if !disks.is_empty() {
             write_json(&self.directory.disks(), &disks)?;
@@ -148,7 +148,7 @@ impl Test<'_> {
     /// Starts the external service, if the target has one.
     async fn start_service(&self, events: &ServiceEvents) -> Result<Option<Server>, RunError> {
         let seed = self.settings.seed();
-        let failed = |source| RunError::System { what: "the external service cannot be started", source };
+        let failed = RunError::system("the external service cannot be started");
         let store = self.directory.root().join("store");
         let service = self.target.setup().external_service(seed, &store).await.map_err(failed)?;
         let Some(service) = service else { return Ok(None) };
@@ -207,7 +207,7 @@ impl Test<'_> {
         self.info.deaths = world.deaths(begun).await;
         self.info.heal = Some(self.heal(world).await?);
         if self.workload.converges() {
-            tokio::time::sleep(self.target.info().timing.settle).await;
+            tokio::time::sleep(world.info.timing.settle).await;
         }
         self.end_phase("heal", begun, &recorder);
 

@@ -1,7 +1,7 @@
 //! The network proxy: it injects faults into the links between nodes. Each directed link has a listener and a rule.
 //!
-//! Node `from` gets [`Network::address`]`(from, to)` as the address of `to`. The proxy forwards its data to the real
-//! address of `to` ([`Network::set_upstream`]), and applies the [`Rule`] of the link. When [`Network::set_rule`]
+//! Node `from` gets [`Proxies::address`]`(from, to)` as the address of `to`. The proxy forwards its data to the real
+//! address of `to` ([`Proxies::set_upstream`]), and applies the [`Rule`] of the link. When [`Proxies::set_rule`]
 //! returns, the rule is in force for all connections of the link.
 //!
 //! A connection transports messages in one direction, `from` to `to`. Messages end in a newline. Bytes in the other
@@ -33,5 +33,5 @@ mod rule;
 
 pub use counters::LinkCounters;
 pub use error::ProxyError;
-pub use network::Network;
+pub use network::Proxies;
 pub use rule::{MAX_DELAY, Mode, Rule, RuleError};

@@ -16,7 +16,7 @@ use crate::network::proxy::{LinkCounters, ProxyError, Rule};
 
 /// All links of a cluster. Dropping it closes every listener and every connection.
 #[derive(Debug)]
-pub struct Network {
+pub struct Proxies {
     links: BTreeMap<(NodeId, NodeId), Entry>,
     upstreams: BTreeMap<NodeId, Upstream>,
 }
@@ -29,28 +29,28 @@ struct Entry {
     rules: watch::Sender<Rule>,
 }
 
-impl Network {
+impl Proxies {
     /// Opens a listener on a free port of 127.0.0.1 for each ordered pair of nodes. All links start with [`Rule::pass`]
     /// and without the address of the receiver. The tasks run in the current tokio runtime. The random numbers of a
     /// link depend on the seed and the link.
     ///
     /// # Errors
     /// There is no runtime, a node is listed twice, or a listener cannot be opened.
-    pub fn start(nodes: &[NodeId], seed: u64) -> Result<Network, ProxyError> {
+    pub fn start(nodes: &[NodeId], seed: u64) -> Result<Proxies, ProxyError> {
         Self::start_where(nodes, seed, |_, _| true)
     }
 
-    /// Like [`start`](Network::start), but only with the links for which `exists(from, to)` is true.
+    /// Like [`start`](Proxies::start), but only with the links for which `exists(from, to)` is true.
     ///
     /// # Errors
-    /// As [`start`](Network::start).
+    /// As [`start`](Proxies::start).
     pub fn start_where(
         nodes: &[NodeId],
         seed: u64,
         exists: impl Fn(NodeId, NodeId) -> bool,
-    ) -> Result<Network, ProxyError> {
+    ) -> Result<Proxies, ProxyError> {
         let runtime = Handle::try_current().map_err(|_| ProxyError::NoRuntime)?;
-        let mut network = Network { links: BTreeMap::new(), upstreams: BTreeMap::new() };
+        let mut network = Proxies { links: BTreeMap::new(), upstreams: BTreeMap::new() };
         for node in nodes {
             if network.upstreams.insert(*node, Arc::new(Mutex::new(None))).is_some() {
                 return Err(ProxyError::Duplicate(*node));

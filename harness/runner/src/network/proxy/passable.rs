@@ -8,9 +8,9 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 
-use crate::network::proxy::{Network, ProxyError};
+use crate::network::proxy::{Proxies, ProxyError};
 
-impl Network {
+impl Proxies {
     /// Whether a new connection through a link reaches its receiver within the time limit. The receiver sees a
     /// connection without data.
     ///

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use ordalia_node::NodeId;
-use ordalia_runner::network::proxy::{Network, ProxyError, Rule};
+use ordalia_runner::network::proxy::{Proxies, ProxyError, Rule};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -261,7 +261,7 @@ async fn dropping_the_network_closes_everything() {
 #[tokio::test]
 async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
     let nodes = NodeId::all(3);
-    let network = Network::start(&nodes, 1).unwrap();
+    let network = Proxies::start(&nodes, 1).unwrap();
     let links: Vec<String> = network.links().iter().map(|(from, to)| format!("{from}{to}")).collect();
     assert_eq!(links, ["n1n2", "n1n3", "n2n1", "n2n3", "n3n1", "n3n2"]);
     let stranger = NodeId::new(4);
@@ -274,12 +274,12 @@ async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
         "the rule for the link n1 to n2 is invalid: loss: expected a probability from 0 to 1, found 2";
     assert_eq!(wrong.to_string(), expected);
     assert_eq!(network.rule(FROM, TO).unwrap(), Rule::pass());
-    assert!(matches!(Network::start(&[FROM, FROM], 1), Err(ProxyError::Duplicate(FROM))));
+    assert!(matches!(Proxies::start(&[FROM, FROM], 1), Err(ProxyError::Duplicate(FROM))));
 }
 
 #[test]
 fn a_network_needs_a_runtime() {
-    assert!(matches!(Network::start(&[FROM, TO], 1), Err(ProxyError::NoRuntime)));
+    assert!(matches!(Proxies::start(&[FROM, TO], 1), Err(ProxyError::NoRuntime)));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -1,5 +1,6 @@
 //! Tests of the module `network::proxy`.
 
 mod cuts;
+mod network;
 mod shaping;
 mod support;

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use ordalia_node::NodeId;
-use ordalia_runner::network::proxy::{LinkCounters, Network, Rule};
+use ordalia_runner::network::proxy::{LinkCounters, Proxies, Rule};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
@@ -24,7 +24,7 @@ const THIRD: NodeId = NodeId::new(3);
 
 /// A network whose link FROM → TO is tested. The link FROM → THIRD is used for [`TestNetwork::wait_a_while`].
 pub struct TestNetwork {
-    pub network: Network,
+    pub network: Proxies,
     pub receiver: TcpListener,
     other: Connection,
 }
@@ -40,7 +40,7 @@ pub async fn test_network() -> TestNetwork {
 }
 
 pub async fn test_network_with_seed(seed: u64) -> TestNetwork {
-    let network = Network::start(&[FROM, TO, THIRD], seed).unwrap();
+    let network = Proxies::start(&[FROM, TO, THIRD], seed).unwrap();
     let receiver = listen(&network, TO).await;
     let third = listen(&network, THIRD).await;
     let sender = TcpStream::connect(network.address(FROM, THIRD).unwrap()).await.unwrap();
@@ -48,7 +48,7 @@ pub async fn test_network_with_seed(seed: u64) -> TestNetwork {
     TestNetwork { network, receiver, other }
 }
 
-async fn listen(network: &Network, node: NodeId) -> TcpListener {
+async fn listen(network: &Proxies, node: NodeId) -> TcpListener {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     network.set_upstream(node, listener.local_addr().unwrap()).unwrap();
     listener

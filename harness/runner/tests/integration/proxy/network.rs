@@ -1,0 +1,55 @@
+//! Proxies behind the trait [`Network`], as the injectors use them.
+
+use ordalia_nemesis::{CutMode, Link, LinkChange};
+use ordalia_runner::network::proxy::Proxies;
+use ordalia_runner::network::{Network, ProxyNetwork};
+use ordalia_runner::target::Wiring;
+use tokio::net::TcpListener;
+
+use crate::proxy::support::{FROM, TO};
+
+const LINK: Link = Link { from: FROM, to: TO };
+const CUT: LinkChange = LinkChange::Cut(CutMode::Reject);
+
+/// A network with the link FROM → TO only. Its receiver closes each connection at once.
+async fn network() -> Box<dyn Network> {
+    let proxies = Proxies::start_where(&[FROM, TO], 1, |from, _| from == FROM).unwrap();
+    let receiver = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    proxies.set_upstream(TO, receiver.local_addr().unwrap()).unwrap();
+    tokio::spawn(async move { while receiver.accept().await.is_ok() {} });
+    Box::new(ProxyNetwork::new(proxies, Wiring::default()))
+}
+
+#[tokio::test]
+async fn a_link_is_broken_until_the_last_of_its_cuts_ends() {
+    let network = network().await;
+    network.heal().await;
+    for fault in [1, 2] {
+        let begun = network.change_links(fault, &[LINK, Link { from: TO, to: FROM }], CUT).await;
+        assert_eq!(begun.evidence["links"], 1, "the other link does not exist");
+    }
+    for fault in [1, 2] {
+        assert_eq!(network.broken_links().await, [LINK]);
+        assert_eq!(network.end(fault).await.effective, Some(true));
+    }
+    assert_eq!(network.broken_links().await, []);
+    assert_eq!(network.totals()[0].connections, 3);
+}
+
+#[tokio::test]
+async fn a_heal_opens_a_link_whose_fault_has_not_ended() {
+    let network = network().await;
+    network.change_links(1, &[LINK], CUT).await;
+    network.heal().await;
+    assert_eq!(network.broken_links().await, []);
+}
+
+#[tokio::test]
+async fn the_requests_that_clients_drop_are_the_evidence_of_their_cut() {
+    let network = network().await;
+    network.cut_clients(1, &[TO]).await;
+    assert!(network.client_drops(TO) && !network.client_drops(FROM));
+    let ended = network.end(1).await;
+    assert_eq!((ended.effective, ended.evidence["dropped"].as_u64()), (Some(true), Some(1)));
+    assert!(!network.client_drops(TO));
+}
