@@ -4,11 +4,12 @@
 //! the total of a killed node is a lower bound, and is marked as such.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use ordalia_node::NodeId;
 use ordalia_store::record::DiskTotals;
 
+use crate::lock;
 use crate::target::NodeReport;
 
 /// The latest count of each process, by node and process id.
@@ -19,14 +20,14 @@ impl DiskCounts {
     /// Stores the report of a node.
     pub(crate) fn note(&self, node: NodeId, report: &NodeReport) {
         let (Some(pid), Some(fsyncs)) = (report.pid, report.fsyncs) else { return };
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = lock(&self.0);
         let count = known.entry((node, pid)).or_default();
         *count = fsyncs.max(*count);
     }
 
     /// The totals of the nodes. `heard_last` says whether a node responded to the last poll.
     pub(crate) fn totals(&self, heard_last: impl Fn(NodeId) -> bool) -> Vec<DiskTotals> {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = lock(&self.0);
         let mut nodes: BTreeMap<NodeId, (u64, usize)> = BTreeMap::new();
         for ((node, _), fsyncs) in known.iter() {
             let (total, incarnations) = nodes.entry(*node).or_default();

@@ -3,11 +3,11 @@
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use ordalia_store::record::FaultRecord;
 
-use crate::Recorder;
+use crate::{Recorder, lock};
 
 /// The log of all faults of a test.
 #[derive(Debug)]
@@ -36,7 +36,7 @@ impl Journal {
 
         let mut line = serde_json::to_vec(&record)?;
         line.push(b'\n');
-        self.file.lock().unwrap_or_else(PoisonError::into_inner).write_all(&line)
+        lock(&self.file).write_all(&line)
     }
 
     /// Makes everything durable.
@@ -44,6 +44,6 @@ impl Journal {
     /// # Errors
     /// The file cannot be written.
     pub fn sync(&self) -> io::Result<()> {
-        self.file.lock().unwrap_or_else(PoisonError::into_inner).sync_all()
+        lock(&self.file).sync_all()
     }
 }

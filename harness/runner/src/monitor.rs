@@ -5,18 +5,18 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{ClusterView, Leader};
+use ordalia_nemesis::ClusterView;
 use ordalia_node::{NodeId, Status};
 use ordalia_store::record::{LogMark, RunDirectory, StatusSample};
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::Recorder;
 use crate::target::{NodeReport, Target};
 use crate::world::World;
+use crate::{Recorder, lock};
 
 /// The time between two polls of a node.
 const PERIOD: Duration = Duration::from_millis(200);
@@ -27,49 +27,15 @@ pub(crate) const STATUS_TIMEOUT: Duration = Duration::from_millis(500);
 /// The latest status of the nodes, shared between the monitor and its readers.
 #[derive(Debug, Default)]
 pub(crate) struct SharedView {
-    electing: Mutex<ClusterView>,
-    all: Mutex<BTreeMap<NodeId, Option<Status>>>,
-}
-
-impl SharedView {
-    pub(crate) fn update(&self, node: NodeId, status: Option<Status>) {
-        self.lock().update(node, status);
-    }
-
-    /// See [`ClusterView::leader`].
-    pub(crate) fn leader(&self) -> Option<Leader> {
-        self.lock().leader()
-    }
-
-    /// See [`ClusterView::settled`].
-    pub(crate) fn settled(&self) -> bool {
-        self.lock().settled()
-    }
-
-    pub(crate) fn statuses(&self) -> BTreeMap<NodeId, Option<Status>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, ClusterView> {
-        self.electing.lock().unwrap_or_else(PoisonError::into_inner)
-    }
+    /// The nodes that elect a leader.
+    pub electing: Mutex<ClusterView>,
+    /// All nodes; `None` for one that did not answer.
+    pub all: Mutex<BTreeMap<NodeId, Option<Status>>>,
 }
 
 /// Polls all nodes until the future is dropped, keeps their status and writes it to `status.jsonl`. Returns only if
 /// the file cannot be written.
 pub(crate) async fn watch(
-    world: &World<'_>,
-    view: &SharedView,
-    recorder: &Arc<Recorder>,
-    path: &Path,
-) -> io::Error {
-    match try_watch(world, view, recorder, path).await {
-        Err(error) => error,
-        Ok(never) => match never {},
-    }
-}
-
-async fn try_watch(
     world: &World<'_>,
     view: &SharedView,
     recorder: &Arc<Recorder>,
@@ -88,9 +54,9 @@ async fn try_watch(
             let sample = StatusSample { time: recorder.now_ns(), node, status: status.clone() };
             serde_json::to_writer(&mut file, &sample)?;
             file.write_all(b"\n")?;
-            view.all.lock().unwrap_or_else(PoisonError::into_inner).insert(node, sample.status);
+            lock(&view.all).insert(node, sample.status);
             if world.electing.contains_key(&node) {
-                view.update(node, status);
+                lock(&view.electing).update(node, status);
             }
         }
         file.flush()?;

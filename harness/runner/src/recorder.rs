@@ -3,10 +3,12 @@
 use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 use std::time::Instant;
 
 use ordalia_history::{Event, jsonl};
+
+use crate::lock;
 
 /// Gives each event an index and a time, and appends it to `history.jsonl`.
 ///
@@ -16,6 +18,7 @@ use ordalia_history::{Event, jsonl};
 #[derive(Debug)]
 pub struct Recorder {
     start: Instant,
+    /// A panic while writing leaves at most an incomplete line, which readers report.
     file: Mutex<Stream>,
 }
 
@@ -53,7 +56,7 @@ impl Recorder {
     /// # Errors
     /// The file cannot be written.
     pub fn record(&self, mut event: Event) -> io::Result<u64> {
-        let mut stream = self.lock();
+        let mut stream = lock(&self.file);
         event.index = stream.next_index;
         event.time = self.now_ns().max(stream.last_time);
         if stream.is_closed {
@@ -67,7 +70,7 @@ impl Recorder {
 
     /// Ends the history: later events are dropped. Returns the time of its end, in nanoseconds since the start of the load.
     pub fn close(&self) -> u64 {
-        let mut stream = self.lock();
+        let mut stream = lock(&self.file);
         stream.is_closed = true;
         self.now_ns().max(stream.last_time)
     }
@@ -77,7 +80,7 @@ impl Recorder {
     /// # Errors
     /// The file cannot be written.
     pub fn flush(&self) -> io::Result<()> {
-        self.lock().writer.flush()
+        lock(&self.file).writer.flush()
     }
 
     /// Makes everything recorded durable.
@@ -85,13 +88,8 @@ impl Recorder {
     /// # Errors
     /// The file cannot be written.
     pub fn sync(&self) -> io::Result<()> {
-        let mut stream = self.lock();
+        let mut stream = lock(&self.file);
         stream.writer.flush()?;
         stream.writer.get_ref().sync_all()
-    }
-
-    /// A panic while writing leaves at most an incomplete line, which readers report.
-    fn lock(&self) -> MutexGuard<'_, Stream> {
-        self.file.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

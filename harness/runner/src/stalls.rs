@@ -3,14 +3,14 @@
 //! Clients, proxies and probes share one runtime. While it is stopped or overloaded, requests time out and links are silent,
 //! and none of that is the fault of the system under test.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ordalia_history::verdict::Interval;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::Recorder;
+use crate::{Recorder, lock};
 
 /// The time between two looks at the clock.
 const PERIOD_NS: u64 = 20_000_000;
@@ -38,7 +38,7 @@ impl StallMeter {
         // A task of its own waits in the same queue as those of clients and proxies.
         task.spawn(async move {
             loop {
-                shared.lock().unwrap_or_else(PoisonError::into_inner).wake(clock.now_ns());
+                lock(&shared).wake(clock.now_ns());
                 sleep(Duration::from_nanos(PERIOD_NS)).await;
             }
         });
@@ -47,7 +47,7 @@ impl StallMeter {
 
     /// The stalls in order of time, including one that has just ended.
     pub(crate) fn finish(self) -> Vec<Interval> {
-        let mut log = self.log.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut log = lock(&self.log);
         log.wake(self.recorder.now_ns());
         std::mem::take(&mut log.stalls)
     }

@@ -5,13 +5,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_node::{Body, NodeId};
 use tokio::time::sleep;
 
+use crate::lock;
 use crate::target::{ClientKind, Target};
 use crate::world::World;
 
@@ -61,7 +62,7 @@ impl Stopped {
     pub(crate) fn begin(&self, node: NodeId) {
         if self.is_external {
             let stop = Stop { since: Instant::now(), was_probed: false, answers: Answers::default() };
-            self.lock().entry(node).or_insert(stop);
+            lock(&self.stops).entry(node).or_insert(stop);
         }
     }
 
@@ -71,7 +72,7 @@ impl Stopped {
         if !self.is_external || request.kind() == "topology" {
             return;
         }
-        let mut stops = self.lock();
+        let mut stops = lock(&self.stops);
         let is_stopped = |stop: &Stop| stop.since + GRACE <= sent;
         let is_own = self.alternatives.iter().all(|other| stops.get(other).is_some_and(is_stopped));
         match stops.get_mut(&node).filter(|stop| is_stopped(stop)) {
@@ -82,21 +83,21 @@ impl Stopped {
     }
 
     pub(crate) fn note_survivor(&self, node: NodeId) {
-        self.survivors.lock().unwrap_or_else(PoisonError::into_inner).insert(node);
+        lock(&self.survivors).insert(node);
     }
 
     /// The names of the nodes that have outlived a kill.
     pub(crate) fn survivors(&self) -> Vec<String> {
-        self.survivors.lock().unwrap_or_else(PoisonError::into_inner).iter().map(NodeId::to_string).collect()
+        lock(&self.survivors).iter().map(NodeId::to_string).collect()
     }
 
     /// How much longer a node must stay stopped until it has certainly been probed. `None` if there is nothing to wait for.
     fn time_until_probed(&self, node: NodeId, now: Instant) -> Option<Duration> {
-        ENOUGH_TIME.checked_sub(now.saturating_duration_since(self.lock().get(&node)?.since))
+        ENOUGH_TIME.checked_sub(now.saturating_duration_since(lock(&self.stops).get(&node)?.since))
     }
 
     fn take(&self, node: NodeId) -> Answers {
-        self.lock().remove(&node).map(|stop| stop.answers).unwrap_or_default()
+        lock(&self.stops).remove(&node).map(|stop| stop.answers).unwrap_or_default()
     }
 
     /// The nodes that have not been probed since their stop, each with the time of that stop.
@@ -105,11 +106,7 @@ impl Stopped {
             let is_due = stop.since.elapsed() >= GRACE && !std::mem::replace(&mut stop.was_probed, true);
             is_due.then_some((*node, stop.since))
         };
-        self.lock().iter_mut().filter_map(due).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Stop>> {
-        self.stops.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.stops).iter_mut().filter_map(due).collect()
     }
 }
 
@@ -118,7 +115,8 @@ impl World<'_> {
     pub(crate) async fn probe_stopped(&self) -> Infallible {
         let probe = async |(node, since): (NodeId, Instant)| {
             if self.answers_probes(node).await
-                && let Some(stop) = self.stopped.lock().get_mut(&node).filter(|stop| stop.since == since)
+                && let Some(stop) =
+                    lock(&self.stopped.stops).get_mut(&node).filter(|stop| stop.since == since)
             {
                 stop.answers.own += 1;
             }
@@ -191,7 +189,7 @@ mod tests {
         let (external, built_in) = (Stopped { is_external: true, ..Stopped::default() }, Stopped::default());
         external.begin(ONE);
         built_in.begin(ONE);
-        let (since, short) = (external.lock()[&ONE].since, Duration::from_millis(10));
+        let (since, short) = (lock(&external.stops)[&ONE].since, Duration::from_millis(10));
         let rest = external.time_until_probed(ONE, since + short).unwrap();
         // A probe is due after one period of grace, and the runner looks for due probes once in each period.
         assert!(short + rest > 2 * GRACE && rest < ENOUGH_TIME, "{rest:?}");

@@ -6,13 +6,14 @@ use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
+use ordalia_nemesis::ClusterView;
 use ordalia_node::byzantine::ORDER_FILE;
 use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, Ending, NodeDeath, RunDirectory};
 use tokio::time::sleep;
 
 use crate::disks::DiskCounts;
-use crate::monitor::{SharedView, ask_all};
+use crate::monitor::ask_all;
 use crate::network::Network;
 use crate::placement::{Amendment, Exit, LaunchSpec, Placement, PlacementError, StartEvidence};
 use crate::stopped::Stopped;
@@ -194,9 +195,14 @@ impl<'t> World<'t> {
     }
 
     /// The current status of all nodes that elect a leader.
-    pub(crate) async fn cluster_view(&self) -> SharedView {
-        let view = SharedView::default();
-        for (node, report) in ask_all(self.target, &self.electing, STATUS_TIMEOUT).await {
+    pub(crate) async fn cluster_view(&self) -> ClusterView {
+        self.cluster_view_within(STATUS_TIMEOUT).await
+    }
+
+    /// The status of all nodes that elect a leader, as far as they answer within this time.
+    pub(crate) async fn cluster_view_within(&self, timeout: Duration) -> ClusterView {
+        let mut view = ClusterView::default();
+        for (node, report) in ask_all(self.target, &self.electing, timeout).await {
             view.update(node, report.map(|report| report.status));
         }
         view

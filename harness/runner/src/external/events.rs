@@ -1,13 +1,13 @@
 //! Records the events of an external service in the history.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 
 use ordalia_history::Event;
 use ordalia_node::NodeEvent;
 use ordalia_store::record::{Actor, Slots};
 
 use super::server::History;
-use crate::Recorder;
+use crate::{Recorder, lock};
 
 /// Records the events of an external service. Those before the load are written when it begins.
 #[derive(Clone, Debug, Default)]
@@ -23,14 +23,10 @@ struct State {
 impl ServiceEvents {
     /// The load begins.
     pub(crate) fn begin(&self, recorder: &Arc<Recorder>) {
-        let mut state = self.lock();
+        let mut state = lock(&self.0);
         state.recorder = Some(Arc::clone(recorder));
         let early = std::mem::take(&mut state.early);
         state.write(early);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -45,11 +41,11 @@ impl State {
 
 impl History for ServiceEvents {
     fn time_ns(&self) -> u64 {
-        self.lock().recorder.as_ref().map_or(0, |recorder| recorder.now_ns())
+        lock(&self.0).recorder.as_ref().map_or(0, |recorder| recorder.now_ns())
     }
 
     fn record(&mut self, event: NodeEvent) {
-        let mut state = self.lock();
+        let mut state = lock(&self.0);
         let events = state.slots.events(Actor::ExternalService, event.into());
         state.write(events);
     }

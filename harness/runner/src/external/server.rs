@@ -1,6 +1,6 @@
 //! The HTTP server for an [`ExternalService`].
 //!
-//! The simulator passes HTTP calls to the same state state in virtual time. Here each connection is a task. It
+//! The simulator passes HTTP calls to the same service in virtual time. Here each connection is a task. It
 //! reads a request and passes it to the service under a lock, so the history has the events in the order of the
 //! requests. Then it replies after the delay that the service has chosen. If the service gives no reply, the
 //! connection is closed.
@@ -8,9 +8,9 @@
 //! This uses hyper and no web framework: there is only one route, and a framework cannot close a connection without a
 //! reply.
 
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
-use std::{fmt, io};
+use std::sync::{Arc, Mutex};
 
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::{Bytes, Incoming};
@@ -23,6 +23,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
+
+use crate::lock;
 
 /// The largest body that is read, in bytes.
 const MAX_BODY: usize = 1024 * 1024;
@@ -91,16 +93,9 @@ impl State {
 }
 
 /// Closes a connection without a reply.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("this request has no reply")]
 struct Broken;
-
-impl fmt::Display for Broken {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("this request has no reply")
-    }
-}
-
-impl std::error::Error for Broken {}
 
 async fn accept(listener: TcpListener, state: Arc<Mutex<State>>) {
     let mut connections = JoinSet::new();
@@ -132,7 +127,7 @@ async fn answer(request: Request<Incoming>, state: &Mutex<State>) -> Result<Resp
     let Ok(body) = serde_json::from_slice(&bytes.to_bytes()) else {
         return Ok(plain(StatusCode::BAD_REQUEST));
     };
-    let reply = state.lock().unwrap_or_else(PoisonError::into_inner).post(head.uri.path(), &body);
+    let reply = lock(state).post(head.uri.path(), &body);
     tokio::time::sleep(reply.after).await;
     let status = reply.status.ok_or(Broken)?;
     Ok(plain(StatusCode::from_u16(status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR)))

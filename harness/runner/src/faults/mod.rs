@@ -13,16 +13,13 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use ordalia_nemesis::{
-    Alarm, ClusterView, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Schedule, Step,
-};
+use ordalia_nemesis::{Alarm, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Schedule, Step};
 use ordalia_node::byzantine::Order;
 use processes::Processes;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
 use crate::journal::Journal;
-use crate::monitor::ask_all;
 use crate::placement::Amendment;
 use crate::world::{POLL_INTERVAL, World};
 
@@ -105,7 +102,7 @@ impl<'a> Driver<'a> {
                 self.journal.write(record)?;
             }
             input = match next {
-                Next::Observe => Input::View(self.observe().await),
+                Next::Observe => Input::View(self.world.cluster_view_within(ROLE_TIMEOUT).await),
                 Next::Begin(number, injection) => Input::Done(self.begin(number, &injection).await),
                 Next::End(number, injection) => Input::Done(self.end(number, &injection).await),
                 Next::Wait(until_ns, alarm) => {
@@ -129,14 +126,6 @@ impl<'a> Driver<'a> {
             .in_force()
             .map(|(label, injection)| (label.to_owned(), injection.clone()))
             .unzip()
-    }
-
-    async fn observe(&self) -> ClusterView {
-        let mut view = ClusterView::default();
-        for (node, report) in ask_all(self.world.target, &self.world.electing, ROLE_TIMEOUT).await {
-            view.update(node, report.map(|report| report.status));
-        }
-        view
     }
 
     async fn begin(&self, fault: u64, injection: &Injection) -> Outcome {

@@ -1,7 +1,7 @@
 //! Process faults: kill and restart, pause and resume.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 
 use futures_util::future::join_all;
 use ordalia_history::verdict::text::many;
@@ -9,6 +9,7 @@ use ordalia_node::NodeId;
 use serde::Serialize;
 use serde_json::json;
 
+use crate::lock;
 use crate::placement::PlacementError;
 use crate::world::World;
 use ordalia_nemesis::Outcome;
@@ -96,7 +97,7 @@ impl<'a> Processes<'a> {
     }
 
     fn hold<T>(&self, node: NodeId, change: impl FnOnce(&mut Holds) -> T) -> T {
-        change(self.holds.lock().unwrap_or_else(PoisonError::into_inner).entry(node).or_default())
+        change(lock(&self.holds).entry(node).or_default())
     }
 }
 

@@ -6,7 +6,7 @@ use std::io;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,6 +17,7 @@ use tokio::io::AsyncReadExt;
 use tokio::net::unix::pipe::pipe;
 use tokio::sync::RwLock;
 
+use crate::lock;
 use crate::placement::loopback::has_running_listener;
 use crate::placement::process::NodeProcess;
 use crate::placement::spawner::Spawner;
@@ -72,18 +73,13 @@ impl Local {
     }
 
     fn process(&self, node: NodeId) -> Result<Arc<NodeProcess>, PlacementError> {
-        let process = self.lock().get(&node).map(|latest| Arc::clone(&latest.process));
+        let process = lock(&self.nodes).get(&node).map(|latest| Arc::clone(&latest.process));
         process.ok_or(PlacementError::NotRunning { node, exit: None })
     }
 
-    fn running(&self) -> Vec<Arc<NodeProcess>> {
-        let alive =
-            |latest: &Incarnation| latest.process.exit().is_none().then(|| Arc::clone(&latest.process));
-        self.lock().values().filter_map(alive).collect()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Incarnation>> {
-        self.nodes.lock().unwrap_or_else(PoisonError::into_inner)
+    /// The latest process of each node, whether or not it has ended.
+    fn processes(&self) -> Vec<Arc<NodeProcess>> {
+        lock(&self.nodes).values().map(|latest| Arc::clone(&latest.process)).collect()
     }
 }
 
@@ -120,15 +116,15 @@ impl Placement for Local {
             if let Some(pid) = self.pid(node) {
                 return Err(PlacementError::Running { node, pid });
             }
-            let number = self.lock().get(&node).map_or(0, |latest| latest.number) + 1;
+            let number = lock(&self.nodes).get(&node).map_or(0, |latest| latest.number) + 1;
             let mut command = spec.command(node, number)?;
             let pipes =
                 spec.piped.then(|| connect(&mut command)).transpose().map_err(PlacementError::Controller)?;
             let not_started = |source| PlacementError::Spawn { node, program: spec.program.clone(), source };
             let running = self.spawner.spawn(command, spec).await.map_err(not_started)?;
             let (pid, has_own_network) = (running.pid(), spec.network_namespace.is_some());
-            let process = Arc::new(NodeProcess::new(node, running));
-            self.lock().insert(node, Incarnation { number, process, has_own_network });
+            let process = Arc::new(NodeProcess { node, running });
+            lock(&self.nodes).insert(node, Incarnation { number, process, has_own_network });
             tracing::debug!(%node, pid, incarnation = number, "started");
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })
@@ -144,7 +140,7 @@ impl Placement for Local {
                 let rest = tokio::io::copy(&mut output, &mut tokio::io::sink()).await;
                 kept.and(rest).map_err(PlacementError::Controller)?;
             }
-            Ok((own.process(node)?.wait().await, String::from_utf8_lossy(&bytes).into_owned()))
+            Ok((own.process(node)?.running.wait().await, String::from_utf8_lossy(&bytes).into_owned()))
         })
     }
 
@@ -171,23 +167,24 @@ impl Placement for Local {
 
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
-            let (_no_start, running) = (self.starting.read().await, self.running());
-            let ends = join_all(running.iter().map(|process| process.terminate(grace))).await;
+            let (_no_start, all) = (self.starting.read().await, self.processes());
+            let ends = join_all(all.iter().map(|process| process.terminate(grace))).await;
             ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. }))).collect()
         })
     }
 
     fn pid(&self, node: NodeId) -> Option<i32> {
-        self.process(node).ok().filter(|process| process.exit().is_none()).map(|process| process.pid())
+        let running = &self.process(node).ok()?.running;
+        running.exit().is_none().then(|| running.pid())
     }
 
     fn try_exit(&self, node: NodeId) -> Option<Exit> {
-        self.process(node).ok()?.exit()
+        self.process(node).ok()?.running.exit()
     }
 
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
         // The sockets of another network namespace are not visible.
-        let is_visible = self.lock().get(&node).is_some_and(|latest| !latest.has_own_network);
+        let is_visible = lock(&self.nodes).get(&node).is_some_and(|latest| !latest.has_own_network);
         Box::pin(async move { is_visible && has_running_listener(address) })
     }
 
@@ -199,7 +196,7 @@ impl Placement for Local {
 impl Drop for Local {
     fn drop(&mut self) {
         // Signal all of them first, so that they end at the same time. Dropping a process waits for its end.
-        self.running().iter().for_each(|process| process.begin_kill());
+        self.processes().iter().for_each(|process| process.begin_kill());
     }
 }
 

@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
+
+use crate::lock;
 
 /// The loopback address that belongs to a reserved port.
 pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
@@ -38,7 +40,7 @@ impl Listeners {
     /// The process that listens on an address; `None` if there is none, or if it belongs to another user.
     pub fn process(&self, address: SocketAddrV4) -> Option<u32> {
         let is_alive = |id: &u32| Path::new(&format!("/proc/{id}/fd")).exists();
-        let mut cache = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cache = lock(&self.0);
         if let Some(id) = cache.get(&address).copied().filter(is_alive) {
             return Some(id);
         }

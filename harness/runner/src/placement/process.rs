@@ -9,8 +9,8 @@ use ordalia_node::NodeId;
 use tokio::time::{sleep, timeout};
 
 use crate::placement::proc_stat::thread_states;
-use crate::placement::reaper::{Running, Whom, ended};
-use crate::placement::{Exit, PauseEvidence, PlacementError, StopEvidence};
+use crate::placement::reaper::{Running, Whom};
+use crate::placement::{PauseEvidence, PlacementError, StopEvidence};
 
 /// How long a signal that cannot be ignored may take to have its effect.
 const EFFECT_DEADLINE: Duration = Duration::from_secs(10);
@@ -20,28 +20,11 @@ const POLL_INTERVAL: Duration = Duration::from_millis(1);
 /// One incarnation of a node. It also exists after the process has ended, and then says how it ended.
 #[derive(Debug)]
 pub(crate) struct NodeProcess {
-    node: NodeId,
-    running: Running,
+    pub node: NodeId,
+    pub running: Running,
 }
 
 impl NodeProcess {
-    pub fn new(node: NodeId, running: Running) -> Self {
-        Self { node, running }
-    }
-
-    pub fn pid(&self) -> i32 {
-        self.running.pid()
-    }
-
-    pub fn exit(&self) -> Option<Exit> {
-        self.running.exit()
-    }
-
-    /// Waits until the process and everything that it started have ended.
-    pub async fn wait(&self) -> Exit {
-        ended(self.running.subscribe()).await
-    }
-
     /// Sends SIGKILL and does not wait.
     pub fn begin_kill(&self) {
         // An error means that the process has already ended.
@@ -61,7 +44,7 @@ impl NodeProcess {
         self.signal(Whom::Group, Signal::SIGTERM).await?;
         // A paused process must continue to handle the signal. It may have ended in the meantime.
         let _ = self.running.signal(Whom::Group, Signal::SIGCONT);
-        let forced = timeout(grace, self.wait()).await.is_err();
+        let forced = timeout(grace, self.running.wait()).await.is_err();
         if forced {
             self.begin_kill();
         }
@@ -97,14 +80,14 @@ impl NodeProcess {
         expected: &'static str,
         reached: impl Fn(&[char]) -> bool,
     ) -> Result<PauseEvidence, PlacementError> {
-        let (node, pid) = (self.node, self.pid());
+        let (node, pid) = (self.node, self.running.pid());
         loop {
             let states = thread_states(pid);
             if reached(&states) {
                 let (state, threads) = (states[0], states.len());
                 return Ok(PauseEvidence { node, pid, state, threads, took_us: elapsed_us(begun) });
             }
-            if let Some(exit) = self.exit() {
+            if let Some(exit) = self.running.exit() {
                 return Err(PlacementError::NotRunning { node, exit: Some(exit) });
             }
             if begun.elapsed() > EFFECT_DEADLINE {
@@ -119,11 +102,11 @@ impl NodeProcess {
         match self.running.signal(whom, signal) {
             Ok(()) => Ok(()),
             Err(Errno::ESRCH) => {
-                Err(PlacementError::NotRunning { node: self.node, exit: Some(self.wait().await) })
+                Err(PlacementError::NotRunning { node: self.node, exit: Some(self.running.wait().await) })
             }
             Err(errno) => Err(PlacementError::Signal {
                 node: self.node,
-                pid: self.pid(),
+                pid: self.running.pid(),
                 signal: signal.as_str(),
                 source: io::Error::from(errno),
             }),
@@ -131,8 +114,8 @@ impl NodeProcess {
     }
 
     async fn wait_for_end(&self, begun: Instant, forced: bool) -> Result<StopEvidence, PlacementError> {
-        let (node, pid) = (self.node, self.pid());
-        match timeout(EFFECT_DEADLINE, self.wait()).await {
+        let (node, pid) = (self.node, self.running.pid());
+        match timeout(EFFECT_DEADLINE, self.running.wait()).await {
             Ok(exit) => Ok(StopEvidence { node, pid, exit, forced, took_us: elapsed_us(begun) }),
             Err(_) => Err(PlacementError::NoEffect {
                 node,

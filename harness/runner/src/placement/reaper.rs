@@ -6,7 +6,7 @@
 
 use std::io;
 use std::process::{Child, ChildStdin};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::thread::{self, JoinHandle};
 
 use nix::errno::Errno;
@@ -15,6 +15,7 @@ use nix::sys::wait::{Id, WaitPidFlag, WaitStatus, waitid, waitpid};
 use nix::unistd::Pid;
 use tokio::sync::watch;
 
+use crate::lock;
 use crate::placement::Exit;
 use crate::placement::guard::Started;
 use crate::placement::proc_stat::thread_states;
@@ -28,10 +29,6 @@ struct Guarded {
 }
 
 type Shared = Arc<Mutex<Guarded>>;
-
-fn lock(shared: &Shared) -> MutexGuard<'_, Guarded> {
-    shared.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// The target of a signal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -86,9 +83,17 @@ impl Running {
         self.exit.borrow().clone()
     }
 
-    /// A receiver for [`ended`].
-    pub fn subscribe(&self) -> watch::Receiver<Option<Exit>> {
-        self.exit.clone()
+    /// Waits until the process and everything that it started have ended.
+    pub async fn wait(&self) -> Exit {
+        // The reaper always reports before it ends.
+        let unknown = Exit { code: None, signal: None, asked: false };
+        self.exit
+            .clone()
+            .wait_for(Option::is_some)
+            .await
+            .ok()
+            .and_then(|exit| exit.clone())
+            .unwrap_or(unknown)
     }
 
     /// Sends a signal; `ESRCH` if the process has ended already.
@@ -125,13 +130,6 @@ impl Drop for Running {
             let _ = reaper.join();
         }
     }
-}
-
-/// Waits until it has ended.
-pub(crate) async fn ended(mut exit: watch::Receiver<Option<Exit>>) -> Exit {
-    // The reaper always reports before it ends.
-    let unknown = Exit { code: None, signal: None, asked: false };
-    exit.wait_for(Option::is_some).await.ok().and_then(|exit| exit.clone()).unwrap_or(unknown)
 }
 
 /// Whether the process is a zombie. It must not have been reaped.

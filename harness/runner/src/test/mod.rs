@@ -178,7 +178,7 @@ impl Test<'_> {
         let directory = self.directory.clone();
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
-            error = watching => Err(recording(&path)(error)),
+            Err(error) = watching => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
             outcome = world.wait_for_protocol_error() => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| world.check_target()),

@@ -19,7 +19,7 @@ use crate::journal::Journal;
 use crate::load::Load;
 use crate::monitor::SharedView;
 use crate::world::World;
-use crate::{NodeState, Progress, Recorder, RunError};
+use crate::{NodeState, Progress, Recorder, RunError, lock};
 
 /// The time between two progress reports.
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
@@ -124,6 +124,7 @@ impl Test<'_> {
             if window.len() > 5 {
                 window.pop_front();
             }
+            let (leader, statuses) = (lock(&view.electing).leader(), lock(&view.all).clone());
             self.observer.progress(&Progress {
                 elapsed,
                 total: self.settings.plan.time_limit(),
@@ -133,8 +134,8 @@ impl Test<'_> {
                 ops_per_s: rate(&window),
                 slowest: Duration::from_nanos(counts.take_slowest_ns()),
                 faults,
-                leader: view.leader(),
-                nodes: NodeState::all(view.statuses(), &injections),
+                leader,
+                nodes: NodeState::all(statuses, &injections),
                 injections,
             });
         }

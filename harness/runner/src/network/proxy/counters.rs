@@ -3,13 +3,11 @@
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 
-use serde::Serialize;
-
 /// The traffic of a link since the network started. A message is counted when its newline arrives.
 ///
 /// While the proxy does not process data, this holds for messages and for bytes:
 /// offered + duplicated = delivered + dropped + discarded + held.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LinkCounters {
     /// Messages read from the sender.
     pub offered_messages: u64,

@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use ordalia_node::NodeId;
@@ -12,6 +12,7 @@ use rand_chacha::ChaCha8Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
+use crate::lock;
 use crate::network::proxy::bucket::Bucket;
 use crate::network::proxy::counters::Counters;
 use crate::network::proxy::pump::{self, Ending};
@@ -34,11 +35,6 @@ pub(crate) struct Link {
     pub is_stream: AtomicBool,
     rng: Mutex<ChaCha8Rng>,
     bucket: Mutex<Option<Bucket>>,
-}
-
-/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Link {

@@ -11,7 +11,8 @@ use tokio::net::TcpListener;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use crate::network::proxy::link::{self, Link, Upstream, lock};
+use crate::lock;
+use crate::network::proxy::link::{self, Link, Upstream};
 use crate::network::proxy::{LinkCounters, ProxyError, Rule};
 
 /// All links of a cluster. Dropping it closes every listener and every connection.

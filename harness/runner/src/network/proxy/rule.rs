@@ -2,15 +2,13 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 /// The maximum delay and jitter of a rule.
 pub const MAX_DELAY: Duration = Duration::from_secs(3600);
 
 /// Whether a link works at all.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Mode {
     /// Data is forwarded according to the rest of the rule.
     #[default]
@@ -22,9 +20,8 @@ pub enum Mode {
     Reject,
 }
 
-/// The rule for the traffic of a directed link. Fields that are absent in JSON have the values of [`Rule::pass`].
-#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+/// The rule for the traffic of a directed link. The default is [`Rule::pass`].
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct Rule {
     /// Whether the link works at all.
     pub mode: Mode,
