@@ -2,18 +2,24 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+use std::task::{Context, Poll, ready};
 
 use ordalia_node::{ErrorCode, Value};
 use ordalia_runner::target::Async;
 use redis::aio::MultiplexedConnection;
 use redis::{AsyncConnectionConfig, Cmd, ErrorKind, RedisConnectionInfo, RedisError};
+use tokio::io::{AsyncRead, ReadBuf};
 use tokio::task::JoinSet;
 
 use super::{Answer, Call, Connection, Outcome, plain, refused};
 use crate::access::Access;
 use crate::error::{denied, impossible, malformed};
 use crate::excerpt;
+use crate::lines::LONGEST;
 
 /// The errors with which Redis refuses a command before it runs.
 const DEFINITE: [&str; 8] =
@@ -28,8 +34,29 @@ const DENIED: [&str; 7] =
 pub(crate) struct Redis {
     connection: MultiplexedConnection,
     access: Arc<Access>,
-    /// It ends when the connection does.
+    /// The bytes that have arrived since the last command was sent.
+    received: Arc<AtomicUsize>,
+    /// The task that drives the connection, and ends with it.
     task: JoinSet<()>,
+}
+
+/// A reader that fails when its shared count exceeds [`LONGEST`] bytes. The library would buffer a reply of any length.
+struct Capped<R>(R, Arc<AtomicUsize>);
+
+impl<R: AsyncRead + Unpin> AsyncRead for Capped<R> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.1.load(Relaxed) > LONGEST {
+            return Poll::Ready(Err(io::ErrorKind::InvalidData.into()));
+        }
+        let before = buffer.filled().len();
+        ready!(Pin::new(&mut self.0).poll_read(context, buffer))?;
+        self.1.fetch_add(buffer.filled().len() - before, Relaxed);
+        Poll::Ready(Ok(()))
+    }
 }
 
 impl Redis {
@@ -37,10 +64,11 @@ impl Redis {
         // The library sends nothing by itself, and leaves time limits to the caller.
         let info = RedisConnectionInfo::default().set_skip_set_lib_name();
         let config = AsyncConnectionConfig::new().set_response_timeout(None);
-        let stream = access.open(address).await?;
+        let ((input, output), received) = (tokio::io::split(access.open(address).await?), Arc::default());
+        let stream = tokio::io::join(Capped(input, Arc::clone(&received)), output);
         let (connection, driver) =
             MultiplexedConnection::new_with_config(&info, stream, config).await.map_err(failed)?;
-        let mut own = Self { connection, access: Arc::clone(access), task: JoinSet::new() };
+        let mut own = Self { connection, access: Arc::clone(access), received, task: JoinSet::new() };
         own.task.spawn(driver);
         if let Some(password) = &access.password {
             let words = ["AUTH"].into_iter().chain(access.user.as_deref()).chain([password.as_str()]);
@@ -54,7 +82,12 @@ impl Redis {
 
     /// Sends a command. In the text of the answer, arrays and nil are JSON.
     pub async fn send(&mut self, words: &[String]) -> io::Result<Answer> {
-        let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await.map_err(failed)?;
+        self.received.store(0, Relaxed);
+        let reply = self.connection.send_packed_command(Cmd::new().arg(words)).await;
+        if self.received.load(Relaxed) > LONGEST {
+            return Err(malformed("the answer is longer than 16 MB"));
+        }
+        let reply = reply.map_err(failed)?;
         let (is_error, value) = (matches!(reply, redis::Value::ServerError(_)), to_json(reply)?);
         if !is_error {
             return Ok(Answer { number: value.as_i64(), ..Answer::text(plain(&value)) });
@@ -160,6 +193,32 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn each_reply_may_have_16_mb_and_an_endless_one_is_cut_off() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut redis = Redis::connect(listener.local_addr().unwrap(), &Arc::default()).await.unwrap();
+        let (mut stream, part) = (listener.accept().await.unwrap().0, "x".repeat(LONGEST / 4 * 3));
+        let (command, length) = (["PING".to_owned()], part.len());
+        let server = tokio::spawn(async move {
+            for announced in [length, length, 1 << 40] {
+                stream.read_exact(&mut [0; 14]).await?;
+                stream.write_all(format!("${announced}\r\n{part}\r\n").as_bytes()).await?;
+            }
+            // Without the cap the client reads all this, and then finds the connection closed.
+            for _ in 0..8 {
+                stream.write_all(part.as_bytes()).await?;
+            }
+            Ok::<(), io::Error>(())
+        });
+        for _ in 0..2 {
+            assert_eq!(redis.send(&command).await.unwrap().text.len(), length);
+        }
+        let error = redis.send(&command).await.unwrap_err();
+        assert_eq!(error.to_string(), "the answer is longer than 16 MB");
+        drop(redis);
+        assert!(server.await.unwrap().is_err(), "the client has read the whole reply");
+    }
+
+    #[tokio::test]
     async fn a_broken_connection_is_told_from_a_wrong_answer() {
         for (reply, expected) in [
             ("*3\r\n+OK\r\n:7\r\n$-1\r\n", r#"["OK",7,null]"#),
@@ -167,6 +226,7 @@ mod tests {
             ("-NOAUTH Authentication required.\r\n", "access-denied"),
             ("HTTP/1.1 400 Bad Request\r\n", "malformed-answer"),
             ("$5\r\nab", "lost"),
+            ("*99999999999\r\n:1\r\n", "lost"),
             ("", "lost"),
         ] {
             assert_eq!(meaning(reply).await, expected, "{reply:?}");
