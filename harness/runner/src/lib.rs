@@ -53,7 +53,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use builtin::BuiltIn;
 pub use error::{NotReady, RunError};
-pub use interactive::{Done, Order, Orders, Remote};
+pub use interactive::{Done, Order, OrderError, Orders, Remote};
 pub use live::Live;
 pub use node_state::{Health, NodeState};
 pub use observer::{Observer, Progress, Silent};

@@ -12,7 +12,7 @@ use axum::{Router, middleware};
 use ordalia_generator::Op;
 use ordalia_history::EventType;
 use ordalia_node::NodeId;
-use ordalia_runner::{Done, Order};
+use ordalia_runner::{Done, Order, OrderError};
 use serde_json::{Value, json};
 
 use super::operator::{Operator, typed};
@@ -78,9 +78,17 @@ async fn client_request(State((operator, node)): Node, headers: HeaderMap, body:
     let Some(op) = serde_json::from_slice(&body).ok().and_then(|body| operation(&body)) else {
         return refusal(StatusCode::BAD_REQUEST, FORMS);
     };
-    let event = match async { operator.remote.ask(operator.order(node, op)?).await }.await {
+    let order = match operator.order(node, op) {
+        Ok(order) => order,
+        Err(why) => return refusal(StatusCode::BAD_REQUEST, &why),
+    };
+    let event = match operator.remote.ask(order).await {
         Ok(Done::Completed(event)) => event,
-        other => return refusal(StatusCode::BAD_REQUEST, &other.err().unwrap_or_default()),
+        Err(OrderError::Impossible(why)) => return refusal(StatusCode::BAD_REQUEST, &why),
+        other => {
+            let why = other.err().map(|error| error.to_string()).unwrap_or_default();
+            return refusal(StatusCode::SERVICE_UNAVAILABLE, &why);
+        }
     };
     let is_refusal = event.is_answer();
     let why = event.error.map(|error| error.to_string()).unwrap_or_default();

@@ -89,7 +89,7 @@ impl Operator {
     }
 
     async fn ask(&self, order: Order) -> Result<Reply, String> {
-        Ok(match self.remote.ask(order).await? {
+        Ok(match self.remote.ask(order).await.map_err(|error| error.to_string())? {
             Done::Text(text) => Reply::Text(text),
             Done::Completed(event) => Reply::Completed(event),
             Done::Inspected(inspection) => Reply::Text(serde_json::json!(inspection).to_string()),
@@ -100,11 +100,8 @@ impl Operator {
     }
 
     pub(super) async fn states(&self) -> Result<Vec<NodeState>, String> {
-        Ok(if let Done::Status(nodes, _) = self.remote.ask(Order::Status).await? {
-            nodes
-        } else {
-            Vec::new()
-        })
+        let status = self.remote.ask(Order::Status).await.map_err(|error| error.to_string())?;
+        Ok(if let Done::Status(nodes, _) = status { nodes } else { Vec::new() })
     }
 
     async fn file(&self, name: &str) -> Result<Reply, String> {

@@ -66,7 +66,7 @@ fn show(board: &Mutex<Board>, is_over: &AtomicBool) -> io::Result<()> {
             _ => {}
         }
         pending.retain_mut(|result| {
-            result.try_recv().map(|done| done.map_err(|why| board.event(&why))).err()
+            result.try_recv().map(|done| done.map_err(|why| board.event(&why.to_string()))).err()
                 == Some(TryRecvError::Empty)
         });
         for note in held_notes(notes) {

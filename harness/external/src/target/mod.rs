@@ -9,8 +9,7 @@ use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
 use ordalia_checker::transactions::Level;
-use ordalia_nemesis::FaultKind;
-use ordalia_node::{Group, NodeId, NodeInfo, Status};
+use ordalia_node::{Group, NodeId, Status};
 use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement};
 use ordalia_runner::target::{
     Async, Client, ClientKind, Companion, Inspector, Layout, NodePlace, NodeReport, Ports, Probes, Setup,
@@ -33,13 +32,10 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 const LONGEST_LOG: u64 = 1 << 30;
 
 pub(crate) struct External {
-    info: NodeInfo,
+    info: TargetInfo,
     file: Arc<Description>,
-    given: Values,
     /// All options, and `{directory}`.
     common: Values,
-    links: network::Links,
-    faults: Vec<FaultKind>,
     stdio: Option<stdio::Settings>,
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
@@ -76,15 +72,33 @@ impl External {
             .map(|level| level.parse::<Level>())
             .transpose()?
             .map(|level| (LEVEL.name.to_owned(), level.to_string()));
-        let links = network::choose(&file, NETWORK.text(given))?;
+        let (transport, note) = match network::choose(&file, NETWORK.text(given))? {
+            network::Links::Controlled(transport) => (Some(transport), None),
+            network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
+        };
+        let (name, options) = (system.info.name.to_owned(), given.clone().into_iter().chain(level).collect());
+        let info = TargetInfo {
+            settings: TargetSettings { name, options, bugs: Vec::new() },
+            supports: system.info.supports.iter().map(ToString::to_string).collect(),
+            faults: network::faults(&file, transport),
+            wiring: Wiring {
+                transport: transport.unwrap_or_default(),
+                ports: file.port.map_or(Ports::Block, |port| Ports::Fixed(port.get())),
+                has_peer_port: file.has_peer_port() && !file.client.stdio,
+                sends_when_idle: false,
+            },
+            timing: Timing {
+                start: file.start_limit(),
+                settle: file.settle.map_or(Duration::ZERO, |span| span.0),
+            },
+            note,
+            ..TargetInfo::default()
+        };
         Ok(Self {
-            info: system.info,
-            faults: network::faults(&file, &links),
+            info,
             stdio: file.client.stdio.then(|| stdio::Settings::of(&common)).transpose()?,
             file: Arc::new(file),
-            given: given.clone().into_iter().chain(level).collect(),
             common,
-            links,
             deployment: OnceLock::new(),
             hub: OnceLock::new(),
             spellings: Arc::default(),
@@ -93,14 +107,6 @@ impl External {
 
     fn deployment(&self) -> &Arc<Deployment> {
         self.deployment.get().expect("the runner starts the companion before the nodes")
-    }
-
-    fn member_at(&self, address: SocketAddr) -> Result<&Member, String> {
-        self.deployment()
-            .members
-            .values()
-            .find(|member| member.place.listen == address)
-            .ok_or_else(|| format!("no node is at {address}"))
     }
 
     async fn status_of(&self, member: &Member, within: Duration) -> Result<Status, String> {
@@ -300,27 +306,7 @@ impl Inspector for External {
 
 impl Target for External {
     fn info(&self) -> TargetInfo {
-        TargetInfo {
-            settings: TargetSettings {
-                name: self.info.name.to_owned(),
-                options: self.given.clone(),
-                bugs: Vec::new(),
-            },
-            supports: self.info.supports.iter().map(ToString::to_string).collect(),
-            faults: self.faults.clone(),
-            wiring: Wiring {
-                transport: self.links.clone().unwrap_or_default(),
-                ports: self.file.port.map_or(Ports::Block, |port| Ports::Fixed(port.get())),
-                has_peer_port: self.file.has_peer_port() && !self.file.client.stdio,
-                sends_when_idle: false,
-            },
-            timing: Timing {
-                start: self.file.start_limit(),
-                settle: self.file.settle.map_or(Duration::ZERO, |span| span.0),
-            },
-            note: self.links.clone().err(),
-            ..TargetInfo::default()
-        }
+        self.info.clone()
     }
 
     fn layout(&self) -> &dyn Layout {
@@ -341,28 +327,22 @@ impl Target for External {
 
     fn launch_spec(&self, place: &NodePlace) -> LaunchSpec {
         let member = &self.deployment().members[&place.node];
+        let launch = member.role.command.as_ref().map(|command| self.deployment().launch(member, command));
         LaunchSpec {
             data_directory: member.path("{data}"),
             log_file: member.path("{log}"),
             files: member.render_all(&member.role.files),
             pid_namespace: self.file.pid_namespace.unwrap_or(true),
             piped: self.hub.get().is_some(),
-            ..member
-                .role
-                .command
-                .as_ref()
-                .map(|command| self.deployment().launch(member, command))
-                .unwrap_or_default()
+            ..launch.unwrap_or_default()
         }
     }
 
     fn status(&self, address: SocketAddr, within: Duration) -> Async<'_, Result<NodeReport, String>> {
         Box::pin(async move {
-            Ok(NodeReport {
-                pid: None,
-                fsyncs: None,
-                status: self.status_of(self.member_at(address)?, within).await?,
-            })
+            let member = self.deployment().members.values().find(|member| member.place.listen == address);
+            let member = member.ok_or_else(|| format!("no node is at {address}"))?;
+            Ok(NodeReport { pid: None, fsyncs: None, status: self.status_of(member, within).await? })
         })
     }
 

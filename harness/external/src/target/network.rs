@@ -5,28 +5,35 @@ use ordalia_runner::target::Transport;
 
 use crate::file::{Description, Network};
 
-/// The way of the traffic between nodes; or why there are no links that could have faults.
-pub(super) type Links = Result<Transport, String>;
+/// Whether the links between the nodes can have faults.
+pub(super) enum Links {
+    /// They can, and their traffic takes this way.
+    Controlled(Transport),
+    /// They cannot, for this reason.
+    Direct(String),
+}
 
-/// `option` is the value of `--network`. The error says why that is not possible.
+/// The links for this value of `--network`. The error says why that value is not possible.
 pub(super) fn choose(file: &Description, option: &str) -> Result<Links, String> {
     let is_told = file.lists_any(&["peer_addr", "peer_port"]);
     let needs_userns =
         file.network == Network::Userns || !is_told && file.lists_any(&["peer_host", "peer_client"]);
-    let userns = || ordalia_runner::network::namespaces::acquire().map(|()| Transport::Packets);
+    let userns =
+        || ordalia_runner::network::namespaces::acquire().map(|()| Links::Controlled(Transport::Packets));
     match option {
         "userns" if file.client.stdio => Err("--network userns: these nodes talk over standard input and output, not over a network".to_owned()),
-        _ if file.client.stdio => Ok(Ok(Transport::Datagrams)),
-        "userns" => userns().map(Ok).map_err(|why| format!("--network userns: {why}")),
+        _ if file.client.stdio => Ok(Links::Controlled(Transport::Datagrams)),
+        "userns" => userns().map_err(|why| format!("--network userns: {why}")),
         "proxy" if needs_userns => Err("--network proxy: these nodes would find each other's addresses, and go around the proxies; use userns".to_owned()),
-        _ if needs_userns => Ok(userns().map_err(|why| format!("no link faults, because {why}"))),
-        _ if is_told => Ok(Ok(Transport::Streams)),
-        _ => Ok(Err("no link faults, because the nodes are not told their {peers}".to_owned())),
+        _ if needs_userns => Ok(userns().unwrap_or_else(Links::Direct)),
+        _ if is_told => Ok(Links::Controlled(Transport::Streams)),
+        _ => Ok(Links::Direct("the nodes are not told their {peers}".to_owned())),
     }
 }
 
-pub(super) fn faults(file: &Description, links: &Links) -> Vec<FaultKind> {
-    let of_links = links.as_ref().ok().map(|transport| match transport {
+/// The faults that the file allows and that are possible. `transport` is absent if the links can have no faults.
+pub(super) fn faults(file: &Description, transport: Option<Transport>) -> Vec<FaultKind> {
+    let of_links = transport.map(|transport| match transport {
         Transport::Lines | Transport::Datagrams => Injector::MessageProxy,
         Transport::Streams => Injector::StreamProxy,
         Transport::Packets => Injector::PacketFilter,

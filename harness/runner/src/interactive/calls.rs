@@ -8,6 +8,7 @@ use ordalia_generator::{Completion, Op, Workload};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_node::{Inspection, NodeId};
 
+use super::OrderError::{self, Failed, Impossible};
 use crate::Recorder;
 use crate::world::World;
 
@@ -22,25 +23,28 @@ pub(crate) struct Calls<'a> {
 
 impl Calls<'_> {
     /// Asks a node for its state machine and the length of its log. This is not an operation, so it is not recorded.
-    pub async fn inspect(&self, node: NodeId) -> Result<Option<Inspection>, String> {
-        let address =
-            self.world.addresses.get(&node).ok_or_else(|| format!("the cluster has no node {node}"))?;
+    pub async fn inspect(&self, node: NodeId) -> Result<Option<Inspection>, OrderError> {
+        let address = self
+            .world
+            .addresses
+            .get(&node)
+            .ok_or_else(|| Impossible(format!("the cluster has no node {node}")))?;
         let inspection = self.world.target.client(node, *address, "inspect").inspect(self.timeout);
-        inspection.await
+        inspection.await.map_err(Failed)
     }
-    /// Returns the completion.
-    pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, String> {
+    /// Runs an operation on a node, records it in the history, and returns its completion.
+    pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, OrderError> {
         let (World { target, info, addresses, for_clients, .. }, request) =
             (self.world, self.workload.request(op));
         // Other objects have a request `read` too.
         let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {
             let (name, supported) = (&info.settings.name, info.supports.join(", "));
-            return Err(format!("{name} has no request {kind}; it has: {supported}"));
+            return Err(Impossible(format!("{name} has no request {kind}; it has: {supported}")));
         }
         let address = addresses.get(&node).filter(|_| for_clients.contains(&node)).ok_or_else(|| {
             let serving: Vec<String> = for_clients.iter().map(NodeId::to_string).collect();
-            format!("{node} serves no clients; ask one of {}", serving.join(", "))
+            Impossible(format!("{node} serves no clients; ask one of {}", serving.join(", ")))
         })?;
         let process =
             (0..u64::MAX).find(|process| self.busy.borrow_mut().insert(*process)).unwrap_or_default();
@@ -58,8 +62,7 @@ impl Calls<'_> {
                 node,
                 intended: None,
             };
-            let recorded = self.recorder.record(event.clone()).and_then(|_| self.recorder.flush());
-            recorded.map(|()| event).map_err(|error| format!("the history cannot be written: {error}"))
+            self.recorder.record(event.clone()).and_then(|_| self.recorder.flush()).map(|()| event)
         };
         record(Completion { kind: EventType::Invoke, value: op.value.clone(), error: None }, node)?;
         let mut client = target.client(node, *address, &format!("c{process}"));
@@ -72,6 +75,6 @@ impl Calls<'_> {
         if completion.kind != EventType::Info {
             self.busy.borrow_mut().remove(&process);
         }
-        record(completion, client.redirected_to().unwrap_or(node))
+        Ok(record(completion, client.redirected_to().unwrap_or(node))?)
     }
 }

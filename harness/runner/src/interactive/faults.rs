@@ -3,6 +3,7 @@
 use ordalia_nemesis::{Fault, FaultKind, Handle, Injection, Input, Roles, Schedule, TimedFault};
 use ordalia_node::NodeId;
 
+use super::OrderError::{self, Failed, Impossible};
 use crate::faults::Driver;
 
 pub(crate) struct Faults<'a> {
@@ -10,48 +11,47 @@ pub(crate) struct Faults<'a> {
     /// The end of the load in milliseconds. A fault lasts until then unless it is healed.
     pub limit_ms: u64,
     /// Stores the schedule after each change, so that a killed controller leaves one that fits its records.
-    pub changed: &'a dyn Fn(&Schedule) -> Result<(), String>,
+    pub changed: &'a dyn Fn(&Schedule) -> std::io::Result<()>,
     pub active: Vec<(Handle, Fault, Injection)>,
 }
 
 impl Faults<'_> {
     /// Begins a fault, and returns its label.
-    pub async fn inject(&mut self, fault: Fault) -> Result<String, String> {
+    pub async fn inject(&mut self, fault: Fault) -> Result<String, OrderError> {
         let (world, kind) = (self.driver.world, fault.kind());
-        let possible: Vec<&str> = world.info.faults.iter().map(|kind| kind.name()).collect();
-        if !possible.contains(&kind.name()) {
-            return Err(format!(
-                "{} does not support the fault {kind} here; it supports: {}",
-                world.info.settings.name,
-                possible.join(", ")
-            ));
+        if !world.info.faults.contains(&kind) {
+            let possible: Vec<&str> = world.info.faults.iter().map(|kind| kind.name()).collect();
+            let (name, possible) = (&world.info.settings.name, possible.join(", "));
+            return Err(Impossible(format!(
+                "{name} does not support the fault {kind} here; it supports: {possible}"
+            )));
         }
         let alone = Schedule::new(world.nodes.len() as u16, None, vec![TimedFault::new(0, 1, fault.clone())]);
-        alone.check().map_err(|error| error.to_string().replace("fault 0", kind.name()))?;
-        let injection =
-            fault.resolve(&Roles::default(), &world.nodes).ok_or("expected nodes, found a role")?;
+        alone.check().map_err(|error| Impossible(error.to_string().replace("fault 0", kind.name())))?;
+        let injection = fault.resolve(&Roles::default(), &world.nodes);
+        let injection = injection.ok_or_else(|| Impossible("expected nodes, found a role".to_owned()))?;
         let label = fault.label(Some(&injection));
         if self.active.iter().any(|(_, active, _)| *active == fault) {
-            return Err(format!("{label} is in force already"));
+            return Err(Impossible(format!("{label} is in force already")));
         }
         let mut current = self.driver.in_force().1.into_iter();
         if current.any(|other| matches!(other, Injection::Kill(_)) && other.nodes() == injection.nodes()) {
-            return Err(format!("{label} is not possible: the node is killed"));
+            return Err(Impossible(format!("{label} is not possible: the node is killed")));
         }
         let handle = self.driver.nemesis.borrow_mut().add(self.driver.now_ms(), self.limit_ms, fault.clone());
         let problem = self.advance(handle, Input::Start).await?;
         self.active.push((handle, fault, injection));
-        problem.map_or(Ok(label), Err)
+        problem.map_or(Ok(label), |why| Err(Failed(why)))
     }
 
     /// Stores the changed schedule, and then begins or ends a fault. Returns what went wrong with the fault.
-    async fn advance(&self, handle: Handle, input: Input) -> Result<Option<String>, String> {
+    async fn advance(&self, handle: Handle, input: Input) -> Result<Option<String>, OrderError> {
         (self.changed)(&self.driver.nemesis.borrow().schedule())?;
-        self.driver.advance(handle, input).await.map(|rest| rest.problem).map_err(|error| error.to_string())
+        Ok(self.driver.advance(handle, input).await?.problem)
     }
 
     /// Ends all faults that were injected on request, or those of one kind on one node. Returns what was healed.
-    pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, String> {
+    pub async fn heal(&mut self, which: Option<(FaultKind, NodeId)>) -> Result<String, OrderError> {
         let is_meant = |(_, fault, injection): &mut (Handle, Fault, Injection)| {
             which.is_none_or(|(kind, node)| {
                 fault.kind() == kind && injection.nodes().is_some_and(|nodes| nodes.contains(&node))
@@ -69,7 +69,7 @@ impl Faults<'_> {
         }
         match which {
             _ if !healed.is_empty() => Ok(healed.join("\n")),
-            Some((kind, node)) => Err(format!("there is no {kind} of {node} to heal")),
+            Some((kind, node)) => Err(Impossible(format!("there is no {kind} of {node} to heal"))),
             None => Ok("there is nothing to heal".to_owned()),
         }
     }

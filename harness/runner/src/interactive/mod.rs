@@ -45,8 +45,25 @@ pub enum Done {
     Status(Vec<NodeState>, Vec<String>),
 }
 
+/// Why an [`Order`] was not carried out.
+#[derive(Debug, thiserror::Error)]
+pub enum OrderError {
+    /// The order does not fit this cluster or its current faults, so nothing was done.
+    #[error("{0}")]
+    Impossible(String),
+    /// The order was tried, but a node or a fault did not work.
+    #[error("{0}")]
+    Failed(String),
+    /// A file of the run cannot be written.
+    #[error("the run cannot be recorded: {0}")]
+    Recording(#[from] std::io::Error),
+    /// The load is over, so the test takes no more orders.
+    #[error("the cluster is being stopped")]
+    Ended,
+}
+
 /// An order, and where its result or the reason for its refusal goes.
-type Posted = (Order, oneshot::Sender<Result<Done, String>>);
+type Posted = (Order, oneshot::Sender<Result<Done, OrderError>>);
 
 /// Sends orders to a test.
 #[derive(Clone, Debug)]
@@ -64,7 +81,7 @@ impl Remote {
     }
 
     /// Sends an order without waiting. If the load is over, no result arrives.
-    pub fn post(&self, order: Order) -> oneshot::Receiver<Result<Done, String>> {
+    pub fn post(&self, order: Order) -> oneshot::Receiver<Result<Done, OrderError>> {
         let (sender, result) = oneshot::channel();
         let _ = self.0.send((order, sender));
         result
@@ -73,9 +90,9 @@ impl Remote {
     /// Sends an order, and waits until it is carried out.
     ///
     /// # Errors
-    /// Why it is not possible.
-    pub async fn ask(&self, order: Order) -> Result<Done, String> {
-        self.post(order).await.map_err(|_| "the cluster is being stopped".to_owned())?
+    /// Fails if the order is not possible, does not work, or comes after the load.
+    pub async fn ask(&self, order: Order) -> Result<Done, OrderError> {
+        self.post(order).await.map_err(|_| OrderError::Ended)?
     }
 }
 
@@ -87,7 +104,7 @@ impl Orders {
         calls: Calls<'_>,
         mut stopped: watch::Receiver<bool>,
         end: impl Fn(),
-    ) -> Result<(), String> {
+    ) -> Result<(), OrderError> {
         let (driver, faults) = (faults.driver, Mutex::new(faults));
         let carry_out = async |order| match order {
             Order::Inject(fault) => faults.lock().await.inject(fault).await.map(Done::Text),

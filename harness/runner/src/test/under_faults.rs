@@ -50,7 +50,7 @@ impl Test<'_> {
             let Some(orders) = self.observer.orders() else { return Ok(()) };
             let changed = |schedule: &Schedule| {
                 self.observer.schedule(schedule);
-                write_json(&self.directory.schedule(), schedule).map_err(|error| error.to_string())
+                write_json(&self.directory.schedule(), schedule).map_err(std::io::Error::other)
             };
             let calls = Calls {
                 world,
