@@ -85,10 +85,6 @@ impl Workload for Durability {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(
             &self.settings,

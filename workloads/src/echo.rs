@@ -51,10 +51,6 @@ impl Workload for Echoes {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, generators::ops((0..).map(operation)))
     }

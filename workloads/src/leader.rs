@@ -64,10 +64,6 @@ impl Workload for Leader {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, ask(Value::Null))
     }

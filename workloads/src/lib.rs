@@ -397,7 +397,7 @@ mod tests {
         let settings = WorkloadSettings { seed: 1, threads: 2, nodes: 3, ..WorkloadSettings::default() };
         for info in ALL {
             let made = (find(info.name).unwrap().make)(&settings);
-            assert_eq!((made.name(), made.requires()), (info.name, info.requires));
+            assert_eq!(made.name(), info.name);
         }
         assert!(find("nothing").is_none());
     }

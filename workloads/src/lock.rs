@@ -85,10 +85,6 @@ impl Workload for Lock {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -68,10 +68,6 @@ impl Workload for Payments {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn usual_rate(&self) -> Option<f64> {
         Some(USUAL_RATE)
     }

@@ -45,10 +45,6 @@ impl Workload for Set {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn converges(&self) -> bool {
         true
     }

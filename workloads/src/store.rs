@@ -117,10 +117,6 @@ impl Workload for Store {
         if self.has_transfers { TRANSFER } else { STORE }
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        if self.has_transfers { TRANSFER_REQUIRES } else { STORE_REQUIRES }
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys, transfers) = (self.settings, self.keys.begin(), Arc::default());
         let nodes = self.has_transfers.then_some(settings.nodes);

@@ -24,10 +24,6 @@ impl Workload for UniqueIds {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.0, generators::repeat(GENERATE))
     }

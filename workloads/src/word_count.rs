@@ -67,10 +67,6 @@ impl Workload for WordCount {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -21,6 +21,19 @@ use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_zookeeper::WithZookeeper;
 
+/// The target files that are built in, each with its name.
+const SYSTEMS: [(&str, &str); 9] = [
+    ("etcd", include_str!("../systems/etcd.toml")),
+    ("zookeeper", include_str!("../systems/zookeeper.toml")),
+    ("redis", include_str!("../systems/redis.toml")),
+    ("redis-sentinel", include_str!("../systems/redis-sentinel.toml")),
+    ("redis-cluster", include_str!("../systems/redis-cluster.toml")),
+    ("nats", include_str!("../systems/nats.toml")),
+    ("postgres", include_str!("../systems/postgres.toml")),
+    ("mariadb", include_str!("../systems/mariadb.toml")),
+    ("maelstrom", include_str!("../systems/maelstrom.toml")),
+];
+
 /// All targets, workloads and report sections.
 pub fn catalog() -> Catalog {
     let targets = Catalog::default()
@@ -55,7 +68,9 @@ pub fn catalog() -> Catalog {
         .target::<MapReduce>()
         .with_files(Files { load: ordalia_external::load, template: ordalia_external::TEMPLATE })
         .mixed(SENSORS_ON_ZOOKEEPER);
-    let targets = ordalia_external::shipped().fold(targets, Catalog::system);
+    let system =
+        |(name, text)| ordalia_external::from_text(name, text).expect("the built-in files are tested");
+    let targets = SYSTEMS.into_iter().map(system).fold(targets, Catalog::system);
     let workloads = ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload);
     ordalia_workloads::SECTIONS.iter().copied().fold(workloads, Catalog::section)
 }

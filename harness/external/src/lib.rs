@@ -4,13 +4,13 @@
 //! |---|---|
 //! | `file/` | the format of the file, and its errors |
 //! | `system.rs` | a file as an entry of the catalog; `samples.rs` has the requests of `target check` |
-//! | `target.rs`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
+//! | `target/`, `deployment.rs`, `probe.rs` | a file with its options in one run: commands, addresses, readiness |
 //! | `clients/` | one module for each protocol |
 //! | `access/` | users, passwords and TLS, and the login before the load |
 //! | `stdio/` | the network and the services of Maelstrom programs |
 //! | `sink.rs` | Redis behind an HTTP service |
 //!
-//! The reference of the format is `harness/docs/target-file.md`. The files in `systems/` are built in.
+//! The reference of the format is `harness/docs/target-file.md`.
 
 mod access;
 mod big_integers;
@@ -32,7 +32,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use clients::zookeeper;
 pub use sink::behind_redis;
-pub use system::{load, shipped};
+pub use system::{from_text, load};
 
 /// The file that `ordalia new target` writes.
 pub const TEMPLATE: &str = include_str!("../template.toml");

@@ -1,10 +1,9 @@
 //! A target file as an entry of the catalog.
-//!
-//! The catalog holds `'static` names. A program reads only a few files, and needs them until it ends, so they are leaked.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
-use ordalia_node::{NodeInfo, OptionInfo};
+use ordalia_node::{Declaration, DeclaredOption, OptionInfo};
 use ordalia_runner::placement::installed_program;
 use ordalia_runner::target::{Samples, System, Target};
 use ordalia_store::plan::{Rate, TestPlan};
@@ -13,18 +12,6 @@ use ordalia_vocabulary::txn;
 use crate::file::{Description, OptionSpec, Source};
 use crate::target::External;
 use crate::template::Values;
-
-const SHIPPED: [(&str, &str); 9] = [
-    ("etcd", include_str!("../systems/etcd.toml")),
-    ("zookeeper", include_str!("../systems/zookeeper.toml")),
-    ("redis", include_str!("../systems/redis.toml")),
-    ("redis-sentinel", include_str!("../systems/redis-sentinel.toml")),
-    ("redis-cluster", include_str!("../systems/redis-cluster.toml")),
-    ("nats", include_str!("../systems/nats.toml")),
-    ("postgres", include_str!("../systems/postgres.toml")),
-    ("mariadb", include_str!("../systems/mariadb.toml")),
-    ("maelstrom", include_str!("../systems/maelstrom.toml")),
-];
 
 /// The option that every file has.
 pub(crate) const NETWORK: OptionInfo = OptionInfo::one_of(
@@ -54,76 +41,65 @@ pub(crate) struct Described {
     pub source: Source,
     /// The directory of the file. For a built-in one, the current directory.
     pub directory: PathBuf,
-    pub info: NodeInfo,
+    pub info: Declaration,
     /// The description with the usual options.
-    usual: &'static Description,
+    usual: Description,
     defaults: TestPlan,
 }
 
-/// The systems whose files are built in.
-pub fn shipped() -> impl Iterator<Item = &'static dyn System> {
-    let directory = std::env::current_dir().unwrap_or_default();
-    SHIPPED.into_iter().map(move |(name, text)| {
-        let source = Source { name: format!("{name}.toml"), text: text.to_owned() };
-        Described::leak(source, name, directory.clone()).expect("the built-in files are tested")
-            as &dyn System
-    })
-}
-
-/// Reads and checks a target file.
+/// The system that a text in the format of a target file describes. Paths in it are relative to the current directory.
 ///
 /// # Errors
-/// It cannot be read, or has a mistake. The text names the file and the line.
-pub fn load(path: &Path) -> Result<&'static dyn System, String> {
+/// Fails if the text has a mistake. The error names the line.
+pub fn from_text(name: &str, text: &str) -> Result<Arc<dyn System>, String> {
+    let source = Source { name: format!("{name}.toml"), text: text.to_owned() };
+    Ok(Arc::new(Described::new(source, name, std::env::current_dir().unwrap_or_default())?))
+}
+
+/// Reads a target file, and checks it with each value of each option.
+///
+/// # Errors
+/// Fails if the file cannot be read, or has a mistake. The error names the file and the line.
+pub fn load(path: &Path) -> Result<Arc<dyn System>, String> {
     let text = ordalia_store::record::read_text(path).map_err(|error| error.to_string())?;
-    let directory = std::path::absolute(path)
-        .map_err(|error| error.to_string())?
-        .parent()
-        .map(Path::to_owned)
-        .unwrap_or_default();
-    let name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned().leak();
-    let system = Described::leak(Source { name: path.display().to_string(), text }, name, directory)?;
+    let mut directory = std::path::absolute(path).map_err(|error| error.to_string())?;
+    directory.pop();
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    let system = Described::new(Source { name: path.display().to_string(), text }, &name, directory)?;
     for (name, option) in &system.usual.options {
-        option
-            .values
-            .iter()
-            .try_for_each(|value| system.source.read(&[(name.clone(), value.clone())].into()).map(drop))?;
+        for value in &option.values {
+            system.source.read(&[(name.clone(), value.clone())].into())?;
+        }
     }
-    Ok(system)
+    Ok(Arc::new(system))
 }
 
 impl Described {
-    fn leak(source: Source, name: &'static str, directory: PathBuf) -> Result<&'static Self, String> {
-        let usual: &'static Description = Box::leak(Box::new(source.read(&Values::new())?));
-        let names = |names: &'static [String]| &*names.iter().map(String::as_str).collect::<Vec<_>>().leak();
-        let option = |(name, option): (&'static String, &'static OptionSpec)| OptionInfo {
-            values: names(&option.values),
-            ..OptionInfo::new(name, option.usual().map_or("", String::as_str), &option.about)
+    fn new(source: Source, name: &str, directory: PathBuf) -> Result<Self, String> {
+        let usual = source.read(&Values::new())?;
+        let option = |(name, option): (&String, &OptionSpec)| DeclaredOption {
+            name: name.clone(),
+            values: option.values.clone(),
+            default: option.usual().cloned().unwrap_or_default(),
+            about: option.about.clone(),
         };
-        let supports = names(usual.operations().leak());
-        let level = supports.contains(&"txn").then_some(LEVEL);
-        let info = NodeInfo {
-            name: usual.name.as_deref().unwrap_or(name),
-            about: usual.about.as_deref().unwrap_or_default(),
+        let supports = usual.operations();
+        let level = supports.iter().any(|kind| kind == "txn").then(|| LEVEL.into());
+        let info = Declaration {
+            name: usual.name.as_deref().unwrap_or(name).to_owned(),
+            about: usual.about.clone().unwrap_or_default(),
             supports,
-            options: usual
-                .options
-                .iter()
-                .map(option)
-                .chain([NETWORK])
-                .chain(level)
-                .collect::<Vec<_>>()
-                .leak(),
+            options: usual.options.iter().map(option).chain([NETWORK.into()]).chain(level).collect(),
             bugs: &[],
         };
-        Ok(Box::leak(Box::new(Self { source, directory, defaults: defaults(usual, &info), info, usual })))
+        Ok(Self { source, directory, defaults: defaults(&usual, &info), info, usual })
     }
 }
 
-fn defaults(file: &Description, info: &NodeInfo) -> TestPlan {
+fn defaults(file: &Description, info: &Declaration) -> TestPlan {
     let (given, (counted, has_rest)) = (&file.defaults, file.counted());
-    let fitting =
-        WORKLOADS.iter().find(|(request, _)| info.supports.contains(request)).unwrap_or(&WORKLOADS[0]).1;
+    let is_supported = |request: &str| info.supports.iter().any(|kind| kind == request);
+    let fitting = WORKLOADS.iter().find(|(request, _)| is_supported(request)).unwrap_or(&WORKLOADS[0]).1;
     TestPlan {
         workload: Some(given.workload.clone().unwrap_or_else(|| fitting.to_owned())),
         nodes: Some(
@@ -140,7 +116,7 @@ fn defaults(file: &Description, info: &NodeInfo) -> TestPlan {
 }
 
 impl System for Described {
-    fn info(&self) -> &NodeInfo {
+    fn info(&self) -> &Declaration {
         &self.info
     }
 
@@ -186,6 +162,6 @@ impl System for Described {
     }
 
     fn samples(&self) -> Samples {
-        crate::samples::of(self.usual, self.info.supports)
+        crate::samples::of(&self.usual, &self.info.supports.iter().map(String::as_str).collect::<Vec<_>>())
     }
 }

@@ -64,8 +64,8 @@ pub struct WorkloadInfo {
 }
 
 /// A type of request that a workload requires and a target does not support, if there is one.
-pub fn unsupported(requires: &[&'static str], supports: &[impl AsRef<str>]) -> Option<&'static str> {
-    requires.iter().copied().find(|request| !NodeInfo::includes(supports, request))
+pub fn unsupported<'a>(requires: &'a [impl AsRef<str>], supports: &[impl AsRef<str>]) -> Option<&'a str> {
+    requires.iter().map(AsRef::as_ref).find(|request| !NodeInfo::includes(supports, request))
 }
 
 /// The result of a request, as the client sees it.
@@ -173,10 +173,7 @@ fn refusal_error(code: ErrorCode, text: String) -> OpError {
 /// history. It does no I/O, so the runner and the simulator use the same workloads.
 pub trait Workload: Send + Sync {
     /// The name of the workload on the command line.
-    fn name(&self) -> &'static str;
-
-    /// The types of request that a target must support.
-    fn requires(&self) -> &'static [&'static str];
+    fn name(&self) -> &str;
 
     /// The shortest time-out that may be drawn for the clients. An operation of several steps would never be answered in
     /// less time on a slow network.

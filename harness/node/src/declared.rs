@@ -30,11 +30,6 @@ impl OptionInfo {
         Self { draw: Some(Draw::OneOf(values)), ..self }
     }
 
-    /// Whether the option takes a number. Otherwise it takes one of its values, or a text that the node checks.
-    pub fn takes_number(&self) -> bool {
-        self.values.is_empty() && self.default.parse::<u64>().is_ok()
-    }
-
     /// The value of this option in `options`, or its default if it is absent.
     pub fn text<'a>(&self, options: &'a BTreeMap<String, String>) -> &'a str {
         options.get(self.name).map_or(self.default, String::as_str)

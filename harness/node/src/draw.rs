@@ -1,6 +1,6 @@
 //! The values from which the simulator draws the options of a target.
 
-use crate::OptionInfo;
+use crate::{DeclaredOption, OptionInfo};
 
 /// The values from which the simulator draws an option. About half of the seeds keep the default, which need not be
 /// among them. No value may weaken the guarantees of the target.
@@ -55,7 +55,7 @@ impl OptionInfo {
 
     /// Whether the value has the right form.
     fn takes(&self, value: &str) -> bool {
-        if self.takes_number() {
+        if DeclaredOption::from(*self).takes_number() {
             value.parse::<u64>().is_ok()
         } else {
             self.values.is_empty() || self.values.contains(&value)

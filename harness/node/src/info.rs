@@ -77,3 +77,53 @@ impl NodeInfo {
         body.read().map_err(|error| Refusal::new(ErrorCode::MalformedRequest, format!("{kind}: {error}")))
     }
 }
+
+/// The description of a target with owned names. Unlike a [`NodeInfo`], it can be made at run time, such as from a file.
+#[derive(Clone, Debug, Default)]
+pub struct Declaration {
+    /// The target's name on the command line.
+    pub name: String,
+    /// A description of the target in one line.
+    pub about: String,
+    /// The types of request that the target supports, or [`NodeInfo::ANY_REQUEST`].
+    pub supports: Vec<String>,
+    /// The target's own options.
+    pub options: Vec<DeclaredOption>,
+    /// The bugs that can be planted. Only a target that is compiled into the program has any.
+    pub bugs: &'static [BugInfo],
+}
+
+/// An option of a [`Declaration`].
+#[derive(Clone, Debug)]
+pub struct DeclaredOption {
+    /// The name of the option, without dashes.
+    pub name: String,
+    /// The possible values; empty if the option takes any number or any text, as its default shows.
+    pub values: Vec<String>,
+    /// The value that is used if none is given.
+    pub default: String,
+    /// A description of the option in one line.
+    pub about: String,
+}
+
+impl DeclaredOption {
+    /// Whether the option takes a number. Otherwise it takes one of its values, or a text that the target checks.
+    pub fn takes_number(&self) -> bool {
+        self.values.is_empty() && self.default.parse::<u64>().is_ok()
+    }
+}
+
+impl From<OptionInfo> for DeclaredOption {
+    fn from(OptionInfo { name, values, default, about, .. }: OptionInfo) -> Self {
+        let values = values.iter().map(ToString::to_string).collect();
+        Self { name: name.into(), values, default: default.into(), about: about.into() }
+    }
+}
+
+impl From<NodeInfo> for Declaration {
+    fn from(NodeInfo { name, about, supports, options, bugs }: NodeInfo) -> Self {
+        let supports = supports.iter().map(ToString::to_string).collect();
+        let options = options.iter().copied().map(DeclaredOption::from).collect();
+        Self { name: name.into(), about: about.into(), supports, options, bugs }
+    }
+}

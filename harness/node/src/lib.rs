@@ -53,7 +53,7 @@ pub use external_service::{ExternalService, HttpCallError, ServiceReply};
 pub use fault_model::{FaultModel, Trigger};
 pub use group::{Group, MakeExternalService, Topology};
 pub use id::{NodeId, NodeIdError};
-pub use info::{BugInfo, NodeInfo, OptionInfo};
+pub use info::{BugInfo, Declaration, DeclaredOption, NodeInfo, OptionInfo};
 pub use invariant::{Cluster, Invariant, InvariantInfo, Violation};
 pub use key::Key;
 pub use message_types::MessageTypes;

@@ -1,11 +1,12 @@
 //! The targets and workloads of a program.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use ordalia_checker::CheckerInfo;
 use ordalia_checker::properties::PROPERTIES;
-use ordalia_generator::{WorkloadInfo, unsupported};
-use ordalia_node::{Claim, Node, NodeInfo, Topology};
+use ordalia_generator::unsupported;
+use ordalia_node::{Claim, Declaration, Node, NodeInfo, Topology};
 use ordalia_report::Section;
 use ordalia_sim::Simulate;
 use ordalia_store::plan::TestPlan;
@@ -19,23 +20,27 @@ mod real;
 mod reports;
 #[cfg(feature = "real")]
 mod startable;
+mod workload;
 
 #[cfg(feature = "real")]
 pub use real::{ENSEMBLE, Files, MakeMixed, MixedEntry, RunNode, StoreEntry, SystemEntry};
 #[cfg(feature = "real")]
 pub use startable::{Startable, is_required};
+pub use workload::{MakeWorkload, WorkloadEntry};
 
 /// The targets and workloads of a program. Their names are unique. The first target is the default.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
     targets: Vec<TargetEntry>,
+    /// The declarations of `targets`, in the same order.
+    declarations: Vec<Declaration>,
     #[cfg(feature = "real")]
     systems: Vec<SystemEntry>,
     #[cfg(feature = "real")]
     files: Option<Files>,
     #[cfg(feature = "real")]
     mixed: Vec<MixedEntry>,
-    workloads: Vec<WorkloadInfo>,
+    workloads: Vec<Arc<WorkloadEntry>>,
     sections: Vec<Section>,
     program: Option<String>,
     /// The targets that this build lacks, each with the cargo feature that adds it.
@@ -111,16 +116,23 @@ impl TargetEntry {
 impl Catalog {
     /// Adds a target with nodes of type `N`.
     #[must_use]
-    pub fn target<N: Node + 'static>(mut self) -> Self {
-        self.targets.push(TargetEntry::of::<N>());
+    pub fn target<N: Node + 'static>(self) -> Self {
+        self.with_entry(TargetEntry::of::<N>())
+    }
+
+    fn with_entry(mut self, entry: TargetEntry) -> Self {
+        self.declarations.push(entry.info.into());
+        self.targets.push(entry);
         self
     }
 
     /// The names of the workloads whose requests a target supports.
-    pub fn workloads_for(&self, info: &NodeInfo) -> String {
-        let possible =
-            self.workloads.iter().filter(|workload| unsupported(workload.requires, info.supports).is_none());
-        possible.map(|workload| workload.name).collect::<Vec<_>>().join(", ")
+    pub fn workloads_for(&self, info: &Declaration) -> String {
+        let possible = self
+            .workloads
+            .iter()
+            .filter(|workload| unsupported(&workload.requires, &info.supports).is_none());
+        possible.map(|workload| workload.name.as_str()).collect::<Vec<_>>().join(", ")
     }
 
     /// Notes that a target is absent because the program was built without this cargo feature.
@@ -135,15 +147,15 @@ impl Catalog {
         absent.map_or(Ok(()), |(target, feature)| Err(Failure::not_built(target, feature)))
     }
 
-    /// Adds a workload.
+    /// Adds a workload: a constant `WorkloadInfo`, or an entry that was made at run time.
     #[must_use]
-    pub fn workload(mut self, info: WorkloadInfo) -> Self {
-        self.workloads.push(info);
+    pub fn workload(mut self, entry: impl Into<WorkloadEntry>) -> Self {
+        self.workloads.push(Arc::new(entry.into()));
         self
     }
 
     /// Adds a workload in place of any other of the same name.
-    pub(crate) fn preferring(mut self, info: WorkloadInfo) -> Self {
+    pub(crate) fn preferring(mut self, info: WorkloadEntry) -> Self {
         self.workloads.retain(|other| other.name != info.name);
         self.workload(info)
     }
@@ -172,7 +184,7 @@ impl Catalog {
     }
 
     /// All workloads, in the order in which they were added.
-    pub fn workloads(&self) -> &[WorkloadInfo] {
+    pub fn workloads(&self) -> &[Arc<WorkloadEntry>] {
         &self.workloads
     }
 
@@ -187,16 +199,16 @@ impl Catalog {
     }
 
     /// The name, requests, options and bugs of every target.
-    pub fn infos(&self) -> impl Iterator<Item = &NodeInfo> {
-        let infos = self.targets.iter().map(|target| &target.info);
+    pub fn infos(&self) -> impl Iterator<Item = &Declaration> {
+        let infos = self.declarations.iter();
         #[cfg(feature = "real")]
         let infos = infos.chain(self.systems.iter().map(|system| system.info()));
         infos
     }
 
     /// The name of the default target.
-    pub fn default_target(&self) -> &'static str {
-        self.infos().next().map_or("", |info| info.name)
+    pub fn default_target(&self) -> &str {
+        self.infos().next().map_or("", |info| &info.name)
     }
 
     /// The target of that name, if its nodes are part of this program.
@@ -220,30 +232,34 @@ impl Catalog {
     ///
     /// # Errors
     /// Fails if there is no such workload. The message lists all workloads.
-    pub fn find_workload(&self, name: &str) -> Result<WorkloadInfo, Failure> {
-        let names = || self.workloads.iter().map(|workload| workload.name);
+    pub fn find_workload(&self, name: &str) -> Result<Arc<WorkloadEntry>, Failure> {
+        let names = || self.workloads.iter().map(|workload| workload.name.as_str());
         let found = self.workloads.iter().find(|workload| workload.name == name);
-        found.copied().ok_or_else(|| unknown("workload", "workload", name, names()))
+        found.cloned().ok_or_else(|| unknown("workload", "workload", name, names()))
     }
 
     /// Checks that the target has these options, and supports the values.
     ///
     /// # Errors
     /// Fails if an option or a value is unknown. The message lists what the target supports.
-    pub fn check_options(&self, info: &NodeInfo, options: &BTreeMap<String, String>) -> Result<(), Failure> {
+    pub fn check_options(
+        &self,
+        info: &Declaration,
+        options: &BTreeMap<String, String>,
+    ) -> Result<(), Failure> {
         for (name, value) in options {
-            let names = || info.options.iter().map(|option| option.name);
-            let Some(option) = info.options.iter().find(|option| option.name == name) else {
+            let names = || info.options.iter().map(|option| option.name.as_str());
+            let Some(option) = info.options.iter().find(|option| option.name == *name) else {
                 return Err(unknown("options", &format!("option of {}", info.name), name, names()));
             };
-            let known = option.values.is_empty() || option.values.contains(&value.as_str());
+            let known = option.values.is_empty() || option.values.contains(value);
             if !known {
                 let what = format!("value of --{name}");
-                return Err(unknown("options", &what, value, option.values.iter().copied()));
+                return Err(unknown("options", &what, value, option.values.iter().map(String::as_str)));
             }
             #[cfg(feature = "real")]
-            if name == ENSEMBLE && self.systems.iter().any(|system| system.info().name == value) {
-                return Err(self.no_ensemble(info.name, value));
+            if name == ENSEMBLE && self.systems.iter().any(|system| system.info().name == *value) {
+                return Err(self.no_ensemble(&info.name, value));
             }
             if option.takes_number() && value.parse::<u64>().is_err() {
                 return Err(Failure::wrong(
@@ -260,7 +276,7 @@ impl Catalog {
 ///
 /// # Errors
 /// Fails if the target does not have one of the bugs. The message lists its bugs.
-pub fn check_bugs(info: &NodeInfo, requested: &[String]) -> Result<(), Failure> {
+pub fn check_bugs(info: &Declaration, requested: &[String]) -> Result<(), Failure> {
     let names = || info.bugs.iter().map(|bug| bug.name);
     let what = format!("bug of {}", info.name);
     match requested.iter().find(|requested| !names().any(|name| name == requested.as_str())) {

@@ -61,7 +61,7 @@ pub struct Found {
     /// The seed that found the bug.
     pub seed: u64,
     /// The name of the workload that found the bug.
-    pub workload: &'static str,
+    pub workload: String,
     /// The checkers that failed.
     pub checkers: Vec<String>,
     /// The kinds of faults in that test.
@@ -92,7 +92,7 @@ pub struct Row {
 }
 
 /// A failing test: the workload, the verdict, and the kinds of faults.
-type Failing = (&'static str, TestVerdict, Vec<String>);
+type Failing = (String, TestVerdict, Vec<String>);
 
 impl Mutant {
     /// The mutants of one target, or of all, with the given bugs, or with all.
@@ -108,7 +108,7 @@ impl Mutant {
             |bug: &&BugInfo| bugs.is_empty() || bugs.iter().any(|requested| requested == bug.name);
         let mut all = Vec::new();
         for target in targets {
-            check_bugs(&target.info, bugs)?;
+            check_bugs(&target.info.into(), bugs)?;
             let requested = target.info.bugs.iter().filter(is_requested);
             all.extend(requested.map(|bug| Self { target, bug: *bug }));
         }
@@ -161,7 +161,8 @@ impl Search<'_> {
         }
         let shrunk = match (self.shrink, rounds.iter().flatten().next()) {
             (Some(time), Some(found)) => {
-                let tests = tests.iter().find(|tests| tests.workload_names().contains(&found.workload));
+                let tests =
+                    tests.iter().find(|tests| tests.workload_names().contains(&found.workload.as_str()));
                 tests.map(|tests| self.shrink(&tests.test(found.seed), found, time, bug)).transpose()?
             }
             _ => None,
@@ -291,7 +292,7 @@ pub fn run_seed(tests: &[SimTests], seed: u64) -> Result<Option<Failing>, Failur
         }
         let test = tests.test(seed);
         if without_bugs(&test).check(&Budget::default())?.0.valid != Verdict::Invalid {
-            return Ok(Some((test.workload_name(), verdict, kinds(&test.settings))));
+            return Ok(Some((test.workload_name().to_owned(), verdict, kinds(&test.settings))));
         }
     }
     Ok(None)

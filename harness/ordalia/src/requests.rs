@@ -9,14 +9,14 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use ordalia_checker::Checker;
-use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadInfo, unsupported};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, unsupported};
 use ordalia_node::Body;
 use ordalia_sim::Watch;
 use ordalia_store::plan::TestPlan;
 
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::TargetEntry;
+use crate::catalog::{TargetEntry, WorkloadEntry};
 use crate::test::SimTests;
 
 /// The length of each recorded test.
@@ -29,11 +29,11 @@ const SEEDS: Range<u64> = 0..4;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RequestType {
     /// The target's name.
-    pub target: &'static str,
+    pub target: String,
     /// The type on the wire.
-    pub name: &'static str,
+    pub name: String,
     /// The workloads for this target that make such requests.
-    pub made_by: Vec<&'static str>,
+    pub made_by: Vec<String>,
 }
 
 /// The types of request of all targets.
@@ -41,10 +41,10 @@ pub struct RequestType {
 /// # Errors
 /// Fails if a workload cannot be simulated.
 pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Failure> {
-    let mut recorded: Vec<(&WorkloadInfo, BTreeSet<String>)> = Vec::new();
+    let mut recorded: Vec<(&WorkloadEntry, BTreeSet<String>)> = Vec::new();
     for workload in catalog.workloads() {
         // One that only external programs can run is taken at its word.
-        let declared = || Ok(workload.requires.iter().map(|name| (*name).to_owned()).collect());
+        let declared = || Ok(workload.requires.iter().cloned().collect());
         recorded.push((
             workload,
             target_for(catalog, workload)
@@ -53,20 +53,20 @@ pub fn request_types(catalog: &Catalog) -> Result<Vec<RequestType>, Failure> {
     }
     let mut types = Vec::new();
     for info in catalog.infos() {
-        let fits = |workload: &WorkloadInfo| unsupported(workload.requires, info.supports).is_none();
-        for name in info.supports.iter().copied() {
+        let fits = |workload: &WorkloadEntry| unsupported(&workload.requires, &info.supports).is_none();
+        for name in &info.supports {
             let making = recorded.iter().filter(|(workload, made)| made.contains(name) && fits(workload));
-            let made_by = making.map(|(workload, _)| workload.name).collect();
-            types.push(RequestType { target: info.name, name, made_by });
+            let made_by = making.map(|(workload, _)| workload.name.clone()).collect();
+            types.push(RequestType { target: info.name.clone(), name: name.clone(), made_by });
         }
     }
     Ok(types)
 }
 
 /// The target for the recorded tests of a workload: one that lists it, or else one that supports it.
-fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadInfo) -> Option<&'a TargetEntry> {
-    let lists = |target: &&TargetEntry| target.workloads.contains(&workload.name);
-    let supports = |target: &&TargetEntry| unsupported(workload.requires, target.info.supports).is_none();
+fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadEntry) -> Option<&'a TargetEntry> {
+    let lists = |target: &&TargetEntry| target.workloads.contains(&workload.name.as_str());
+    let supports = |target: &&TargetEntry| unsupported(&workload.requires, target.info.supports).is_none();
     let targets = catalog.targets();
     targets.iter().find(lists).or_else(|| targets.iter().find(supports))
 }
@@ -75,11 +75,11 @@ fn target_for<'a>(catalog: &'a Catalog, workload: &WorkloadInfo) -> Option<&'a T
 fn record(
     catalog: &Catalog,
     target: &TargetEntry,
-    workload: &WorkloadInfo,
+    workload: &WorkloadEntry,
 ) -> Result<BTreeSet<String>, Failure> {
     let plan = TestPlan {
         target: target.info.name.to_owned(),
-        workload: Some(workload.name.to_owned()),
+        workload: Some(workload.name.clone()),
         faults: Some("none".to_owned()),
         time_limit: Some(TIME_LIMIT),
         ..TestPlan::default()
@@ -91,7 +91,7 @@ fn record(
         let recorder = Recorder { workload: test.workload(), made: Mutex::default() };
         (target.simulate)(&test.settings, &recorder, Watch::default());
         made.append(&mut recorder.made.into_inner().unwrap_or_else(PoisonError::into_inner));
-        if workload.requires.iter().all(|name| made.contains(*name)) {
+        if workload.requires.iter().all(|name| made.contains(name)) {
             break;
         }
     }
@@ -105,12 +105,8 @@ struct Recorder {
 }
 
 impl Workload for Recorder {
-    fn name(&self) -> &'static str {
+    fn name(&self) -> &str {
         self.workload.name()
-    }
-
-    fn requires(&self) -> &'static [&'static str] {
-        self.workload.requires()
     }
 
     fn load(&self) -> Box<dyn Generator> {

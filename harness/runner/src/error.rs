@@ -60,16 +60,7 @@ pub enum RunError {
         /// Its error.
         source: io::Error,
     },
-    /// The target does not support what the workload requires.
-    #[error("{target} does not support {kind} requests, which {workload} requires")]
-    Unsupported {
-        /// The target.
-        target: String,
-        /// The workload.
-        workload: String,
-        /// The kind of request.
-        kind: &'static str,
-    },
+
     /// The programs of the target do not fit their description or their protocol.
     #[error("{0}")]
     Target(String),

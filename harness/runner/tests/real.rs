@@ -144,9 +144,6 @@ impl Workload for Writes {
     fn name(&self) -> &'static str {
         "writes"
     }
-    fn requires(&self) -> &'static [&'static str] {
-        &["write"]
-    }
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::delay(5_000_000, generators::ops((0..).map(Self::op))))
     }

@@ -57,10 +57,6 @@ impl Workload for Counter {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client = move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), done: 0 };

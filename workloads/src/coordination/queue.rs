@@ -86,10 +86,6 @@ impl Workload for Queue {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client =

@@ -170,10 +170,6 @@ impl Workload for Tree {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let seed = self.settings.seed;
         let client =

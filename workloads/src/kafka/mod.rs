@@ -127,10 +127,6 @@ impl Workload for Kafka {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn converges(&self) -> bool {
         true
     }

@@ -63,10 +63,6 @@ impl Workload for Lookup {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn usual_rate(&self) -> Option<f64> {
         Some(USUAL_RATE)
     }

@@ -135,10 +135,6 @@ impl Workload for Mutex {
         if self.takes_two { DEADLOCK } else { MUTEX }
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        lock::REQUIRES
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -63,10 +63,6 @@ impl Workload for ReadWrite {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Variant::Plain(self.0).load()
     }

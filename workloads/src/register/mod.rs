@@ -46,10 +46,6 @@ impl Workload for Register {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, generators::ops(self.plan()))
     }

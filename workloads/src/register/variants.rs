@@ -40,10 +40,6 @@ impl Workload for Variant {
         if matches!(self, Variant::Plain(_)) { "plain-register" } else { "lin-kv" }
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        if matches!(self, Variant::Plain(_)) { &["read", "write"] } else { REQUIRES }
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         self.adapted(self.register().load())
     }
@@ -64,9 +60,9 @@ impl Workload for Variant {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         // Maelstrom's usual load is five requests a second.
-        let stats = lenient_stats()
-            .expecting(self.requires().iter().copied())
-            .observing(&["write", "cas"], reads_value);
+        let kinds = if matches!(self, Variant::Plain(_)) { &["read", "write"] } else { REQUIRES };
+        let stats =
+            lenient_stats().expecting(kinds.iter().copied()).observing(&["write", "cas"], reads_value);
         let linearizable = models::Register::with_cas(Value::Null).checker();
         vec![linearizable, Box::new(stats), Box::new(Availability::default()), Box::new(Recovery::default())]
     }

@@ -153,10 +153,6 @@ impl Workload for Replicated {
         self.data.name()
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        self.data.requires()
-    }
-
     fn converges(&self) -> bool {
         true
     }

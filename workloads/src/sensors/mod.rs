@@ -74,10 +74,6 @@ impl Workload for Sensors {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     /// Only one thread configures, so it knows the address for all later operations.
     fn load(&self) -> Box<dyn Generator> {
         if self.settings.is_idle() {

@@ -8,7 +8,7 @@ use ordalia_vocabulary::txn::{MicroOp, Txn, Verb};
 use rand::RngExt;
 use serde_json::json;
 
-use super::{REQUIRES, read, results};
+use super::{read, results};
 use crate::shared::keys::rng;
 use crate::shared::settings::{lenient_stats, paced};
 
@@ -33,10 +33,6 @@ fn shows_transfer(one: &Operation) -> bool {
 impl Workload for Bank {
     fn name(&self) -> &'static str {
         "bank"
-    }
-
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
     }
 
     fn load(&self) -> Box<dyn Generator> {

@@ -74,10 +74,6 @@ impl Workload for Transactions {
         self.0
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let mut plan = Plan::new(self.1, &self.2);
         paced(&self.2, generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))

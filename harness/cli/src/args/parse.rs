@@ -8,7 +8,7 @@ use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
 use ordalia::catalog::{Startable, SystemEntry};
 use ordalia_history::verdict::text::printable;
-use ordalia_node::NodeInfo;
+use ordalia_node::Declaration;
 use ordalia_store::plan::TestPlan;
 
 use super::examples::with_examples;
@@ -27,10 +27,10 @@ const WITH_DEFAULT: [&str; 4] = ["run", "up", "sim", "bench"];
 pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Result<Command, clap::Error> {
     let words = super::maelstrom::translate(words.into_iter().collect());
     let file = file_among(catalog, &words)?;
-    let catalog = &file.into_iter().fold(catalog.clone(), Catalog::system);
+    let catalog = &file.iter().cloned().fold(catalog.clone(), Catalog::system);
     // A target and a workload may have the same name, but the target comes first.
-    let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| *word == info.name));
-    let parser = parser(catalog, file.map(|file| file.info()).or(named))?;
+    let named = words.iter().skip(2).find_map(|word| catalog.infos().find(|info| **word == *info.name));
+    let parser = parser(catalog, file.as_ref().map(|file| file.info()).or(named))?;
     let matches = parser.try_get_matches_from(words)?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     if let (Some((_, matches)), Some(options)) = (matches.subcommand(), command.target_options()) {
@@ -43,7 +43,7 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
 ///
 /// # Errors
 /// Fails if an option of a target has the name of a flag.
-pub fn parser(catalog: &Catalog, target: Option<&NodeInfo>) -> Result<clap::Command, clap::Error> {
+pub fn parser(catalog: &Catalog, target: Option<&Declaration>) -> Result<clap::Command, clap::Error> {
     let mut parser = with_examples(catalog, Cli::command().name(catalog.program().to_owned()), "");
     for name in WITH_OPTIONS {
         check_options(catalog, &parser, name)?;
@@ -53,7 +53,7 @@ pub fn parser(catalog: &Catalog, target: Option<&NodeInfo>) -> Result<clap::Comm
         command.mut_subcommand("check", |check| with_target_options(catalog, target, check))
     });
     for name in WITH_DEFAULT {
-        let default = |target: Arg| target.required(false).default_value(catalog.default_target());
+        let default = |target: Arg| target.required(false).default_value(catalog.default_target().to_owned());
         parser = parser.mut_subcommand(name, |command| command.mut_arg("target", default));
     }
     for (name, simulated) in [("run", false), ("compare", false), ("sim", true), ("mutants", true)] {
@@ -118,20 +118,20 @@ fn check_options(catalog: &Catalog, parser: &clap::Command, name: &str) -> Resul
 }
 
 /// The names of all targets' options, each once.
-fn option_names(catalog: &Catalog) -> BTreeSet<&'static str> {
-    catalog.infos().flat_map(|info| info.options.iter().map(|option| option.name)).collect()
+fn option_names(catalog: &Catalog) -> BTreeSet<&str> {
+    catalog.infos().flat_map(|info| info.options.iter().map(|option| option.name.as_str())).collect()
 }
 
 /// Adds the targets' own options to a subcommand. Whether the chosen target takes them is checked later.
 fn with_target_options(
     catalog: &Catalog,
-    target: Option<&NodeInfo>,
+    target: Option<&Declaration>,
     command: clap::Command,
 ) -> clap::Command {
     command.args(option_names(catalog).into_iter().map(|name| {
-        let arg = Arg::new(name).long(name).value_name("VALUE");
+        let arg = Arg::new(name.to_owned()).long(name.to_owned()).value_name("VALUE");
         let Some((target, option)) = target
-            .and_then(|info| Some((info.name, info.options.iter().find(|option| option.name == name)?)))
+            .and_then(|info| Some((&info.name, info.options.iter().find(|option| option.name == name)?)))
         else {
             return arg.hide(true);
         };
@@ -147,7 +147,7 @@ fn with_target_options(
 
 /// The targets' own options that were given.
 fn given(catalog: &Catalog, matches: &ArgMatches) -> BTreeMap<String, String> {
-    let given = |name: &'static str| {
+    let given = |name: &str| {
         let value = matches.try_get_one::<String>(name).ok().flatten()?;
         Some((name.to_owned(), value.clone()))
     };

@@ -41,7 +41,7 @@ pub fn doctor(catalog: &Catalog) -> Outcome {
     });
     let systems = catalog.systems().iter().map(|system| {
         let missing = system.missing();
-        row(missing.is_none(), system.info().name, missing.unwrap_or_else(|| "it can be started".to_owned()))
+        row(missing.is_none(), &system.info().name, missing.unwrap_or_else(|| "it can be started".to_owned()))
     });
     write!(stdout(), "{}", table(mechanisms.chain(systems), &[]))?;
     Ok(None)

@@ -60,7 +60,7 @@ pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
 }
 
 fn workloads(catalog: &Catalog) -> Vec<(String, String)> {
-    rows(catalog.workloads().iter().map(|workload| (workload.name, workload.about)))
+    rows(catalog.workloads().iter().map(|workload| (workload.name.as_str(), workload.about.as_str())))
 }
 
 fn models() -> Vec<(String, String)> {
@@ -96,13 +96,13 @@ fn invariants(catalog: &Catalog) -> BTreeMap<String, String> {
 fn targets(catalog: &Catalog) -> Vec<(String, String)> {
     let mut rows = Vec::new();
     for info in catalog.infos() {
-        rows.push((info.name.to_owned(), info.about.to_owned()));
+        rows.push((info.name.clone(), info.about.clone()));
         let system = catalog.systems().iter().find(|system| system.info().name == info.name);
         rows.extend(system.map(|system| {
             ("  installed".to_owned(), system.missing().map_or("yes".to_owned(), |why| format!("no: {why}")))
         }));
-        for option in info.options {
-            let mut values = match option.values {
+        for option in &info.options {
+            let mut values = match option.values.as_slice() {
                 [] if option.takes_number() => "NUMBER".to_owned(),
                 [] => "TEXT".to_owned(),
                 values => values.join("|"),
@@ -125,7 +125,7 @@ fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
     let types = request_types(catalog)?;
     let mut rows = Vec::new();
     for info in catalog.infos() {
-        rows.push((info.name.to_owned(), info.about.to_owned()));
+        rows.push((info.name.clone(), info.about.clone()));
         for request in types.iter().filter(|request| request.target == info.name) {
             let made_by = match request.made_by.as_slice() {
                 [] => "no workload makes it".to_owned(),
@@ -138,12 +138,12 @@ fn requests(catalog: &Catalog) -> Result<Vec<(String, String)>, Failure> {
 }
 
 fn bugs(catalog: &Catalog, args: &ListArgs) -> Vec<(String, String)> {
-    let infos = catalog.infos().filter(|info| args.includes(info.name));
+    let infos = catalog.infos().filter(|info| args.includes(&info.name));
     let row = |target: &str, bug: &BugInfo| {
         let with: String = bug.with.iter().map(|(name, value)| format!("; needs --{name} {value}")).collect();
         (bug.name.to_owned(), format!("{target}: {}{with}", bug.about))
     };
-    infos.flat_map(|info| info.bugs.iter().map(|bug| row(info.name, bug))).collect()
+    infos.flat_map(|info| info.bugs.iter().map(|bug| row(&info.name, bug))).collect()
 }
 
 /// The rows of `list faults`, in groups. A heading has no description, and each variant follows its kind.

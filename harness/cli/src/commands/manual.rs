@@ -16,14 +16,15 @@ use crate::streams::stdout;
 /// Prints the script for a shell. It knows the names in the catalog.
 pub fn completions(catalog: &Catalog, shell: Shell) -> Outcome {
     let with_names = |arg: clap::Arg| {
-        let names: Vec<&'static str> = match arg.get_id().as_str() {
-            "target" => catalog.infos().map(|info| info.name).collect(),
-            "workload" => catalog.workloads().iter().map(|info| info.name).collect(),
-            "bugs" => catalog.infos().flat_map(|info| info.bugs).map(|bug| bug.name).collect(),
+        let names: Vec<String> = match arg.get_id().as_str() {
+            "target" => catalog.infos().map(|info| info.name.clone()).collect(),
+            "workload" => catalog.workloads().iter().map(|info| info.name.clone()).collect(),
+            "bugs" => catalog.infos().flat_map(|info| info.bugs).map(|bug| bug.name.to_owned()).collect(),
             "faults" => ordalia_nemesis::FaultKind::ALL
                 .iter()
                 .map(|kind| kind.name())
                 .chain(["all", "none"])
+                .map(str::to_owned)
                 .collect(),
             _ => return arg,
         };

@@ -25,10 +25,6 @@ impl Workload for Interactive {
         Self::NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(Self)
     }

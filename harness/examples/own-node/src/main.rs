@@ -25,9 +25,6 @@ impl Workload for Generate {
     fn name(&self) -> &'static str {
         INFO.name
     }
-    fn requires(&self) -> &'static [&'static str] {
-        INFO.requires
-    }
     fn load(&self) -> Box<dyn Generator> {
         self.0.paced(generators::repeat(GENERATE))
     }

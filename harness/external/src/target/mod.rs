@@ -76,10 +76,10 @@ impl External {
             network::Links::Controlled(transport) => (Some(transport), None),
             network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
         };
-        let (name, options) = (system.info.name.to_owned(), given.clone().into_iter().chain(level).collect());
+        let (name, options) = (system.info.name.clone(), given.clone().into_iter().chain(level).collect());
         let info = TargetInfo {
             settings: TargetSettings { name, options, bugs: Vec::new() },
-            supports: system.info.supports.iter().map(ToString::to_string).collect(),
+            supports: system.info.supports.clone(),
             faults: network::faults(&file, transport),
             wiring: Wiring {
                 transport: transport.unwrap_or_default(),

@@ -142,9 +142,6 @@ mod tests {
         fn name(&self) -> &'static str {
             "finals"
         }
-        fn requires(&self) -> &'static [&'static str] {
-            &[]
-        }
         fn load(&self) -> Box<dyn Generator> {
             Box::new(ops([]))
         }

@@ -9,7 +9,6 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use ordalia_generator::WorkloadInfo;
 use ordalia_history::verdict::text::printable;
 use ordalia_report::Reporter;
 use ordalia_store::plan::TestPlan;
@@ -18,6 +17,7 @@ use ordalia_store::record::RunDirectory;
 pub use real::{Real, real, system};
 pub use simulated::{Simulated, sim};
 
+use crate::catalog::WorkloadEntry;
 use crate::{Catalog, Failure};
 
 /// The environment variable that replaces the seeds of every test by one seed.
@@ -46,9 +46,10 @@ impl<Driver> Test<Driver> {
     }
 
     /// Sets the workload: one of [`workloads`](crate::workloads), or your own. The default is that of the target.
-    pub fn workload(mut self, workload: WorkloadInfo) -> Self {
-        self.catalog = self.catalog.preferring(workload);
-        self.workload_named(workload.name)
+    pub fn workload(mut self, workload: impl Into<WorkloadEntry>) -> Self {
+        let workload: WorkloadEntry = workload.into();
+        self.plan.workload = Some(workload.name.clone());
+        Self { catalog: self.catalog.preferring(workload), ..self }
     }
 
     /// Sets a built-in workload by its name, such as `"unique-ids"`.

@@ -46,14 +46,12 @@ fn run_node<N: Node + 'static>(settings: &str) -> anyhow::Result<()> {
     Ok(ordalia_host::run::<N>(HostSettings { seed: rand::random(), ..settings })?)
 }
 
-/// A test of any program, by default with the seed 0. `target` is the path of a target file, which ends in `.toml`, or
-/// the name of a built-in one.
+/// A test of any program, by default with the seed 0. `target` is the path of a target file, which ends in `.toml`.
 ///
 /// A test program has several threads, so it cannot enter a user namespace. Links can therefore be cut only by proxies.
 pub fn system(target: &str) -> Test<Real> {
     let files = Files { load: ordalia_external::load, template: ordalia_external::TEMPLATE };
-    let catalog = ordalia_external::shipped().fold(Catalog::default().with_files(files), Catalog::system);
-    Test::new(catalog, target, 0..1, Real)
+    Test::new(Catalog::default().with_files(files), target, 0..1, Real)
 }
 
 impl Test<Real> {

@@ -18,10 +18,10 @@ impl Catalog {
         if self.infos().next().is_none() {
             return Err(wrong("expected at least one target".to_owned()));
         }
-        if let Some(name) = twice(self.infos().map(|info| info.name)) {
+        if let Some(name) = twice(self.infos().map(|info| info.name.as_str())) {
             return Err(wrong(format!("two targets are named {name:?}")));
         }
-        if let Some(name) = twice(self.workloads().iter().map(|workload| workload.name)) {
+        if let Some(name) = twice(self.workloads().iter().map(|workload| workload.name.as_str())) {
             return Err(wrong(format!("two workloads are named {name:?}")));
         }
         if let Some(name) = twice(self.checkers().map(|checker| checker.name)) {
@@ -54,7 +54,7 @@ impl Catalog {
             let Some(info) = info else {
                 return Err(format!("target {name:?} lists the workload {workload:?}, which does not exist"));
             };
-            if let Some(request) = unsupported(info.requires, target.info.supports) {
+            if let Some(request) = unsupported(&info.requires, target.info.supports) {
                 return Err(format!(
                     "target {name:?} does not support {request:?}, which {workload} requires"
                 ));
@@ -73,7 +73,9 @@ fn twice<'a>(mut names: impl Iterator<Item = &'a str>) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
 
-    use ordalia_node::NodeInfo;
+    use std::sync::Arc;
+
+    use ordalia_node::Declaration;
     use ordalia_runner::target::{Samples, System, Target};
 
     use super::*;
@@ -85,11 +87,11 @@ mod tests {
     }
 
     #[derive(Debug)]
-    struct Kv;
+    struct Kv(Declaration);
 
     impl System for Kv {
-        fn info(&self) -> &NodeInfo {
-            &NodeInfo { name: "kv", about: "", supports: &[], options: &[], bugs: &[] }
+        fn info(&self) -> &Declaration {
+            &self.0
         }
         fn defaults(&self) -> &ordalia_store::plan::TestPlan {
             unreachable!()
@@ -110,7 +112,8 @@ mod tests {
 
     #[test]
     fn two_targets_with_the_same_name_are_an_error() {
-        let failure = Catalog::default().system(&Kv).system(&Kv).check().unwrap_err();
+        let kv = Arc::new(Kv(Declaration { name: "kv".to_owned(), ..Declaration::default() }));
+        let failure = Catalog::default().system(kv.clone()).system(kv).check().unwrap_err();
         assert_eq!(failure.to_string(), "the catalog of this program: two targets are named \"kv\"");
         assert!(matches!(failure, Failure::Usage(_)));
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
 use anyhow::Context;
 use ordalia_host::HostSettings;
@@ -21,7 +22,7 @@ pub const ENSEMBLE: &str = "ensemble";
 pub type RunNode = fn(HostSettings) -> Result<(), ordalia_host::HostError>;
 
 /// An external system. The simulator cannot run it.
-pub type SystemEntry = &'static dyn System;
+pub type SystemEntry = Arc<dyn System>;
 
 /// The functions with which a program reads target files and writes new ones.
 #[derive(Clone, Copy, Debug)]
@@ -103,16 +104,14 @@ impl TargetEntry {
 impl Catalog {
     /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
     #[must_use]
-    pub fn target_with_transport<N: Node + 'static>(mut self, host: RunNode, client: MakeClient) -> Self {
-        self.targets.push(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() });
-        self
+    pub fn target_with_transport<N: Node + 'static>(self, host: RunNode, client: MakeClient) -> Self {
+        self.with_entry(TargetEntry { host, own_client: Some(client), ..TargetEntry::of::<N>() })
     }
 
     /// Adds a target whose external service can have an installed store.
     #[must_use]
-    pub fn target_with_store<N: Node + 'static>(mut self, store: StoreEntry) -> Self {
-        self.targets.push(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() });
-        self
+    pub fn target_with_store<N: Node + 'static>(self, store: StoreEntry) -> Self {
+        self.with_entry(TargetEntry { store: Some(store), ..TargetEntry::of::<N>() })
     }
 
     /// Enables target files, which are read with `files`.
@@ -173,9 +172,11 @@ impl Catalog {
         let system = self.systems.iter().find(|system| system.info().name == name);
         let target = self.targets.iter().find(|target| target.info.name == name);
         match (system, target) {
-            (Some(system), _) => Ok(Startable::System(*system)),
+            (Some(system), _) => Ok(Startable::System(Arc::clone(system))),
             (None, Some(target)) => Ok(Startable::Own(*target)),
-            (None, None) => Err(unknown("target", "target", name, self.infos().map(|info| info.name))),
+            (None, None) => {
+                Err(unknown("target", "target", name, self.infos().map(|info| info.name.as_str())))
+            }
         }
     }
 

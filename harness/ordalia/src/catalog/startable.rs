@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_node::NodeInfo;
+use ordalia_node::Declaration;
 use ordalia_runner::BuiltIn;
 use ordalia_runner::target::Target;
 use ordalia_store::plan::TestPlan;
@@ -16,7 +16,7 @@ pub fn is_required() -> bool {
 }
 
 /// A target that can run as real processes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub enum Startable {
     /// A target whose nodes are part of this program.
     Own(TargetEntry),
@@ -37,12 +37,12 @@ impl Startable {
         options: &BTreeMap<String, String>,
         bugs: &[String],
     ) -> Result<(), Failure> {
-        check_bugs(self.info(), bugs)?;
-        let Startable::Mixed(_, mixed) = self else { return catalog.check_options(self.info(), options) };
+        check_bugs(&self.info(), bugs)?;
+        let Startable::Mixed(_, mixed) = self else { return catalog.check_options(&self.info(), options) };
         mixed.check(options, bugs)?;
         let mut others = options.clone();
         others.remove(ENSEMBLE);
-        catalog.check_options(self.info(), &others)
+        catalog.check_options(&self.info(), &others)
     }
 
     /// Checks that a cluster can have this number of nodes with these options.
@@ -67,15 +67,15 @@ impl Startable {
     }
 
     /// The name, requests, options and bugs of the target.
-    pub fn info(&self) -> &NodeInfo {
+    pub fn info(&self) -> Declaration {
         match self {
-            Startable::Own(entry) | Startable::Mixed(entry, _) => &entry.info,
-            Startable::System(entry) => entry.info(),
+            Startable::Own(entry) | Startable::Mixed(entry, _) => entry.info.into(),
+            Startable::System(entry) => entry.info().clone(),
         }
     }
 
     /// The name of the target's default workload.
-    pub fn workload(&self) -> &'static str {
+    pub fn workload(&self) -> &str {
         match self {
             Startable::Own(entry) | Startable::Mixed(entry, _) => entry.workload(),
             Startable::System(entry) => entry.defaults().workload.as_deref().unwrap_or_default(),

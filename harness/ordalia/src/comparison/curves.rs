@@ -65,8 +65,7 @@ impl Sides<'_> {
 
     /// Checks the sides with one value. A side without such an option stays as it is.
     fn step(&self, sides: &[Side], setting: &str, value: u64, notes: Vec<String>) -> Result<Step, Failure> {
-        let options = |side: &Side| side.entry.info().options.iter().map(|option| option.name);
-        let has_option = |side: &Side| options(side).any(|name| name == setting);
+        let has_option = |side: &Side| side.entry.info().options.iter().any(|option| option.name == setting);
         let nodes = match setting {
             By::NODES if self.plan.nodes.is_some() => {
                 return Err(Failure::usage("expected -n or --by nodes, not both"));
@@ -74,9 +73,15 @@ impl Sides<'_> {
             By::NODES => Some(u16::try_from(value).unwrap_or(u16::MAX)),
             _ if sides.iter().any(has_option) => self.plan.nodes,
             _ => {
-                let known: std::collections::BTreeSet<&str> =
-                    sides.iter().flat_map(options).chain([By::NODES]).collect();
-                return Err(Failure::usage(unknown("setting for --by", setting, known)));
+                let options =
+                    sides.iter().flat_map(|side| side.entry.info().options).map(|option| option.name);
+                let known: std::collections::BTreeSet<String> =
+                    options.chain([By::NODES.to_owned()]).collect();
+                return Err(Failure::usage(unknown(
+                    "setting for --by",
+                    setting,
+                    known.iter().map(String::as_str),
+                )));
             }
         };
         let text = |side: &Side| match has_option(side) {

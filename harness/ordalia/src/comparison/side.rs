@@ -38,8 +38,8 @@ impl Side {
             TestPlan { workload: None, nodes: None, byzantine_nodes: None, schedule: None, ..plan.clone() };
         let entry = resolve(catalog, &alone).map_err(about)?.0;
         let name = plan.target_words();
-        if let (Mode::Sim, Startable::Own(own)) = (plan.mode, entry) {
-            let scope = simulated_scope(&own, &plan);
+        if let (Mode::Sim, Startable::Own(own)) = (plan.mode, &entry) {
+            let scope = simulated_scope(own, &plan);
             return Ok(Ok(Self { name, scope, real: None, own: plan, entry }));
         }
         match entry.make(&plan) {

@@ -65,7 +65,7 @@ impl RealTest {
         let mut plan = with_usual_rate(plan, &workload).with_seed(seed).with_real_defaults();
         plan.nodes = Some(nodes);
         plan.concurrency = plan.concurrency.map(|clients| Concurrency::Total(clients.of(nodes)));
-        plan.workload = Some(workload.name.to_owned());
+        plan.workload = Some(workload.name.clone());
         let scope = real_scope(target.as_ref(), entry.nodes(), &plan);
         // Without link faults there is no need for proxies.
         plan.direct |= !scope.possible.iter().any(|kind| kind.is_of_links());
@@ -93,7 +93,7 @@ impl RealTest {
         let command = repeating(given, &plan, catalog.program(), results);
         let settings = TestSettings { plan, schedule, results: results.to_owned(), command };
         let workload = (workload.make)(&settings.workload());
-        check_test(target.as_ref(), workload.as_ref(), &settings).map_err(as_usage)?;
+        check_test(target.as_ref(), &settings).map_err(as_usage)?;
         let note = entry.note().map(str::to_owned).or(target.info().note);
         Ok(Self { target, workload, settings, note })
     }
@@ -160,9 +160,9 @@ impl RealTest {
 /// everything else is a failure of the harness.
 pub fn as_usage(error: ordalia_runner::RunError) -> Failure {
     use ordalia_runner::NotReady::Exited;
-    use ordalia_runner::RunError::{NotReady, Panicked, Settings, Target, Unsupported};
+    use ordalia_runner::RunError::{NotReady, Panicked, Settings, Target};
     match error {
-        Settings(_) | Target(_) | Unsupported { .. } | Panicked { .. } => Failure::usage(error.to_string()),
+        Settings(_) | Target(_) | Panicked { .. } => Failure::usage(error.to_string()),
         NotReady { why: Exited(ref exit), .. } if exit.is_missing_program() => {
             Failure::usage(error.to_string())
         }

@@ -2,21 +2,22 @@
 
 use std::io::ErrorKind;
 use std::path::Path;
+use std::sync::Arc;
 
-use ordalia_generator::{WorkloadInfo, unsupported};
+use ordalia_generator::unsupported;
 use ordalia_nemesis::Schedule;
-use ordalia_node::NodeInfo;
+use ordalia_node::Declaration;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RecordError, TargetSettings, read_text};
 
 #[cfg(feature = "real")]
 use crate::catalog::Startable;
-use crate::catalog::{TargetEntry, check_bugs};
+use crate::catalog::{TargetEntry, WorkloadEntry, check_bugs};
 use crate::{Catalog, Failure};
 
 /// The settings of a plan whose names were looked up, apart from its target.
 pub(crate) struct Resolved {
-    pub workload: WorkloadInfo,
+    pub workload: Arc<WorkloadEntry>,
     /// The recorded schedule, if the plan names one.
     pub schedule: Option<Schedule>,
     /// The number of nodes, if the plan or its schedule has one.
@@ -40,10 +41,11 @@ pub(crate) fn resolve_simulated(
     if let Some((name, value)) = target.chosen_store(plan).map(|store| store.option) {
         return Err(Failure::wrong("options", format!("--{name} {value} needs real processes: ordalia run")));
     }
-    check_bugs(&target.info, &plan.bugs)?;
-    catalog.check_options(&target.info, &plan.options)?;
+    let info = target.info.into();
+    check_bugs(&info, &plan.bugs)?;
+    catalog.check_options(&info, &plan.options)?;
     let check_size = |nodes| target.check_size(nodes, &plan.options);
-    let resolved = settings(catalog, plan, &target.info, target.workload(), &check_size)?;
+    let resolved = settings(catalog, plan, &info, target.workload(), &check_size)?;
     check_own(&target, plan, resolved.nodes)?;
     Ok((target, resolved))
 }
@@ -61,7 +63,7 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
     target.check(catalog, &plan.options, &plan.bugs)?;
     let check_size = |nodes| target.check_size(nodes, &plan.options);
     let completed = TestPlan { nodes: plan.nodes, ..target.with_usual(plan.clone()) };
-    let resolved = settings(catalog, &completed, target.info(), target.workload(), &check_size)?;
+    let resolved = settings(catalog, &completed, &target.info(), target.workload(), &check_size)?;
     match &target {
         Startable::Own(own) => check_own(own, plan, resolved.nodes)?,
         other if plan.byzantine_nodes.is_some() => {
@@ -79,14 +81,14 @@ pub(crate) fn resolve(catalog: &Catalog, plan: &TestPlan) -> Result<(Startable, 
 fn settings(
     catalog: &Catalog,
     plan: &TestPlan,
-    info: &NodeInfo,
+    info: &Declaration,
     default_workload: &str,
     check_size: &dyn Fn(u16) -> Result<(), Failure>,
 ) -> Result<Resolved, Failure> {
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(default_workload))?;
-    if let Some(request) = unsupported(workload.requires, info.supports) {
+    if let Some(request) = unsupported(&workload.requires, &info.supports) {
         let possible = catalog.workloads_for(info);
-        let (target, workload) = (info.name, workload.name);
+        let (target, workload) = (&info.name, &workload.name);
         let why = format!(
             "{target} does not support {request} requests, which {workload} requires; it can run: {possible}"
         );

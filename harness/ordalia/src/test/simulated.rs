@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 
 use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
-use ordalia_generator::{Workload, WorkloadInfo};
+use ordalia_generator::Workload;
 use ordalia_history::fault_windows;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_node::Trigger;
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::TargetEntry;
+use crate::catalog::{TargetEntry, WorkloadEntry};
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
@@ -75,7 +75,7 @@ impl SimFile {
 #[derive(Clone, Debug)]
 pub struct SimTest {
     target: TargetEntry,
-    workload: WorkloadInfo,
+    workload: Arc<WorkloadEntry>,
     /// The seed, cluster, load, faults and environment of the test.
     pub settings: SimSettings,
     /// The command that repeats the test from its seed, if that is possible.
@@ -103,13 +103,13 @@ impl SimTest {
     /// Fails if the file cannot be written.
     pub fn write(&self, file: &Path) -> Result<(), Failure> {
         let (settings, command) = (self.settings.clone(), self.command.clone());
-        let workload = self.workload.name.to_owned();
+        let workload = self.workload.name.clone();
         Ok(write_json(&ConfinedPath::new(file), &SimFile { version: VERSION, workload, settings, command })?)
     }
 
     /// The name of the workload.
-    pub fn workload_name(&self) -> &'static str {
-        self.workload.name
+    pub fn workload_name(&self) -> &str {
+        &self.workload.name
     }
 
     /// The settings that the seed has drawn, on one line: `clients=8 nodes=4 … workload=NAME`.
@@ -196,7 +196,7 @@ pub struct SimTests {
     program: String,
     target: TargetEntry,
     /// The workloads with which the seeds take turns; at least one.
-    workloads: Vec<WorkloadInfo>,
+    workloads: Vec<Arc<WorkloadEntry>>,
     swarm: Swarm,
     /// What a search has reached. Without one, each seed has its own test.
     pub(super) corpus: Option<Mutex<Corpus>>,
@@ -271,8 +271,8 @@ impl SimTests {
     }
 
     /// The names of the workloads.
-    pub fn workload_names(&self) -> Vec<&'static str> {
-        self.workloads.iter().map(|workload| workload.name).collect()
+    pub fn workload_names(&self) -> Vec<&str> {
+        self.workloads.iter().map(|workload| workload.name.as_str()).collect()
     }
 
     /// The test of a seed. In a [search](Self::searching), it may be a variation of an earlier one.
@@ -285,10 +285,10 @@ impl SimTests {
     /// The test of a seed, which continues with other random numbers at each of `branches`, given in order of time.
     pub fn branched(&self, seed: u64, branches: &[Branch]) -> SimTest {
         let plan = self.plan();
-        let workload = self.workloads[(seed % self.workloads.len() as u64) as usize];
+        let workload = Arc::clone(&self.workloads[(seed % self.workloads.len() as u64) as usize]);
         let explicit = TestPlan {
             // The command has these defaults in it, because they may change in later versions.
-            workload: Some(workload.name.to_owned()),
+            workload: Some(workload.name.clone()),
             time_limit: Some(plan.time_limit()),
             liveness: Some(plan.liveness()),
             ..plan.with_seed(seed)

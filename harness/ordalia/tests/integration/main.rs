@@ -7,8 +7,11 @@ mod store;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ordalia::catalog::{MakeWorkload, WorkloadEntry};
 use ordalia::workloads::register;
 use store::Store;
 
@@ -58,6 +61,26 @@ fn unknown_does_not_pass() {
     let message = failure(|| test.time_limit(Duration::from_millis(1)).assert_valid());
     assert!(message.starts_with("seed 0 is unknown"), "{message}");
     assert_has_report(&message);
+}
+
+#[test]
+fn a_workload_can_be_made_at_run_time() {
+    let (results, made) = (tempfile::tempdir().unwrap(), Arc::new(AtomicBool::new(false)));
+    let test = |request: &str| {
+        let made = Arc::clone(&made);
+        let make: MakeWorkload = Box::new(move |settings| {
+            made.store(true, Ordering::Relaxed);
+            (register().make)(settings)
+        });
+        let (name, requires) = (format!("needs-{request}"), vec![request.to_owned()]);
+        let entry = WorkloadEntry { name, about: String::new(), make, requires, checkers: &[] };
+        ordalia::sim::<Store>().workload(entry).faults("none").seeds(0..1).results(results.path())
+    };
+    let message = failure(|| test("echo").assert_valid());
+    assert!(message.contains("echo requests, which needs-echo requires"), "{message}");
+    test("read").assert_valid();
+    assert!(made.load(Ordering::Relaxed));
+    assert_eq!(Arc::strong_count(&made), 1, "the entry is dropped with its test");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
-use ordalia_node::{Body, ErrorCode, NodeInfo};
+use ordalia_node::{Body, Declaration, ErrorCode};
 use ordalia_store::plan::TestPlan;
 
 use crate::target::Target;
@@ -11,7 +11,7 @@ use crate::target::Target;
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
     /// Its name, requests and options.
-    fn info(&self) -> &NodeInfo;
+    fn info(&self) -> &Declaration;
 
     /// Its usual settings: at least a workload and a number of nodes.
     fn defaults(&self) -> &TestPlan;

@@ -6,9 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{
-    Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators, unsupported,
-};
+use ordalia_generator::{Interpreter, Probe, Routing, SuspendedLoad, Workload, WorkloadSettings, generators};
 use ordalia_store::plan::{Concurrency, TestPlan, span};
 use ordalia_store::record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, RunDirectory, RunInfo, TargetSettings, binary_checksum,
@@ -64,7 +62,7 @@ pub async fn run_test(
     observer: &dyn Observer,
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
-    check_test(target, workload, settings)?;
+    check_test(target, settings)?;
     let test = format!("{}.{}", target.info().settings.name, workload.name());
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
@@ -296,15 +294,10 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
 /// Checks the settings before anything is started.
 ///
 /// # Errors
-/// The settings are not possible with this target or workload, or contradict each other.
-pub fn check_test(
-    target: &dyn Target,
-    workload: &dyn Workload,
-    settings: &TestSettings,
-) -> Result<(), RunError> {
+/// The settings are not possible with this target, or contradict each other.
+pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
     let wrong = |text: String| Err(RunError::Settings(text));
-    let TargetInfo { settings: TargetSettings { name, .. }, supports, faults, fault_model, .. } =
-        target.info();
+    let TargetInfo { settings: TargetSettings { name, .. }, faults, fault_model, .. } = target.info();
     let results = std::path::absolute(&settings.results);
     if let Some(path) = results.ok().filter(|path| path.to_str().is_none()) {
         // Nodes get the paths of their files as text.
@@ -315,9 +308,7 @@ pub fn check_test(
         let expected = format!("expected at least one node, and 1 to {} clients", Concurrency::MOST);
         return wrong(format!("{expected}, found {nodes} and {clients}"));
     }
-    if let Some(kind) = unsupported(workload.requires(), &supports) {
-        return Err(RunError::Unsupported { target: name, workload: workload.name().to_owned(), kind });
-    }
+
     let fits = settings.schedule.check_fits(settings.plan.nodes.unwrap_or(nodes));
     fits.map_err(|error| RunError::Settings(error.to_string()))?;
     for fault in &settings.schedule.faults {

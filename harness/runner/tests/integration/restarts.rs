@@ -77,9 +77,6 @@ impl Workload for Idle {
     fn name(&self) -> &'static str {
         "idle"
     }
-    fn requires(&self) -> &'static [&'static str] {
-        &[]
-    }
     fn load(&self) -> Box<dyn Generator> {
         let read = Op { f: "read", key: None, value: 0.into() };
         Box::new(generators::delay(2_000_000_000, generators::ops([read.clone(), read])))

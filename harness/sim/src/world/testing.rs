@@ -210,10 +210,6 @@ impl Workload for Idle {
         "idle"
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }

@@ -131,9 +131,6 @@ impl Workload for Writes {
     fn name(&self) -> &'static str {
         "writes"
     }
-    fn requires(&self) -> &'static [&'static str] {
-        &["write"]
-    }
     fn load(&self) -> Box<dyn Generator> {
         let op = |number: u64| Op { f: "write", key: None, value: number.into() };
         Box::new(generators::delay(5_000_000, generators::ops((0..).map(op))))

@@ -105,10 +105,6 @@ impl Workload for Idle {
         "idle"
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &[]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::sleep(LOAD.as_nanos() as u64))
     }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{Workload, unsupported};
+use ordalia_generator::unsupported;
 use ordalia_history::EventType;
 use ordalia_nemesis::Schedule;
 use ordalia_node::{Body, Effects, Env, ErrorCode, Input, Node, NodeConfig, Recovered, StartError};
@@ -46,7 +46,7 @@ impl Node for Smallest {
 
 #[test]
 fn a_node_that_declares_nothing_serves_the_requests_that_it_can_parse() {
-    assert_eq!(unsupported(Writes.requires(), Smallest::INFO.supports), None);
+    assert_eq!(unsupported(&["write"], Smallest::INFO.supports), None);
     let settings =
         SimSettings { time_limit: Duration::from_secs(1), ..SimSettings::under(Schedule::empty(3)) };
     let run = simulate::<Smallest>(&settings, &Writes, Watch::default());

@@ -75,10 +75,6 @@ impl Workload for Play {
         "play"
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &["SET"]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let mut parts: Vec<Box<dyn Generator>> = Vec::new();
         let mut now = 0;

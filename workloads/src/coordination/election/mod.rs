@@ -102,10 +102,6 @@ impl Workload for Election {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

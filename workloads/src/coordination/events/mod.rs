@@ -166,10 +166,6 @@ impl Workload for Events {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, self.clients(self.keys.begin()))
     }

@@ -66,7 +66,6 @@ pub struct Presence {
 #[derive(Clone, Copy, Debug)]
 struct OperationNames {
     name: &'static str,
-    requires: &'static [&'static str],
     enter: &'static str,
     list: &'static str,
     /// The operation that leaves, and its percentage.
@@ -76,25 +75,14 @@ struct OperationNames {
 impl Presence {
     /// The workload `ephemeral`.
     pub fn ephemeral(settings: &WorkloadSettings) -> Self {
-        let names = OperationNames {
-            name: EPHEMERAL,
-            requires: EPHEMERAL_REQUIRES,
-            enter: "hold",
-            list: "holders",
-            leave: None,
-        };
+        let names = OperationNames { name: EPHEMERAL, enter: "hold", list: "holders", leave: None };
         Self { settings: *settings, names }
     }
 
     /// The workload `membership`.
     pub fn membership(settings: &WorkloadSettings) -> Self {
-        let names = OperationNames {
-            name: MEMBERSHIP,
-            requires: MEMBERSHIP_REQUIRES,
-            enter: "join",
-            list: "members",
-            leave: Some(("leave", 20)),
-        };
+        let names =
+            OperationNames { name: MEMBERSHIP, enter: "join", list: "members", leave: Some(("leave", 20)) };
         Self { settings: *settings, names }
     }
 }
@@ -131,10 +119,6 @@ impl ClientGenerator for Client {
 impl Workload for Presence {
     fn name(&self) -> &'static str {
         self.names.name
-    }
-
-    fn requires(&self) -> &'static [&'static str] {
-        self.names.requires
     }
 
     fn load(&self) -> Box<dyn Generator> {

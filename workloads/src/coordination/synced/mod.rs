@@ -101,10 +101,6 @@ impl Workload for Synced {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let settings = self.settings;
         let client = move |thread| Client { rng: rng(settings.seed, thread), thread, done: 0 };

@@ -93,10 +93,6 @@ impl Workload for Watch {
         NAME
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        REQUIRES
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client =

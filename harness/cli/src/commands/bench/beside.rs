@@ -9,7 +9,7 @@ use std::io::Write;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::catalog::{Startable, SystemEntry, is_required};
-use ordalia_node::NodeInfo;
+use ordalia_node::Declaration;
 use ordalia_store::plan::{TestPlan, unknown};
 use serde::Serialize;
 
@@ -78,13 +78,13 @@ fn subjects(catalog: &Catalog, args: &BenchArgs) -> Result<(Vec<Subject>, Vec<St
     let own = Subject { name: plan.target.clone(), system, plan };
     let (mut subjects, mut skipped) = (vec![own], Vec::new());
     for name in &args.beside {
-        let Some(real) = catalog.systems().iter().find(|real| real.info().name == name) else {
-            let known = catalog.systems().iter().map(|real| real.info().name);
+        let Some(real) = catalog.systems().iter().find(|real| real.info().name == *name) else {
+            let known = catalog.systems().iter().map(|real| real.info().name.as_str());
             return Err(Failure::usage(unknown("system", name, known)));
         };
-        Startable::System(*real).check_size(args.nodes, &[].into())?;
+        Startable::System(real.clone()).check_size(args.nodes, &[].into())?;
         match real.missing() {
-            None => subjects.extend(kinds_of_reads(*real)),
+            None => subjects.extend(kinds_of_reads(real)),
             Some(why) if is_required() => return Err(anyhow::Error::msg(why).into()),
             Some(why) => {
                 note!("skipped: {why}");
@@ -96,17 +96,17 @@ fn subjects(catalog: &Catalog, args: &BenchArgs) -> Result<(Vec<Subject>, Vec<St
 }
 
 /// One subject for each value of the option `reads`.
-fn kinds_of_reads(real: SystemEntry) -> Vec<Subject> {
-    let NodeInfo { name, options, .. } = *real.info();
-    let reads = options.iter().filter(|option| option.name == "reads").flat_map(|option| option.values);
-    let subject = |value: &&str| Subject {
+fn kinds_of_reads(real: &SystemEntry) -> Vec<Subject> {
+    let Declaration { name, options, .. } = real.info();
+    let reads = options.iter().filter(|option| option.name == "reads").flat_map(|option| &option.values);
+    let subject = |value: &String| Subject {
         name: format!("{name}, {value} reads"),
-        system: Startable::System(real),
-        plan: TestPlan { options: [("reads".to_owned(), (*value).to_owned())].into(), ..TestPlan::default() },
+        system: Startable::System(real.clone()),
+        plan: TestPlan { options: [("reads".to_owned(), value.clone())].into(), ..TestPlan::default() },
     };
     let subjects: Vec<_> = reads.map(subject).collect();
     let only =
-        || Subject { name: name.to_owned(), system: Startable::System(real), plan: TestPlan::default() };
+        || Subject { name: name.clone(), system: Startable::System(real.clone()), plan: TestPlan::default() };
     if subjects.is_empty() { vec![only()] } else { subjects }
 }
 

@@ -29,10 +29,6 @@ impl Workload for Halves {
         "halves"
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &["read", "write"]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::ops((0..).map(operation)))
     }

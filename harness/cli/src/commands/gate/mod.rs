@@ -119,8 +119,10 @@ fn plant(catalog: &Catalog, plan: &mut Plan, bugs: &[String]) -> Result<(), Fail
         }
         if !planted {
             let targets: Vec<&str> = plan.cells.iter().map(|cell| cell.plan.target.as_str()).collect();
-            let known =
-                catalog.infos().filter(|info| targets.contains(&info.name)).flat_map(|info| info.bugs);
+            let known = catalog
+                .infos()
+                .filter(|info| targets.contains(&info.name.as_str()))
+                .flat_map(|info| info.bugs);
             let known = known.map(|bug| bug.name);
             return Err(Failure::usage(unknown("bug of the campaign's targets", bug, known)));
         }

@@ -22,8 +22,8 @@ use crate::exit::Outcome;
 /// Runs a node until it ends.
 pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
     let target = catalog.find_target(&args.target.target)?;
-    check_bugs(&target.info, &args.target.bugs)?;
-    catalog.check_options(&target.info, &args.target.options)?;
+    check_bugs(&target.info.into(), &args.target.bugs)?;
+    catalog.check_options(&target.info.into(), &args.target.options)?;
     let token = std::env::var(HostSettings::TOKEN).unwrap_or_default();
     let _port = args.stdio.then(|| over_stdio(&mut args, &token)).transpose()?;
     let (Some(id), Some(listen), Some(data)) = (args.id, args.listen, args.data) else {

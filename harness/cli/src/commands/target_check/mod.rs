@@ -44,7 +44,7 @@ pub fn check(catalog: &Catalog, args: &TargetArgs, nodes: Option<u16>) -> Outcom
         TestPlan { nodes, faults: Some("none".to_owned()), ..args.plan(&TestArgs::default(), Mode::Real) };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let test = RealTest::new(catalog, &plan, &files)?;
-    let (target, directory) = (test.target(), RunDirectory::create(&files, system.info().name, "check", 0)?);
+    let (target, directory) = (test.target(), RunDirectory::create(&files, &system.info().name, "check", 0)?);
     test.note().inspect(|note| line("note", note));
     let problems = block_on(target, async || {
         let begun = Instant::now();

@@ -128,10 +128,6 @@ impl Workload for Writes {
         "writes"
     }
 
-    fn requires(&self) -> &'static [&'static str] {
-        &["write"]
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(Self::every(3_000_000))
     }
