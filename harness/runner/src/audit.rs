@@ -65,11 +65,8 @@ impl<'a> Audit<'a> {
     /// Ends the run if any error of the load is still suspect.
     pub(crate) fn end_load(&mut self) {
         self.is_load_over = true;
-        self.suspects
-            .iter()
-            .find(|one| self.doubt(one).is_some())
-            .into_iter()
-            .for_each(|one| self.abort(one));
+        let suspect = self.suspects.iter().find(|one| self.doubt(one).is_some());
+        suspect.into_iter().for_each(|one| self.abort(one));
     }
 
     /// Ends the run if a kind of request has never worked. Lesser doubts are left to the verdict.

@@ -9,7 +9,7 @@ use tokio::net::TcpListener;
 
 pub use crate::network::namespaces::acquire;
 use crate::network::namespaces::{End, Path, Router, Rule};
-use crate::network::proxy::{Mode, Proxies};
+use crate::network::proxy::{self, Proxies};
 use crate::placement::{LaunchSpec, Local, Placement};
 
 const ONE: NodeId = NodeId::new(1);
@@ -35,11 +35,7 @@ pub async fn proxies() -> Diagnosis {
     network.set_upstream(TWO, receiver.local_addr()?)?;
     let passes = || network.is_passable(ONE, TWO, Duration::from_secs(5));
     let before = passes().await?;
-    network.set_rule(
-        ONE,
-        TWO,
-        crate::network::proxy::Rule { mode: Mode::Reject, ..crate::network::proxy::Rule::pass() },
-    )?;
+    network.set_rule(ONE, TWO, proxy::Rule::reject())?;
     match (before, passes().await?) {
         (true, false) => Ok("a connection passed before a cut, and not during it".to_owned()),
         _ => Err("connections on 127.0.0.1 do not behave as expected; is there a firewall?".into()),

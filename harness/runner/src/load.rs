@@ -1,5 +1,6 @@
 //! Runs the operations of one phase of a workload.
 
+use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,7 +23,7 @@ pub(crate) struct Load<'a> {
     pub(crate) world: &'a World<'a>,
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
-    pub(crate) counts: &'a Counts,
+    pub(crate) counts: &'a RefCell<Counts>,
     pub(crate) interpreter: Interpreter<'a>,
     pub(crate) clients: Clients,
     pub(crate) routing: Routing,
@@ -128,7 +129,7 @@ impl<'a> Load<'a> {
         let latency_ns = now.saturating_sub(job.invoked_ns);
         self.audit.inspect(&job, &mut completion, now);
         self.timeouts.note(self.world, &job, served, latency_ns);
-        self.counts.count(completion.kind, latency_ns);
+        self.counts.borrow_mut().count(completion.kind, latency_ns);
         match self.interpreter.complete(now, thread, completion) {
             Some(event) => {
                 self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event }).map(|_| ())

@@ -6,7 +6,6 @@ use ordalia_history::Event;
 use ordalia_node::NodeEvent;
 use ordalia_store::record::{Actor, Slots};
 
-use super::server::History;
 use crate::{Recorder, lock};
 
 /// Records the events of an external service. Those before the load are written when it begins.
@@ -21,12 +20,23 @@ struct State {
 }
 
 impl ServiceEvents {
-    /// The load begins.
+    /// Writes the events so far to the history of the load, and later ones at once.
     pub(crate) fn begin(&self, recorder: &Arc<Recorder>) {
         let mut state = lock(&self.0);
         state.recorder = Some(Arc::clone(recorder));
         let early = std::mem::take(&mut state.early);
         state.write(early);
+    }
+
+    /// Nanoseconds since the start of the load; 0 before it.
+    pub(super) fn time_ns(&self) -> u64 {
+        lock(&self.0).recorder.as_ref().map_or(0, |recorder| recorder.now_ns())
+    }
+
+    pub(super) fn record(&self, event: NodeEvent) {
+        let mut state = lock(&self.0);
+        let events = state.slots.events(Actor::ExternalService, event.into());
+        state.write(events);
     }
 }
 
@@ -36,17 +46,5 @@ impl State {
         // If the history cannot be written, the load reports the error.
         let written = events.into_iter().try_for_each(|event| recorder.record(event).map(drop));
         let _ = written.and_then(|()| recorder.flush());
-    }
-}
-
-impl History for ServiceEvents {
-    fn time_ns(&self) -> u64 {
-        lock(&self.0).recorder.as_ref().map_or(0, |recorder| recorder.now_ns())
-    }
-
-    fn record(&mut self, event: NodeEvent) {
-        let mut state = lock(&self.0);
-        let events = state.slots.events(Actor::ExternalService, event.into());
-        state.write(events);
     }
 }

@@ -18,25 +18,17 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use ordalia_node::{ExternalService, NodeEvent, ServiceReply, Value};
+use ordalia_node::{ExternalService, ServiceReply, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::{AbortHandle, JoinSet};
 
+use super::ServiceEvents;
 use crate::lock;
 
 /// The largest body that is read, in bytes.
 const MAX_BODY: usize = 1024 * 1024;
-
-/// The clock and the history of the service. Called under one lock.
-pub(crate) trait History: Send {
-    /// Nanoseconds since the start of the load; 0 before it.
-    fn time_ns(&self) -> u64;
-
-    /// Records an event.
-    fn record(&mut self, event: NodeEvent);
-}
 
 /// A running server. Dropping it stops it and closes all connections.
 #[derive(Debug)]
@@ -54,12 +46,12 @@ impl Server {
     pub(crate) async fn start(
         service: Box<dyn ExternalService>,
         seed: u64,
-        history: impl History + 'static,
+        history: ServiceEvents,
     ) -> io::Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
         let rng = ChaCha8Rng::seed_from_u64(seed);
-        let state = Arc::new(Mutex::new(State { service, rng, history: Box::new(history) }));
+        let state = Arc::new(Mutex::new(State { service, rng, history }));
         let task = tokio::spawn(accept(listener, state)).abort_handle();
         Ok(Self { address, task })
     }
@@ -80,7 +72,7 @@ impl Drop for Server {
 struct State {
     service: Box<dyn ExternalService>,
     rng: ChaCha8Rng,
-    history: Box<dyn History>,
+    history: ServiceEvents,
 }
 
 impl State {
@@ -143,7 +135,8 @@ fn plain(status: StatusCode) -> Response<Full<Bytes>> {
 mod tests {
     use std::time::Duration;
 
-    use ordalia_node::NodeEventKind;
+    use ordalia_history::jsonl;
+    use ordalia_node::{NodeEvent, NodeEventKind};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
@@ -158,18 +151,6 @@ mod tests {
             let note = format!("{path} {}", rng() != rng());
             let events = vec![NodeEvent::new(0, NodeEventKind::Ok, "posted", note)];
             ServiceReply { after: Duration::ZERO, status: status.filter(|status| *status > 0), events }
-        }
-    }
-
-    #[derive(Clone, Default)]
-    struct Kept(Arc<Mutex<Vec<NodeEvent>>>);
-
-    impl History for Kept {
-        fn time_ns(&self) -> u64 {
-            0
-        }
-        fn record(&mut self, event: NodeEvent) {
-            self.0.lock().unwrap().push(event);
         }
     }
 
@@ -192,7 +173,7 @@ mod tests {
 
     #[tokio::test]
     async fn requests_reach_the_service_and_get_its_reply() {
-        let kept = Kept::default();
+        let kept = ServiceEvents::default();
         let server = Server::start(Box::new(Echo), 7, kept.clone()).await.unwrap();
         let answer = asked(&server, &post("/means", "201")).await;
         assert!(answer.starts_with("HTTP/1.1 201 "), "{answer}");
@@ -201,7 +182,10 @@ mod tests {
         assert!(answer.starts_with("HTTP/1.1 400 "), "{answer}");
         let answer = asked(&server, "GET /means HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n").await;
         assert!(answer.starts_with("HTTP/1.1 405 "), "{answer}");
-        let events: Vec<Value> = kept.0.lock().unwrap().iter().map(|event| event.value.clone()).collect();
+        let file = tempfile::NamedTempFile::new().unwrap();
+        kept.begin(&Arc::new(crate::Recorder::create(file.path()).unwrap()));
+        let values = jsonl::read(file.path()).unwrap().events.into_iter().map(|event| event.value);
+        let events: Vec<Value> = values.filter(|value| !value.is_null()).collect();
         assert_eq!(events, ["/means true", "/broken true"]);
     }
 }

@@ -2,6 +2,7 @@
 
 mod under_faults;
 
+use std::cell::RefCell;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -16,7 +17,6 @@ use tokio::sync::watch;
 
 use crate::audit::Audit;
 use crate::clients::Clients;
-use crate::counts::Counts;
 use crate::external::{Server, ServiceEvents};
 use crate::heal::heal;
 use crate::journal::Journal;
@@ -155,7 +155,7 @@ impl Test<'_> {
 
     /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
     async fn run_phases(&mut self, world: &World<'_>, recorder: &Arc<Recorder>) -> Result<(), RunError> {
-        let counts = Counts::default();
+        let counts = RefCell::default();
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
         let mut load = Load {

@@ -1,6 +1,6 @@
 //! The main phase of a test: the load, the faults, and interactive orders, all at once.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
@@ -111,14 +111,16 @@ impl Test<'_> {
     async fn report_progress(
         &self,
         recorder: &Recorder,
-        counts: &Counts,
+        counts: &RefCell<Counts>,
         driver: &Driver<'_>,
         view: &SharedView,
     ) {
         let (mut ticks, mut window) = (interval(PROGRESS_PERIOD), VecDeque::new());
         loop {
             ticks.tick().await;
-            let ((ok, fail, info), (faults, injections)) = (counts.totals(), driver.in_force());
+            let Counts { ok, fail, info, slowest_ns } =
+                counts.replace_with(|all| Counts { slowest_ns: 0, ..*all });
+            let (faults, injections) = driver.in_force();
             let elapsed = Duration::from_nanos(recorder.now_ns());
             window.push_back((elapsed, ok + fail + info));
             if window.len() > 5 {
@@ -132,7 +134,7 @@ impl Test<'_> {
                 fail,
                 info,
                 ops_per_s: rate(&window),
-                slowest: Duration::from_nanos(counts.take_slowest_ns()),
+                slowest: Duration::from_nanos(slowest_ns),
                 faults,
                 leader,
                 nodes: NodeState::all(statuses, &injections),

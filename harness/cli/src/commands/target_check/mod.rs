@@ -123,11 +123,8 @@ impl Check<'_> {
             }
         }
         self.print_notes(samples);
-        self.target
-            .inspector()
-            .protocol_error()
-            .filter(|_| self.problems.is_empty())
-            .map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
+        let error = self.target.inspector().protocol_error().filter(|_| self.problems.is_empty());
+        error.map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
     }
 
     fn timeout(&self) -> Duration {
@@ -141,6 +138,7 @@ impl Check<'_> {
         client: &mut dyn Client,
         samples: &Samples,
     ) -> Result<(), RunError> {
+        let inspector = self.target.inspector();
         for sample in &samples.in_order {
             let begun = Instant::now();
             let reply = client.call(&sample.request, self.timeout()).await;
@@ -156,15 +154,10 @@ impl Check<'_> {
                 _ if is_outdated && self.can_read_writes(client, &samples.control).await => Problem::Stale,
                 problem => problem,
             };
-            if let Some(why) = self.target.inspector().protocol_error().filter(|_| problem != Problem::Denied)
-            {
+            if let Some(why) = inspector.protocol_error().filter(|_| problem != Problem::Denied) {
                 return Err(RunError::Target(why));
             }
-            self.report(
-                &what,
-                &problem.advice(sample, &self.target.inspector().client_kind(node)),
-                problem.verdict(),
-            );
+            self.report(&what, &problem.advice(sample, &inspector.client_kind(node)), problem.verdict());
             if !matches!(problem, Problem::Unexpected | Problem::Unreadable) {
                 break;
             }

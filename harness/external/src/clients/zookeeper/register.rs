@@ -11,6 +11,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use tokio::time::timeout;
 
 use super::connection::{Code, Connection, ConnectionError, Op, Outcome};
+use crate::clients::{Served, refused};
 
 /// The requested session timeout. Nothing depends on it, because registers are persistent nodes.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,17 +33,12 @@ pub(crate) struct Registers {
     pub(crate) connection: Option<Connection>,
 }
 
-/// The result of a request: a reply or a refusal.
-type Served = Result<KvAnswer, Refusal>;
-
 impl Client for Registers {
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
             let request = match request.read() {
                 Ok(request) => request,
-                Err(error) => {
-                    return Reply::Refused(Refusal::new(ErrorCode::MalformedRequest, error.to_string()));
-                }
+                Err(error) => return refused(ErrorCode::MalformedRequest, error.to_string()),
             };
             // After a timeout the connection is dropped with the future.
             match timeout(within, self.serve(&request, within)).await {

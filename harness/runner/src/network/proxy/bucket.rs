@@ -15,18 +15,11 @@ pub(crate) struct Bucket {
 }
 
 impl Bucket {
-    /// A full bucket with a rate in bytes per second, which must be at least 1.
-    pub fn new(rate: u64, now: Instant) -> Self {
-        let mut bucket = Self { rate, tokens: 0.0, filled: now };
-        bucket.tokens = bucket.burst();
-        bucket
-    }
-
-    /// A bucket that has its first tokens after this time.
-    pub fn jammed(rate: u64, jam: Duration, now: Instant) -> Self {
-        let bucket = Self::new(rate, now);
-        let debt = rate as f64 * jam.as_secs_f64();
-        Self { tokens: if jam.is_zero() { bucket.tokens } else { -debt }, ..bucket }
+    /// A bucket with a rate in bytes per second, which must be at least 1. It is full if `jam` is zero, and otherwise gets
+    /// its first tokens after that time.
+    pub fn new(rate: u64, jam: Duration, now: Instant) -> Self {
+        let bucket = Self { rate, tokens: -(rate as f64) * jam.as_secs_f64(), filled: now };
+        if jam.is_zero() { Self { tokens: bucket.burst(), ..bucket } } else { bucket }
     }
 
     pub fn rate(&self) -> u64 {
@@ -66,7 +59,7 @@ mod tests {
     #[test]
     fn the_rate_is_kept() {
         let start = Instant::now();
-        let mut bucket = Bucket::new(100_000, start);
+        let mut bucket = Bucket::new(100_000, Duration::ZERO, start);
         let (mut now, mut written) = (start, 0);
         while written < 200_000 {
             let free = bucket.available(now);
@@ -81,14 +74,14 @@ mod tests {
     #[test]
     fn an_idle_bucket_holds_at_most_a_burst() {
         let start = Instant::now();
-        let mut bucket = Bucket::new(100_000, start);
+        let mut bucket = Bucket::new(100_000, Duration::ZERO, start);
         assert_eq!(bucket.available(start + Duration::from_secs(60)), 1000);
     }
 
     #[test]
     fn a_jammed_bucket_is_empty_at_first() {
         let start = Instant::now();
-        let mut bucket = Bucket::jammed(1000, Duration::from_secs(2), start);
+        let mut bucket = Bucket::new(1000, Duration::from_secs(2), start);
         assert_eq!(bucket.available(start + Duration::from_secs(1)), 0);
         assert!(bucket.ready_at(5) >= start + Duration::from_secs(2));
         assert_eq!(bucket.available(start + Duration::from_secs(3)), 10, "a burst");
@@ -97,7 +90,7 @@ mod tests {
     #[test]
     fn a_rate_of_one_byte_per_second_works() {
         let start = Instant::now();
-        let mut bucket = Bucket::new(1, start);
+        let mut bucket = Bucket::new(1, Duration::ZERO, start);
         assert_eq!(bucket.available(start), 1);
         bucket.take(1);
         assert_eq!(bucket.ready_at(500), start + Duration::from_secs(1));

@@ -42,16 +42,8 @@ impl Link {
     pub fn new(from: NodeId, to: NodeId, upstream: Upstream, seed: u64) -> Self {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(u64::from(from.number()) << 16 | u64::from(to.number()));
-        let bucket = Mutex::new(None);
-        Self {
-            from,
-            to,
-            upstream,
-            counters: Counters::default(),
-            is_stream: AtomicBool::new(false),
-            rng: Mutex::new(rng),
-            bucket,
-        }
+        let (counters, is_stream, bucket) = Default::default();
+        Self { from, to, upstream, counters, is_stream, rng: Mutex::new(rng), bucket }
     }
 
     pub fn rng(&self) -> MutexGuard<'_, ChaCha8Rng> {
@@ -75,7 +67,7 @@ impl Link {
         let mut slot = lock(&self.bucket);
         let bucket = match slot.take() {
             Some(bucket) if bucket.rate() == rate => slot.insert(bucket),
-            _ => slot.insert(Bucket::jammed(rate, jam, now)),
+            _ => slot.insert(Bucket::new(rate, jam, now)),
         };
         work(bucket)
     }

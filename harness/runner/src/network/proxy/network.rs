@@ -108,14 +108,6 @@ impl Proxies {
         Ok(())
     }
 
-    /// The current rule of a link.
-    ///
-    /// # Errors
-    /// There is no such link.
-    pub fn rule(&self, from: NodeId, to: NodeId) -> Result<Rule, ProxyError> {
-        Ok(*self.entry(from, to)?.rules.borrow())
-    }
-
     /// Sets all links to [`Rule::pass`].
     pub fn heal(&self) {
         for entry in self.links.values() {

@@ -3,6 +3,7 @@
 //! The rule is borrowed from its watch channel during every read and write. So `set_rule` waits for the current system
 //! calls, which do not block, and the new rule is in force when it returns.
 
+use std::convert::Infallible;
 use std::io;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Instant;
@@ -75,10 +76,23 @@ impl Wait {
     }
 }
 
+/// Takes the steps of a pump from `source` to `sink`, each under the current rule, until the connection ends.
+async fn run(
+    mut rules: watch::Receiver<Rule>,
+    source: &TcpStream,
+    sink: &TcpStream,
+    mut step: impl FnMut(&Rule) -> Result<Wait, Ending>,
+) -> Result<Infallible, Ending> {
+    loop {
+        let wait = step(&rules.borrow_and_update())?;
+        wait.pause(&mut rules, source, sink).await?;
+    }
+}
+
 /// Forwards bytes from the sender to the receiver until the connection ends.
 pub(crate) async fn forward(
     link: &Link,
-    mut rules: watch::Receiver<Rule>,
+    rules: watch::Receiver<Rule>,
     from: &TcpStream,
     to: &TcpStream,
 ) -> Ending {
@@ -92,16 +106,8 @@ pub(crate) async fn forward(
         source_ended: None,
         last_rule: Rule::pass(),
     };
-    loop {
-        let step = pump.step(&rules.borrow_and_update());
-        let paused = match step {
-            Ok(wait) => wait.pause(&mut rules, from, to).await,
-            Err(ending) => Err(ending),
-        };
-        if let Err(ending) = paused {
-            return ending;
-        }
-    }
+    let Err(ending) = run(rules, from, to, |rule| pump.step(rule)).await;
+    ending
 }
 
 struct Forward<'a> {
@@ -273,21 +279,13 @@ impl Drop for Forward<'_> {
 /// Forwards bytes from the receiver back to the sender until the connection ends.
 pub(crate) async fn backward(
     link: &Link,
-    mut rules: watch::Receiver<Rule>,
+    rules: watch::Receiver<Rule>,
     from: &TcpStream,
     to: &TcpStream,
 ) -> Ending {
     let mut pump = Backward { link, from, to, buffer: vec![0; BACKWARD_BUFFER_BYTES], start: 0, end: 0 };
-    loop {
-        let step = pump.step(&rules.borrow_and_update());
-        let paused = match step {
-            Ok(wait) => wait.pause(&mut rules, to, from).await,
-            Err(ending) => Err(ending),
-        };
-        if let Err(ending) = paused {
-            return ending;
-        }
-    }
+    let Err(ending) = run(rules, to, from, |rule| pump.step(rule)).await;
+    ending
 }
 
 struct Backward<'a> {

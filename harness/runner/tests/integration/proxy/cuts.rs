@@ -273,7 +273,11 @@ async fn there_is_a_link_for_each_ordered_pair_of_nodes() {
     let expected =
         "the rule for the link n1 to n2 is invalid: loss: expected a probability from 0 to 1, found 2";
     assert_eq!(wrong.to_string(), expected);
-    assert_eq!(network.rule(FROM, TO).unwrap(), Rule::pass());
+    let receiver = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    network.set_upstream(TO, receiver.local_addr().unwrap()).unwrap();
+    tokio::spawn(async move { while receiver.accept().await.is_ok() {} });
+    network.set_rule(FROM, TO, Rule { loss: 2.0, ..Rule::reject() }).unwrap_err();
+    assert!(network.is_passable(FROM, TO, DEADLINE).await.unwrap(), "the old rule stays in force");
     assert!(matches!(Proxies::start(&[FROM, FROM], 1), Err(ProxyError::Duplicate(FROM))));
 }
 
