@@ -65,7 +65,7 @@ pub(crate) struct Deployment {
     placement: Weak<dyn Placement>,
 }
 
-/// One node.
+/// One node of a deployment, with the values of its placeholders.
 pub(crate) struct Member {
     pub place: NodePlace,
     pub role: Role,
@@ -282,7 +282,7 @@ impl Member {
         fs::metadata(&self.values["log"]).map_or(0, |log| log.len())
     }
 
-    /// Its log, from the beginning of this run.
+    /// Opens the node's log at the position where this run began.
     pub fn open_log(&self) -> io::Result<File> {
         let mut log = File::open(&self.values["log"])?;
         log.seek(SeekFrom::Start(if self.log_bytes() < self.log_start { 0 } else { self.log_start }))?;

@@ -28,7 +28,7 @@ pub(crate) fn render(text: &str, values: &Values) -> String {
     replace(text, |name, encoding| encode(values.get(name).map_or("", String::as_str), encoding))
 }
 
-/// The same for the path of a URL.
+/// Replaces the placeholders in the path of a URL, and encodes their values for it.
 pub(crate) fn render_path(text: &str, values: &Values) -> String {
     replace(text, |name, encoding| {
         let value =

@@ -25,11 +25,11 @@ pub struct BuiltIn {
     pub executable: PathBuf,
     /// The description of the target.
     pub info: NodeInfo,
-    /// The description of its clusters.
+    /// The groups, links and fault model of the target's clusters.
     pub topology: Topology,
-    /// Options and bugs.
+    /// The name, options and bugs with which the nodes run.
     pub settings: TargetSettings,
-    /// Its clients, if they do not use the wire protocol.
+    /// Makes the target's clients, if they do not use the wire protocol.
     pub own_client: Option<MakeClient>,
     /// The installed store behind its external service.
     pub backing: Option<Backing>,

@@ -20,7 +20,7 @@ pub enum RunError {
     /// A recording file could not be written.
     #[error("{}: {source}; everything that was recorded before is kept", path.display())]
     Recording {
-        /// The file.
+        /// The file of the run that could not be written.
         path: PathBuf,
         /// The error of the operating system.
         source: io::Error,
@@ -34,17 +34,17 @@ pub enum RunError {
     /// A node did not start.
     #[error("node {node} did not come up{why}{}", log_lines(log_tail))]
     NotReady {
-        /// The node.
+        /// The node that was being started.
         node: NodeId,
         /// What became of its process.
         why: NotReady,
-        /// The last lines of its log.
+        /// The last lines of the node's log.
         log_tail: Vec<String>,
     },
     /// A node panicked during its start, so it cannot be tested.
     #[error("node {node} panicked as it started{}", log_lines(log_tail))]
     Panicked {
-        /// The node.
+        /// The node that was being started.
         node: NodeId,
         /// The last lines of its log, with the message of the panic.
         log_tail: Vec<String>,
@@ -55,9 +55,9 @@ pub enum RunError {
     /// The operating system refused something that the test needs.
     #[error("{what}: {source}")]
     System {
-        /// What is missing.
+        /// What the test lacks, as the beginning of a sentence.
         what: &'static str,
-        /// Its error.
+        /// The error of the operating system.
         source: io::Error,
     },
 
@@ -79,10 +79,10 @@ impl RunError {
 /// Why a node did not come up. The text continues the sentence of [`RunError::NotReady`].
 #[derive(Debug, Error)]
 pub enum NotReady {
-    /// Its process ended.
+    /// The node's process ended.
     #[error(": its process {0}{hint}", hint = if .0.code == Some(0) { "; a node must stay in the foreground" } else { "" })]
     Exited(Exit),
-    /// It still runs.
+    /// The node's process still runs, but was not ready in time.
     #[error(" within {limit:?}: {last_seen}")]
     TimedOut {
         /// The time that a node may take.

@@ -20,7 +20,7 @@ impl Journal {
     /// Creates an empty log.
     ///
     /// # Errors
-    /// The file cannot be created.
+    /// Fails if the file cannot be created.
     pub fn create(path: &Path, recorder: Arc<Recorder>) -> io::Result<Self> {
         let file = Mutex::new(File::create(path)?);
         Ok(Self { recorder, file })
@@ -29,7 +29,7 @@ impl Journal {
     /// Sets the time of a record, writes its event to the history and the record to `faults.jsonl`, and flushes both.
     ///
     /// # Errors
-    /// A file cannot be written.
+    /// Fails if a file cannot be written.
     pub fn write(&self, mut record: FaultRecord) -> io::Result<()> {
         record.time = self.recorder.record(record.event())?;
         self.recorder.flush()?;
@@ -42,7 +42,7 @@ impl Journal {
     /// Makes everything durable.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn sync(&self) -> io::Result<()> {
         lock(&self.file).sync_all()
     }

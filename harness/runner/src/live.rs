@@ -82,7 +82,7 @@ impl<'t> Live<'t> {
         Ok(self.0.placement.kill(node).await.map(drop)?)
     }
 
-    /// Starts it again, and waits until it is ready.
+    /// Starts a killed node again, and waits until it is ready.
     pub async fn restart(&self, node: NodeId) -> Result<(), RunError> {
         self.0.start_node(node).await?;
         self.0.wait_ready(node).await

@@ -38,7 +38,7 @@ impl<'a> Load<'a> {
     /// waits for the operations in progress, which end at their timeout at the latest.
     ///
     /// # Errors
-    /// The history cannot be written.
+    /// Fails if the history cannot be written.
     pub(crate) async fn run(
         &mut self,
         generator: Box<dyn Generator + 'a>,
@@ -52,7 +52,7 @@ impl<'a> Load<'a> {
     /// Runs the probe to its end. The history must be [closed](Recorder::close) before.
     ///
     /// # Errors
-    /// The history cannot be flushed.
+    /// Fails if the history cannot be flushed.
     pub(crate) async fn probe(&mut self, probe: Probe<'a>) -> io::Result<Option<Probed>> {
         // The probe has time limits of its own.
         const NO_LIMIT: Duration = Duration::from_secs(u32::MAX as u64);

@@ -6,26 +6,26 @@ use ordalia_node::{NodeId, Status};
 /// Whether a node works. Of several faults, the first in this order is shown.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
-    /// It answers.
+    /// The node answers.
     Up,
-    /// A fault keeps it down.
+    /// A fault keeps the node down.
     Killed,
-    /// A fault has stopped its process.
+    /// A fault has stopped the node's process.
     Paused,
-    /// A fault makes it Byzantine.
+    /// A fault makes the node Byzantine.
     Byzantine,
-    /// It does not answer, and no fault explains that.
+    /// The node does not answer, and no fault explains that.
     Silent,
 }
 
 /// The state of a node.
 #[derive(Clone, Debug, PartialEq)]
 pub struct NodeState {
-    /// The node.
+    /// The node that is described.
     pub node: NodeId,
-    /// Whether it works.
+    /// Whether the node works, and which fault keeps it from that.
     pub health: Health,
-    /// What it says of itself, if it answers.
+    /// What the node says of itself; `None` if it does not answer.
     pub status: Option<Status>,
 }
 
@@ -54,7 +54,7 @@ impl NodeState {
         statuses.into_iter().map(state).collect()
     }
 
-    /// Its row in a table.
+    /// The node's row in a table with the [`HEADS`](Self::HEADS).
     pub fn cells(&self) -> [String; 5] {
         let (node, health) = (self.node.to_string(), format!("{:?}", self.health).to_lowercase());
         let Some(Status { role, term, fields, .. }) = &self.status else {

@@ -12,7 +12,7 @@ use crate::{NodeState, Orders};
 /// The progress of a test.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Progress {
-    /// Since the start of the load.
+    /// The time since the start of the load.
     pub elapsed: Duration,
     /// The length of the load.
     pub total: Duration,
@@ -28,9 +28,9 @@ pub struct Progress {
     pub slowest: Duration,
     /// The labels of the current faults.
     pub faults: Vec<String>,
-    /// What each of them does.
+    /// What each current fault does, in the order of `faults`.
     pub injections: Vec<Injection>,
-    /// The nodes.
+    /// The latest state of each node.
     pub nodes: Vec<NodeState>,
     /// The leader with its term, if one is known.
     pub leader: Option<(NodeId, Option<u64>)>,

@@ -34,7 +34,7 @@ impl Recorder {
     /// Creates an empty history, whose clock starts now.
     ///
     /// # Errors
-    /// The file cannot be created.
+    /// Fails if the file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let writer = BufWriter::with_capacity(1 << 16, File::create(path)?);
         let file = Mutex::new(Stream { writer, next_index: 0, last_time: 0, is_closed: false });
@@ -54,7 +54,7 @@ impl Recorder {
     /// Sets the index and the time of an event, writes it to the buffer, and returns its time.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn record(&self, mut event: Event) -> io::Result<u64> {
         let mut stream = lock(&self.file);
         event.index = stream.next_index;
@@ -78,7 +78,7 @@ impl Recorder {
     /// Flushes the buffer to the operating system, so that the events survive the end of this process.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn flush(&self) -> io::Result<()> {
         lock(&self.file).writer.flush()
     }
@@ -86,7 +86,7 @@ impl Recorder {
     /// Makes everything recorded durable.
     ///
     /// # Errors
-    /// The file cannot be written.
+    /// Fails if the file cannot be written.
     pub fn sync(&self) -> io::Result<()> {
         let mut stream = lock(&self.file);
         stream.writer.flush()?;

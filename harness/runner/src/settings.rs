@@ -26,7 +26,7 @@ impl TestSettings {
         self.plan.seeds.get(0).unwrap_or_default()
     }
 
-    /// The settings for its workload.
+    /// The settings for the workload of the test.
     pub fn workload(&self) -> WorkloadSettings {
         WorkloadSettings {
             seed: self.seed(),

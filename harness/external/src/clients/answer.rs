@@ -25,7 +25,7 @@ pub(crate) struct Answer {
     pub is_error: bool,
     /// The header `Location`.
     pub location: Option<String>,
-    /// It has no length, and is empty or incomplete JSON. So its sender may have been killed before its end.
+    /// Whether the sender may have been killed before the end: the answer has no length, and is empty or incomplete JSON.
     pub may_be_cut: bool,
 }
 

@@ -41,7 +41,7 @@ const QUEUE: usize = 100_000;
 
 type Queue = mpsc::Sender<String>;
 
-/// Its tasks end with the runtime.
+/// Holds the pipes of all nodes, and carries their messages. Its tasks end with the runtime.
 pub(crate) struct Hub {
     settings: Settings,
     switch: Mutex<Switch>,

@@ -11,7 +11,7 @@ use ordalia_store::record::{Happened, TraceEvent};
 use crate::clients::plain;
 use crate::excerpt;
 
-/// About 30 MB.
+/// The most entries of a trace, which take about 30 MB.
 const MOST_EVENTS: u64 = 200_000;
 
 pub(super) struct Trace {

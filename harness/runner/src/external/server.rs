@@ -42,7 +42,7 @@ impl Server {
     /// random numbers.
     ///
     /// # Errors
-    /// No port is available.
+    /// Fails if no port is available.
     pub(crate) async fn start(
         service: Box<dyn ExternalService>,
         seed: u64,

@@ -38,7 +38,7 @@ pub(crate) fn amendments(world: &World<'_>) -> Vec<Amendment> {
 /// Carries out what the nemesis of a real run decides.
 pub(crate) struct Driver<'a> {
     pub world: &'a World<'a>,
-    /// It is never borrowed across an `await`.
+    /// The state machine that decides. It is never borrowed across an `await`.
     pub nemesis: RefCell<Nemesis>,
     journal: &'a Journal,
     start: Instant,

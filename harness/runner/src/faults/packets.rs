@@ -52,7 +52,7 @@ impl NamespaceNetwork {
     /// Makes the namespaces of the nodes, and moves this thread to their router **for good**.
     ///
     /// # Errors
-    /// Fails like [`Router::enter`].
+    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         let pairs = nodes.iter().flat_map(|&from| nodes.iter().map(move |&to| Link { from, to }));
         let links = pairs.filter(|link| link.from != link.to).collect();

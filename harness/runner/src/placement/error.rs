@@ -18,49 +18,49 @@ pub enum PlacementError {
     /// The data directory cannot be created or written.
     #[error("{node}: expected a data directory that can be written at {}: {source}", path.display())]
     DataDirectory {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// The directory.
+        /// The directory, as the launch names it.
         path: PathBuf,
-        /// What the system said.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// The working directory does not exist.
     #[error("{node}: expected a working directory at {}: {source}", path.display())]
     WorkingDirectory {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// The directory.
+        /// The directory, as the launch names it.
         path: PathBuf,
-        /// What the system said.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// The log cannot be opened or written.
     #[error("{node}: expected a log that can be appended to at {}: {source}", path.display())]
     Log {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// The file.
+        /// The log file, as the launch names it.
         path: PathBuf,
-        /// What the system said.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// The program did not start.
     #[error("{node}: expected to start {}: {source}", program.display())]
     Spawn {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// The program.
+        /// The program, as the launch names it.
         program: PathBuf,
-        /// What the system said.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// The node is already running.
     #[error("{node}: expected it not to run, found it running as process {pid}")]
     Running {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// Its process id.
+        /// The id of the node's process.
         pid: i32,
     },
     /// The node does not run.
@@ -69,33 +69,33 @@ pub enum PlacementError {
         None => "was never started".to_owned(),
     })]
     NotRunning {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// How it ended; `None` if it was never started.
+        /// How the node's last process ended; `None` if it was never started.
         exit: Option<Exit>,
     },
     /// A signal could not be sent.
     #[error("{node}: cannot send {signal} to process {pid}: {source}")]
     Signal {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// Its process id.
+        /// The id of the node's process.
         pid: i32,
         /// The signal's name.
         signal: &'static str,
-        /// What the system said.
+        /// The error of the operating system.
         source: io::Error,
     },
     /// A signal did not have the expected effect.
     #[error("{node}: expected process {pid} to be {expected} within {within:?}, found {found}")]
     NoEffect {
-        /// The node.
+        /// The node whose process could not be controlled.
         node: NodeId,
-        /// Its process id.
+        /// The id of the node's process.
         pid: i32,
         /// The expected state.
         expected: &'static str,
-        /// The time limit.
+        /// How long the controller has waited for the effect.
         within: Duration,
         /// The state at the end of the time limit.
         found: String,

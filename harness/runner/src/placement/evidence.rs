@@ -8,13 +8,13 @@ use serde::Serialize;
 /// How a process ended: with a code or by a signal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Exit {
-    /// The exit status.
+    /// The exit status; absent if a signal ended the process.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code: Option<i32>,
     /// The name of the signal: `SIGKILL`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub signal: Option<String>,
-    /// Whether the controller killed or terminated it.
+    /// Whether the controller killed or terminated the process.
     pub asked: bool,
 }
 
@@ -38,9 +38,9 @@ impl fmt::Display for Exit {
 /// A process was started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct StartEvidence {
-    /// The node.
+    /// The node that the process belongs to.
     pub node: NodeId,
-    /// Its process id.
+    /// The id of the process on the node's machine.
     pub pid: i32,
     /// The number of starts of this node, including this one.
     pub incarnation: u32,
@@ -49,11 +49,11 @@ pub struct StartEvidence {
 /// A process ended, together with everything that it started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct StopEvidence {
-    /// The node.
+    /// The node that the process belongs to.
     pub node: NodeId,
-    /// The process id it had.
+    /// The id that the process had.
     pub pid: i32,
-    /// How it ended.
+    /// How the process ended.
     pub exit: Exit,
     /// Whether SIGKILL was sent: always by a kill, but by a termination only after the grace period.
     pub forced: bool,
@@ -64,13 +64,13 @@ pub struct StopEvidence {
 /// A process was paused or resumed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct PauseEvidence {
-    /// The node.
+    /// The node that the process belongs to.
     pub node: NodeId,
-    /// Its process id.
+    /// The id of the process on the node's machine.
     pub pid: i32,
     /// The final state in /proc/PID/stat: `T` if it is paused.
     pub state: char,
-    /// The number of its threads. A pause stops all of them.
+    /// The number of threads of the process. A pause stops all of them.
     pub threads: usize,
     /// The time from the signal to this state, in microseconds.
     pub took_us: u64,

@@ -18,21 +18,21 @@ pub type Amendment = Box<dyn Fn(NodeId, &mut LaunchSpec) + Send + Sync>;
 pub struct LaunchSpec {
     /// The program: a path, or a name in `PATH`.
     pub program: PathBuf,
-    /// Its arguments.
+    /// The arguments of the program, without its name.
     pub args: Vec<String>,
-    /// Additional environment variables.
+    /// The environment variables that the program gets in addition to those of the controller.
     pub env: BTreeMap<String, String>,
     /// The working directory; that of the controller if absent.
     pub working_directory: Option<PathBuf>,
-    /// The directory of its data, which is created before the first start and kept over restarts.
+    /// The directory of the node's data, which is created before the first start and kept over restarts.
     pub data_directory: PathBuf,
     /// Files that are written into the data directory before the first start, by name. The node may change them.
     pub files: BTreeMap<String, String>,
-    /// The file for its standard output and standard error. Restarts append to it.
+    /// The file for the program's standard output and standard error. Restarts append to it.
     pub log_file: PathBuf,
     /// Whether the controller gets its standard input and output as [`Pipes`]. Then only standard error goes to the log.
     pub piped: bool,
-    /// A file that refers to the network namespace in which it runs; that of the controller if absent.
+    /// A file that refers to the network namespace in which the program runs; that of the controller if absent.
     pub network_namespace: Option<PathBuf>,
     /// Whether each incarnation gets a PID namespace, where the machine allows that. Then none of its processes survives,
     /// even if the controller and the guard are killed together. The process ids that it sees are not those outside.

@@ -21,7 +21,7 @@ pub struct PortReservation {
 /// Reserves a free port of 127.0.0.1. No other process can get the same port.
 ///
 /// # Errors
-/// There is no free port or file descriptor.
+/// Fails if there is no free port or file descriptor.
 pub fn reserve_port() -> io::Result<PortReservation> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, Some(Protocol::TCP))?;
     socket.set_reuse_port(true)?;

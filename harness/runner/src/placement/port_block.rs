@@ -27,7 +27,7 @@ impl PortBlock {
     /// Finds and locks a block.
     ///
     /// # Errors
-    /// None is free.
+    /// Fails if no block of ports is free.
     pub fn reserve() -> io::Result<Self> {
         PORTS
             .step_by(Self::LENGTH.into())

@@ -11,17 +11,17 @@ use crate::target::Wiring;
 /// The facts about a [`Target`](crate::target::Target) that are known before a run.
 #[derive(Clone, Debug, Default)]
 pub struct TargetInfo {
-    /// Its name, options and bugs, as they are stored in `run.json`.
+    /// The target's name, options and bugs, as they are stored in `run.json`.
     pub settings: TargetSettings,
-    /// The types of request that it supports.
+    /// The types of request that the target supports.
     pub supports: Vec<String>,
-    /// The kinds of fault that can be injected into it.
+    /// The kinds of fault that can be injected into the target.
     pub faults: Vec<FaultKind>,
-    /// Its assumptions, and its triggers for faults.
+    /// The target's assumptions, and its triggers for faults.
     pub fault_model: FaultModel,
-    /// How its nodes are connected.
+    /// How the nodes are connected.
     pub wiring: Wiring,
-    /// How long its nodes may take to start and to converge.
+    /// How long the nodes may take to start and to converge.
     pub timing: Timing,
     /// What the user should know before the run, such as why link faults are not possible.
     pub note: Option<String>,

@@ -46,21 +46,21 @@ pub type Async<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 /// The addresses and files of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodePlace {
-    /// The node.
+    /// The node that has these addresses and files.
     pub node: NodeId,
     /// All nodes, in order.
     pub nodes: Vec<NodeId>,
-    /// The address at which it must listen for peers and clients. The port is reserved for it.
+    /// The reserved address at which the node must listen for peers and clients.
     pub listen: SocketAddr,
-    /// The address at which it reaches each neighbour: the proxy of that link, or the peer itself.
+    /// The address at which the node reaches each neighbour: the proxy of that link, or the peer itself.
     pub peers: BTreeMap<NodeId, SocketAddr>,
     /// The address at which each node listens. Traffic to it passes no proxy.
     pub addresses: BTreeMap<NodeId, SocketAddr>,
-    /// Its data directory.
+    /// The absolute path of the node's data directory.
     pub data: PathBuf,
-    /// Its log file.
+    /// The absolute path of the node's log.
     pub log: PathBuf,
-    /// The file to which it writes its node events.
+    /// The file to which the node writes its node events.
     pub events: PathBuf,
     /// The URL of the external service, if the target has one.
     pub service_url: Option<String>,
@@ -82,7 +82,7 @@ pub struct NodeReport {
     pub pid: Option<u32>,
     /// The number of fsync calls of that process, if the system reports it.
     pub fsyncs: Option<u64>,
-    /// The status.
+    /// What the node says of itself, such as its role and term.
     pub status: Status,
 }
 
@@ -95,7 +95,7 @@ pub type Backing =
 
 /// A system under test, for one run. Errors that are texts are shown to the user.
 pub trait Target: Send + Sync {
-    /// Its name and options, what it supports, and how its nodes are connected.
+    /// The target's name and options, what it supports, and how its nodes are connected.
     fn info(&self) -> TargetInfo;
 
     /// How to start a node, and to restart it with the same data.
@@ -107,7 +107,7 @@ pub trait Target: Send + Sync {
     /// A client for one node. It connects when it is first called.
     fn client(&self, node: NodeId, address: SocketAddr, name: &str) -> Box<dyn Client>;
 
-    /// Where its nodes run. By default they are child processes of the controller. It is called once for a run.
+    /// Creates the placement of the nodes, once for a run. By default they are child processes of the controller.
     ///
     /// # Errors
     /// Fails if the machines of the nodes cannot be controlled.
@@ -115,22 +115,22 @@ pub trait Target: Send + Sync {
         Ok(Box::new(Local::new()?))
     }
 
-    /// The structure of its cluster. By default all nodes are equal, and each is connected to all others.
+    /// The structure of the cluster. By default all nodes are equal, and each is connected to all others.
     fn layout(&self) -> &dyn Layout {
         &()
     }
 
-    /// The steps before and after the start of its nodes. By default there are none.
+    /// The steps before and after the start of the nodes. By default there are none.
     fn setup(&self) -> &dyn Setup {
         &()
     }
 
-    /// Its own tests of whether a node works. Without them, a node works if it reports a status.
+    /// The target's own tests of whether a node works. Without them, a node works if it reports a status.
     fn probes(&self) -> Option<&dyn Probes> {
         None
     }
 
-    /// What it observes of the protocol of its nodes. By default nodes and clients are built from the same types.
+    /// What the target observes of the protocol of its nodes. By default nodes and clients are built from the same types.
     fn inspector(&self) -> &dyn Inspector {
         &()
     }

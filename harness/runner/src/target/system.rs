@@ -10,25 +10,25 @@ use crate::target::Target;
 
 /// The description of an external system. The simulator cannot run it.
 pub trait System: Debug + Send + Sync {
-    /// Its name, requests and options.
+    /// The system's name, requests and options.
     fn info(&self) -> &Declaration;
 
-    /// Its usual settings: at least a workload and a number of nodes.
+    /// The system's usual settings: at least a workload and a number of nodes.
     fn defaults(&self) -> &TestPlan;
 
-    /// If it is not installed: what is missing, and how to install it.
+    /// What is missing and how to install it; `None` if the system is installed.
     fn missing(&self) -> Option<String>;
 
     /// Checks a number of nodes.
     ///
     /// # Errors
-    /// What is expected.
+    /// Fails if the system cannot have this size. The error says what is expected.
     fn check_size(&self, nodes: u16) -> Result<(), String>;
 
     /// The target for one run.
     ///
     /// # Errors
-    /// Why these options are not possible.
+    /// Fails if these options are not possible, and says why.
     fn target(&self, options: &BTreeMap<String, String>) -> Result<Box<dyn Target>, String>;
 
     /// Requests that show whether its description is right.
@@ -38,7 +38,7 @@ pub trait System: Debug + Send + Sync {
 /// Requests that show whether the description of a system is right.
 #[derive(Clone, Debug, Default)]
 pub struct Samples {
-    /// For one node of a new cluster, in this order.
+    /// The samples for one node of a new cluster, in the order in which they are sent.
     pub in_order: Vec<Sample>,
     /// A request with an effect that disturbs no other sample.
     pub update: Option<Body>,
@@ -56,9 +56,9 @@ pub type Expected = Result<Body, ErrorCode>;
 /// A request, and what must come back.
 #[derive(Clone, Debug)]
 pub struct Sample {
-    /// The request.
+    /// The request that is sent to a node.
     pub request: Body,
-    /// The right reply.
+    /// The reply of a node that works and is described correctly.
     pub expected: Expected,
     /// For a read, the replies that were right before the updates of earlier samples.
     pub outdated: Vec<Expected>,

@@ -6,7 +6,7 @@ pub enum Transport {
     /// One message a line, through proxies. A cut holds the messages back, as TCP does.
     #[default]
     Lines,
-    /// The same, but a cut loses them.
+    /// One message a line, through proxies. A cut loses the messages.
     Datagrams,
     /// Any protocol over TCP, through proxies.
     Streams,
@@ -17,12 +17,12 @@ pub enum Transport {
 /// The ports of a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Ports {
-    /// One reserved port, which it binds with `SO_REUSEPORT`.
+    /// One reserved port, which the node binds with `SO_REUSEPORT`.
     #[default]
     Shared,
-    /// A [`PortBlock`](crate::placement::PortBlock).
+    /// The consecutive ports of a [`PortBlock`](crate::placement::PortBlock), which the node binds without `SO_REUSEPORT`.
     Block,
-    /// This port and the following ones, at an address of its own.
+    /// The given port and the following ones, at an address that only this node has.
     Fixed(u16),
 }
 

@@ -54,7 +54,7 @@ struct Test<'a> {
 /// When `interrupt` becomes true, the load ends early. The test is still completed in order.
 ///
 /// # Errors
-/// The test could not be completed. Everything that was recorded before is in the directory.
+/// Fails if the test could not be completed. Everything that was recorded before is in the directory.
 pub async fn run_test(
     target: &dyn Target,
     workload: &dyn Workload,
@@ -294,7 +294,7 @@ fn recording(path: &Path) -> impl Fn(std::io::Error) -> RunError + use<> {
 /// Checks the settings before anything is started.
 ///
 /// # Errors
-/// The settings are not possible with this target, or contradict each other.
+/// Fails if the settings are not possible with this target, or contradict each other.
 pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), RunError> {
     let wrong = |text: String| Err(RunError::Settings(text));
     let TargetInfo { settings: TargetSettings { name, .. }, faults, fault_model, .. } = target.info();

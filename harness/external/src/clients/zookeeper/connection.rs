@@ -67,7 +67,7 @@ pub enum Op<'a> {
     Create {
         /// The path of the node.
         path: &'a str,
-        /// Its data.
+        /// The data of the new node.
         data: &'a [u8],
     },
     /// Removes a node.
@@ -103,7 +103,7 @@ pub enum Outcome {
     Done,
     /// A node's data and its version.
     Data(Vec<u8>, i32),
-    /// Refused.
+    /// The server refused the operation with this code.
     Refused(Code),
 }
 
@@ -151,7 +151,7 @@ impl Connection {
     /// Connects to a server and opens a session.
     ///
     /// # Errors
-    /// [`ConnectionError::NotOpened`].
+    /// Fails with [`ConnectionError::NotOpened`] if no session is established.
     pub async fn open(
         server: SocketAddrV4,
         session_timeout: Duration,
@@ -190,7 +190,7 @@ impl Connection {
     /// Sends all requests at once, and waits for all replies.
     ///
     /// # Errors
-    /// There is no valid reply. After an error, or if the future is dropped, the connection must be dropped.
+    /// Fails if there is no valid reply. After an error, or if the future is dropped, the connection must be dropped.
     pub async fn call<const N: usize>(&mut self, ops: [Op<'_>; N]) -> Result<[Outcome; N], ConnectionError> {
         let first = self.last_xid;
         let mut frames = Vec::new();

@@ -20,7 +20,7 @@ const SWITCHES: [(&str, &str, &str); 3] = [
 /// id, its files and its network.
 ///
 /// # Errors
-/// This machine does not allow it. The text says why, and how to change that.
+/// Fails if this machine does not allow network namespaces. The error says why, and how to change that.
 pub fn acquire() -> Result<(), String> {
     static ACQUIRED: OnceLock<Result<(), String>> = OnceLock::new();
     ACQUIRED.get_or_init(|| try_acquire().map_err(|error| error.to_string())).clone()

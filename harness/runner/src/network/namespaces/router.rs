@@ -45,7 +45,7 @@ impl Router {
     /// Makes the network, and moves this thread into it **for good**, with all threads and processes that it starts later.
     ///
     /// # Errors
-    /// [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
+    /// Fails if [`acquire`](crate::network::namespaces::acquire) has not succeeded, or the kernel lacks something.
     pub fn enter(nodes: &[NodeId]) -> io::Result<Self> {
         unshare(CloneFlags::CLONE_NEWNET)?;
         fs::write("/proc/sys/net/ipv4/ip_forward", "1")?;
@@ -69,7 +69,7 @@ impl Router {
     /// Replaces the rules of some paths, all at the same moment.
     ///
     /// # Errors
-    /// nft refuses them.
+    /// Fails if nft refuses the rules.
     pub async fn set(&self, rules: &[(Path, Rule)]) -> io::Result<()> {
         let script: String = rules.iter().map(|(path, rule)| rule.script(*path)).collect();
         spawn_blocking(move || run("nft", &["-f", "-"], &script)).await?.map(drop)
@@ -78,7 +78,7 @@ impl Router {
     /// The packets of these paths so far.
     ///
     /// # Errors
-    /// nft does not list them.
+    /// Fails if nft does not list the counters of a path.
     pub async fn packets(&self, paths: &[Path]) -> io::Result<Vec<Packets>> {
         let listing = spawn_blocking(|| run("nft", &["list", "counters"], "")).await??;
         let of = |path: &Path| {

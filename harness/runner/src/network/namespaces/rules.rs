@@ -11,9 +11,9 @@ const TABLE: &str = "inet ordalia";
 /// A sender or receiver of packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum End {
-    /// A node.
+    /// All processes in the namespace of one node.
     Node(NodeId),
-    /// All clients.
+    /// All clients, which run in the namespace of the router.
     Clients,
 }
 
@@ -24,13 +24,13 @@ pub struct Path(pub End, pub End);
 /// What happens to the packets of a path.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub enum Rule {
-    /// They pass.
+    /// All packets pass.
     Pass,
-    /// Each is dropped with this probability.
+    /// Each packet is dropped with this probability, from 0 to 1.
     Lose(f64),
-    /// They are dropped.
+    /// All packets are dropped.
     Drop,
-    /// They are dropped, and the sender is told: TCP connections are reset.
+    /// All packets are dropped, and the sender is told: TCP connections are reset.
     Reject,
 }
 

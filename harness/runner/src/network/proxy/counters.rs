@@ -19,11 +19,11 @@ pub struct LinkCounters {
     pub delivered_bytes: u64,
     /// Messages dropped by the rule.
     pub dropped_messages: u64,
-    /// Bytes of these messages.
+    /// Bytes of the messages that the rule dropped.
     pub dropped_bytes: u64,
     /// Messages duplicated by the rule.
     pub duplicated_messages: u64,
-    /// Bytes of the copies.
+    /// Bytes of the copies that the rule made.
     pub duplicated_bytes: u64,
     /// Messages that were swapped with the next one.
     pub reordered_messages: u64,

@@ -36,15 +36,15 @@ impl Proxies {
     /// link depend on the seed and the link.
     ///
     /// # Errors
-    /// There is no runtime, a node is listed twice, or a listener cannot be opened.
+    /// Fails if there is no runtime, a node is listed twice, or a listener cannot be opened.
     pub fn start(nodes: &[NodeId], seed: u64) -> Result<Proxies, ProxyError> {
         Self::start_where(nodes, seed, |_, _| true)
     }
 
-    /// Like [`start`](Proxies::start), but only with the links for which `exists(from, to)` is true.
+    /// Opens a proxy for each link for which `exists(from, to)` is true. See [`start`](Proxies::start) for the details.
     ///
     /// # Errors
-    /// As [`start`](Proxies::start).
+    /// Fails if there is no runtime, a node is listed twice, or a listener cannot be opened.
     pub fn start_where(
         nodes: &[NodeId],
         seed: u64,
@@ -78,7 +78,7 @@ impl Proxies {
     /// The address that node `from` must use for node `to`.
     ///
     /// # Errors
-    /// There is no such link.
+    /// Fails if there is no such link.
     pub fn address(&self, from: NodeId, to: NodeId) -> Result<SocketAddr, ProxyError> {
         Ok(self.entry(from, to)?.address)
     }
@@ -86,7 +86,7 @@ impl Proxies {
     /// Sets the real address of a node. It applies to new connections.
     ///
     /// # Errors
-    /// There is no such node.
+    /// Fails if there is no such node.
     pub fn set_upstream(&self, to: NodeId, address: SocketAddr) -> Result<(), ProxyError> {
         let upstream = self.upstreams.get(&to).ok_or(ProxyError::UnknownNode(to))?;
         *lock(upstream) = Some(address);
@@ -97,7 +97,7 @@ impl Proxies {
     /// Messages that are already queued are delayed at most as long as the new rule says.
     ///
     /// # Errors
-    /// There is no such link, or the rule is invalid. The old rule stays in force.
+    /// Fails if there is no such link, or the rule is invalid. The old rule stays in force.
     pub fn set_rule(&self, from: NodeId, to: NodeId, rule: Rule) -> Result<(), ProxyError> {
         let entry = self.entry(from, to)?;
         rule.check().map_err(|source| ProxyError::Rule { from, to, source })?;
@@ -118,7 +118,7 @@ impl Proxies {
     /// The counters of a link. Takes no lock.
     ///
     /// # Errors
-    /// There is no such link.
+    /// Fails if there is no such link.
     pub fn counters(&self, from: NodeId, to: NodeId) -> Result<LinkCounters, ProxyError> {
         Ok(self.entry(from, to)?.link.counters.read())
     }

@@ -15,7 +15,7 @@ impl Proxies {
     /// connection without data.
     ///
     /// # Errors
-    /// There is no such link.
+    /// Fails if there is no such link.
     pub async fn is_passable(&self, from: NodeId, to: NodeId, limit: Duration) -> Result<bool, ProxyError> {
         let address = self.address(from, to)?;
         Ok(timeout(limit, reach_end(address)).await.is_ok_and(|ended| ended.is_ok()))

@@ -22,7 +22,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 const BACKWARD_BUFFER_BYTES: usize = 16 * 1024;
 /// The size of the queue from which on nothing more is read.
 const QUEUE_BYTES: usize = 8 * 1024 * 1024;
-/// The same for a link with limited bandwidth. It is smaller, to keep the delay short.
+/// The size of a full queue on a link with limited bandwidth. It is small, to keep the delay short.
 const LIMITED_QUEUE_BYTES: usize = 256 * 1024;
 
 /// Why a connection ends.

@@ -89,7 +89,7 @@ impl Rule {
     /// per second.
     ///
     /// # Errors
-    /// A field is out of range.
+    /// Fails if a field is out of range.
     pub fn check(&self) -> Result<(), RuleError> {
         let probabilities = [
             ("loss", self.loss),
@@ -120,17 +120,17 @@ pub enum RuleError {
     /// A probability is out of range.
     #[error("{field}: expected a probability from 0 to 1, found {value}")]
     Probability {
-        /// The field.
+        /// The name of the field of the [`Rule`].
         field: &'static str,
-        /// Its value.
+        /// The value that is out of range.
         value: f64,
     },
     /// A delay is too long.
     #[error("{field}: expected at most {MAX_DELAY:?}, found {value:?}")]
     Delay {
-        /// The field.
+        /// The name of the field of the [`Rule`].
         field: &'static str,
-        /// Its value.
+        /// The value that is out of range.
         value: Duration,
     },
     /// The bandwidth is zero.
