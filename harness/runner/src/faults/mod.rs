@@ -4,8 +4,6 @@
 //! second one ends, and the changes of a link add up.
 
 mod byzantine;
-pub(crate) mod links;
-pub(crate) mod packets;
 mod processes;
 
 use std::cell::RefCell;
@@ -19,8 +17,8 @@ use processes::Processes;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use crate::journal::Journal;
 use crate::placement::Amendment;
+use crate::recording::journal::Journal;
 use crate::world::{POLL_INTERVAL, World};
 
 /// The error for a fault that needs the simulator. Such schedules are refused before the start.

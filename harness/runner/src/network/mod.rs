@@ -6,12 +6,12 @@
 pub mod namespaces;
 pub mod proxy;
 
+pub use namespaces::faults::NamespaceNetwork;
 use ordalia_nemesis::{Link, LinkChange, Outcome};
 use ordalia_node::NodeId;
 use ordalia_store::record::LinkTotals;
+pub use proxy::faults::ProxyNetwork;
 
-pub use crate::faults::links::ProxyNetwork;
-pub use crate::faults::packets::NamespaceNetwork;
 use crate::placement::LaunchSpec;
 use crate::target::Async;
 
@@ -49,7 +49,7 @@ pub trait Network: Send + Sync {
 
 /// Whether a fault affected a message. With few messages and no effect the result is unknown, because that may be
 /// chance.
-pub(crate) fn affected(count: u64, offered: u64) -> Option<bool> {
+fn affected(count: u64, offered: u64) -> Option<bool> {
     const MIN_MESSAGES: u64 = 200;
     match count {
         0 if offered < MIN_MESSAGES => None,

@@ -13,6 +13,7 @@
 //!
 //! All built-in targets share one implementation, [`BuiltIn`](crate::BuiltIn).
 
+pub(crate) mod builtin;
 mod canonical;
 mod client_kind;
 mod info;

@@ -1,5 +1,8 @@
 //! Runs the phases of one test.
 
+pub(crate) mod node_state;
+pub(crate) mod observer;
+pub(crate) mod settings;
 mod under_faults;
 
 use std::cell::RefCell;
@@ -15,20 +18,20 @@ use ordalia_store::record::{
 };
 use tokio::sync::watch;
 
-use crate::audit::Audit;
-use crate::clients::Clients;
-use crate::external::{Server, ServiceEvents};
-use crate::heal::heal;
-use crate::journal::Journal;
+use crate::blame::audit::Audit;
+use crate::blame::stalls::StallMeter;
+use crate::blame::timeouts::Timeouts;
 use crate::load::Load;
-use crate::logs::compact_logs;
-use crate::monitor::{SharedView, mark_logs, watch};
-use crate::observer::Observer;
-use crate::stalls::StallMeter;
+use crate::load::clients::Clients;
+use crate::recording::journal::Journal;
+use crate::recording::logs::compact_logs;
+use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetInfo};
-use crate::timeouts::Timeouts;
-use crate::wires::has_router;
+use crate::test::observer::Observer;
 use crate::world::World;
+use crate::world::heal::heal;
+use crate::world::monitor::{SharedView, mark_logs, watch};
+use crate::world::wires::has_router;
 use crate::{Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.

@@ -12,13 +12,13 @@ use tokio::sync::watch;
 use tokio::time::interval;
 
 use super::{Test, recording};
-use crate::counts::Counts;
 use crate::faults::Driver;
 use crate::interactive::{Calls, Faults};
-use crate::journal::Journal;
 use crate::load::Load;
-use crate::monitor::SharedView;
+use crate::load::counts::Counts;
+use crate::recording::journal::Journal;
 use crate::world::World;
+use crate::world::monitor::SharedView;
 use crate::{NodeState, Progress, Recorder, RunError, lock};
 
 /// The time between two progress reports.

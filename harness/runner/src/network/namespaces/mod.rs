@@ -11,6 +11,7 @@
 //!
 //! Nothing is mounted and nothing has a name. A namespace ends with its last process or file, so none is left behind.
 
+pub(super) mod faults;
 mod privileges;
 mod router;
 mod rules;

@@ -10,6 +10,7 @@
 //! | module | content |
 //! |---|---|
 //! | `network` | the public interface: listeners, rules and counters |
+//! | `faults` | faults as rules, and counters as their evidence |
 //! | `link` | the state of a link; accepting, connecting and closing connections |
 //! | `pump` | one direction of a connection: reading, queueing and writing |
 //! | `passable` | checks whether a link works |
@@ -23,6 +24,7 @@
 mod bucket;
 mod counters;
 mod error;
+pub(super) mod faults;
 mod frames;
 mod link;
 mod network;

@@ -12,8 +12,8 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
+use crate::blame::stopped::Stopped;
 use crate::network::Network;
-use crate::stopped::Stopped;
 use crate::target::Client;
 use crate::world::World;
 

@@ -8,7 +8,7 @@ use ordalia_history::verdict::text::shorten;
 use ordalia_history::{EventType, OpError, Value};
 use ordalia_store::record::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 
-use crate::clients::Job;
+use crate::load::clients::Job;
 use crate::target::ClientKind;
 use crate::world::World;
 

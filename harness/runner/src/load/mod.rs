@@ -1,5 +1,8 @@
 //! Runs the operations of one phase of a workload.
 
+pub(crate) mod clients;
+pub(crate) mod counts;
+
 use std::cell::RefCell;
 use std::io;
 use std::sync::Arc;
@@ -12,10 +15,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
 use crate::Recorder;
-use crate::audit::Audit;
-use crate::clients::{Clients, Done, Job};
-use crate::counts::Counts;
-use crate::timeouts::Timeouts;
+use crate::blame::audit::Audit;
+use crate::blame::timeouts::Timeouts;
+use crate::load::clients::{Clients, Done, Job};
+use crate::load::counts::Counts;
 use crate::world::World;
 
 /// The clients of a test. They are used for all phases.

@@ -7,7 +7,7 @@ use ordalia_generator::Reply;
 use ordalia_node::{Body, NodeId};
 use ordalia_store::record::RunDirectory;
 
-use crate::stopped::GRACE;
+use crate::blame::stopped::GRACE;
 use crate::target::{Client, Target};
 use crate::world::World;
 use crate::{RunError, TestSettings};

@@ -17,7 +17,7 @@ use ordalia_store::plan::span;
 use ordalia_store::record::Retry;
 use tokio::task::JoinHandle;
 
-use crate::clients::Job;
+use crate::load::clients::Job;
 use crate::target::Client;
 use crate::world::World;
 

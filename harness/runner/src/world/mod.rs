@@ -1,5 +1,11 @@
 //! The processes and the network of one test.
 
+mod disks;
+pub(crate) mod heal;
+pub(crate) mod live;
+pub(crate) mod monitor;
+pub(crate) mod wires;
+
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -12,13 +18,13 @@ use ordalia_node::{Group, NodeId};
 use ordalia_store::record::{DiskTotals, Ending, NodeDeath, RunDirectory};
 use tokio::time::sleep;
 
-use crate::disks::DiskCounts;
-use crate::monitor::ask_all;
+use crate::blame::stopped::Stopped;
 use crate::network::Network;
 use crate::placement::{Amendment, Exit, LaunchSpec, Placement, PlacementError, StartEvidence};
-use crate::stopped::Stopped;
 use crate::target::{ClientKind, Companion, NodePlace, Target, TargetInfo};
-use crate::wires::Wires;
+use crate::world::disks::DiskCounts;
+use crate::world::monitor::ask_all;
+use crate::world::wires::Wires;
 use crate::{NotReady, RunError, TestSettings};
 
 /// The time between two checks of a condition.

@@ -1,0 +1,5 @@
+//! The files that are written while a test runs.
+
+pub(crate) mod journal;
+pub(crate) mod logs;
+pub(crate) mod recorder;
