@@ -6,7 +6,7 @@
 
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -90,28 +90,25 @@ fn may_be_unknown(row: &Row<'_>, verdict: Verdict) -> bool {
     verdict == Verdict::Unknown && TOO_SLOW.contains(&row.file)
 }
 
-/// Calls a function for each row of the table. Without a corpus it prints that the test is skipped, and returns false.
-/// It writes directly to stderr, because the test harness captures `eprintln!`.
-fn for_each_row(test: &str, mut judge: impl FnMut(&Path, &Row<'_>)) -> bool {
-    let Some(directory) = std::env::var_os("ORDALIA_CORPUS") else {
-        let reason = "skipped, because ORDALIA_CORPUS is not set";
-        let mut out = io::stderr();
-        writeln!(out, "{test}: {reason}").unwrap();
-        return false;
-    };
-    let table = Path::new(&directory).join("verdicts.tsv");
+/// The directory of the histories.
+fn corpus() -> PathBuf {
+    std::env::var_os("ORDALIA_CORPUS").expect("ORDALIA_CORPUS must name the corpus").into()
+}
+
+/// Calls a function for each row of the table.
+fn for_each_row(mut judge: impl FnMut(&Path, &Row<'_>)) {
+    let table = corpus().join("verdicts.tsv");
     let table = fs::read_to_string(&table).unwrap_or_else(|error| panic!("{}: {error}", table.display()));
     for line in table.lines().skip(1).filter(|line| !line.trim().is_empty()) {
         let row = Row::parse(line);
-        judge(&Path::new(&directory).join(row.file), &row);
+        judge(&corpus().join(row.file), &row);
     }
-    true
 }
 
 #[needs("$ORDALIA_CORPUS")]
 #[test]
 fn the_format_of_recorded_histories_is_detected() {
-    for_each_row("the_format_of_recorded_histories_is_detected", |path, row| {
+    for_each_row(|path, row| {
         let named = read(path, row.format()).unwrap_or_else(|error| panic!("{error}"));
         let detected = read_auto(path).unwrap_or_else(|error| panic!("{error}"));
         assert!(!named.events.is_empty(), "{}: no events", row.file);
@@ -125,7 +122,7 @@ fn the_format_of_recorded_histories_is_detected() {
 fn recorded_histories_have_the_expected_verdicts() {
     let mut checked = Vec::new();
     let mut wrong = Vec::new();
-    let ran = for_each_row("recorded_histories_have_the_expected_verdicts", |path, row| {
+    for_each_row(|path, row| {
         let mut recorded = read(path, row.format()).unwrap();
         recorded.forget_unknown_reads(&row.initial());
         let history = History::new(recorded.events).unwrap();
@@ -141,14 +138,12 @@ fn recorded_histories_have_the_expected_verdicts() {
             checked.push((begun.elapsed(), name));
         }
     });
-    if ran {
-        assert!(!checked.is_empty(), "the corpus has no history of a supported model");
-        checked.sort_by(|left, right| right.cmp(left));
-        let mut out = io::stderr();
-        writeln!(out, "{} verdicts, {} of them wrong; the slowest:", checked.len(), wrong.len()).unwrap();
-        for (elapsed, file) in checked.iter().take(5) {
-            writeln!(out, "  {:>9.1} ms  {file}", elapsed.as_secs_f64() * 1e3).unwrap();
-        }
+    assert!(!checked.is_empty(), "the corpus has no history of a supported model");
+    checked.sort_by(|left, right| right.cmp(left));
+    let mut out = io::stderr();
+    writeln!(out, "{} verdicts, {} of them wrong; the slowest:", checked.len(), wrong.len()).unwrap();
+    for (elapsed, file) in checked.iter().take(5) {
+        writeln!(out, "  {:>9.1} ms  {file}", elapsed.as_secs_f64() * 1e3).unwrap();
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
@@ -158,8 +153,7 @@ fn recorded_histories_have_the_expected_verdicts() {
 fn the_certificates_of_recorded_histories_are_correct() {
     let mut summary = String::new();
     let mut failures = Vec::new();
-    let test = "the_certificates_of_recorded_histories_are_correct";
-    let ran = for_each_row(test, |path, row| {
+    for_each_row(|path, row| {
         let Some(checker) = row.checker() else { return };
         let mut recorded = read(path, row.format()).unwrap();
         recorded.forget_unknown_reads(&row.initial());
@@ -192,9 +186,7 @@ fn the_certificates_of_recorded_histories_are_correct() {
             );
         }
     });
-    if ran {
-        io::stderr().write_all(summary.as_bytes()).unwrap();
-    }
+    io::stderr().write_all(summary.as_bytes()).unwrap();
     assert!(failures.is_empty(), "{}", failures.join("\n"));
 }
 
@@ -240,15 +232,10 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
 #[needs("$ORDALIA_CORPUS")]
 #[test]
 fn histories_of_bug_reports_have_the_expected_verdicts() {
-    let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
-        writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
-        return;
-    };
-    let directory = Path::new(&corpus).join("wild");
+    let directory = corpus().join("wild");
     let files: Vec<_> = fs::read_dir(&directory).unwrap().map(|entry| entry.unwrap().path()).collect();
     for &(name, flags, expected, words) in WILD {
-        let has_name =
-            |path: &&std::path::PathBuf| path.file_name().unwrap().to_string_lossy().starts_with(name);
+        let has_name = |path: &&PathBuf| path.file_name().unwrap().to_string_lossy().starts_with(name);
         let file =
             files.iter().find(has_name).unwrap_or_else(|| panic!("no {name}… in {}", directory.display()));
         let output = ordalia_with(&[&["check", file.to_str().unwrap()], flags].concat());
@@ -260,11 +247,7 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
 #[needs("$ORDALIA_CORPUS")]
 #[test]
 fn the_histories_of_elle_get_a_full_answer() {
-    let Some(corpus) = std::env::var_os("ORDALIA_CORPUS") else {
-        return writeln!(io::stderr(), "skipped, because ORDALIA_CORPUS is not set").unwrap();
-    };
-    let expect =
-        |command, status, text| support::expect_in(&Path::new(&corpus).join("elle"), command, status, text);
+    let expect = |command, status, text| support::expect_in(&corpus().join("elle"), command, status, text);
     expect("check paper-example.edn --level read-committed", 0, "valid");
     expect("check paper-example.edn --level snapshot-isolation", 1, "G-single:");
     expect("check huge-scc.edn --level serializable", 0, "valid");

@@ -5,22 +5,13 @@ use std::process::{Command, Stdio};
 
 use ordalia_needs::needs;
 
-use crate::support::{Background, eventually, ordalia, results, skip, stderr_of};
+use crate::support::{Background, eventually, ordalia, results, stderr_of};
 
 const CLIENT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../targets/gateway-grpc/examples/client.py");
 
-#[needs("/usr/lib/python3/dist-packages/grpc_tools")]
+#[needs("/usr/lib/python3/dist-packages/grpc /usr/lib/python3/dist-packages/grpc_tools")]
 #[test]
 fn a_generated_client_is_served_and_bad_input_is_refused() {
-    let has_grpc = |python: &&str| {
-        Command::new(python)
-            .args(["-c", "import grpc, grpc_tools"])
-            .output()
-            .is_ok_and(|output| output.status.success())
-    };
-    let Some(python) = ["/usr/bin/python3", "python3"].into_iter().find(has_grpc) else {
-        return skip("Python's grpcio and grpcio-tools are not installed");
-    };
     let directory = results();
     let args = "run gateway -n 5 --faults none -r 1 -t 10m --plain".split(' ');
     let _cluster =
@@ -32,7 +23,7 @@ fn a_generated_client_is_served_and_bad_input_is_refused() {
             .filter(|_| run.join("history.jsonl").exists())?;
         Some(log.split_once("gRPC at ")?.1.split_whitespace().next()?.to_owned())
     });
-    let output = Command::new(python).args([CLIENT, &address]).output().unwrap();
+    let output = Command::new("/usr/bin/python3").args([CLIENT, &address]).output().unwrap();
     let said = String::from_utf8_lossy(&output.stdout).into_owned() + &stderr_of(&output);
     for line in [
         "too deep: expected values",

@@ -1,27 +1,21 @@
-//! Tests with installed systems: ZooKeeper and etcd. If a system is missing, its test is skipped, or fails if
-//! `ORDALIA_DEMAND_REAL` is set, as in `.ci/run`.
+//! Tests with installed systems: ZooKeeper and etcd.
 
 use std::fs;
 use std::sync::{Mutex, PoisonError};
 
 use ordalia_needs::needs;
 
-use crate::support;
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
 /// Only one of these tests runs at a time, because two systems would overload a small machine.
 static MACHINE: Mutex<()> = Mutex::new(());
 
-/// Runs a command that needs a system; `None` if the system is not installed.
-fn with_system(args: &[&str]) -> Option<(i32, String)> {
+/// Runs a command that needs a system, and returns its status and output.
+fn with_system(args: &[&str]) -> (i32, String) {
     let _alone = MACHINE.lock().unwrap_or_else(PoisonError::into_inner);
     let output = ordalia_with(args);
     let said = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
-    if said.contains("not installed") {
-        support::skip(&said);
-        return None;
-    }
-    Some((status(&output), said))
+    (status(&output), said)
 }
 
 /// Kills and pauses servers, and expects linearizable registers and successful operations of every kind.
@@ -30,7 +24,7 @@ fn test_kills_and_pauses(system: &str) {
     let args = ["run", system, "-t", "4s", "-r", "100", "-c", "5", "--faults", "kill,pause", "--seed", "3"];
     let directory = results.path().to_str().unwrap();
     let rest = ["--fault-interval", "1s", "--client-timeout", "3s", "--plain", "--results", directory];
-    let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
+    let (status, said) = with_system(&[&args[..], &rest].concat());
     // On a slow machine the verdict may be unknown, but never invalid.
     assert!(status == 0 || status == 2, "status {status}: {said}");
     let history = fs::read_to_string(latest(results.path()).join("history.jsonl")).unwrap();
@@ -62,7 +56,7 @@ fn sensors_work_with_zookeeper() {
     let directory = results.path().to_str().unwrap();
     let args = ["run", "sensor-barrier", "--ensemble", "zookeeper", "-t", "6s", "--seed", "3", "--plain"];
     let rest = ["--faults", "kill,pause,partition", "--fault-interval", "2s", "--results", directory];
-    let Some((status, said)) = with_system(&[&args[..], &rest].concat()) else { return };
+    let (status, said) = with_system(&[&args[..], &rest].concat());
     // On a slow machine the verdict may be unknown, but never invalid.
     assert!(status == 0 || status == 2, "status {status}: {said}");
     assert!(said.contains("but not the links between servers"), "{said}");
@@ -80,7 +74,7 @@ fn installed_systems_are_compared_with_a_target() {
         let args =
             ["bench", "coordination", "-n", "3", "--beside", system, "--clients", "2", "--rounds", "1"];
         let args = [&args[..], &["-t", "500ms", "--json"]].concat();
-        let Some((status, said)) = with_system(&args) else { continue };
+        let (status, said) = with_system(&args);
         assert_eq!(status, 0, "{said}");
         for kind in reads {
             assert!(said.contains(&format!("\"subject\": \"{system}, {kind} reads\"")), "{said}");

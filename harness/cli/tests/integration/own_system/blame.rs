@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use ordalia_needs::needs;
 
-use crate::support::{Background, assert_same_verdict_again, eventually, expect_in, has, ordalia, results};
+use crate::support::{Background, assert_same_verdict_again, eventually, expect_in, ordalia, results};
 
 const HTTP: &str = r#"
 client.protocol = "http"
@@ -19,13 +19,13 @@ errors.absent = [404]
 const RUN: &str = "run kv.toml -n 1 --faults none -t 2s -r 100 -c 2 --keys 1 --client-timeout 10s";
 const CHECK: &str = "target check kv.toml -n 1";
 
-/// A directory with `suspect.py`, and with `kv.toml`, whose nodes have this role and quirk. `None` without Python.
-fn system(node: &str, rest: &str) -> Option<TempDir> {
-    let directory = has(&["python3"]).then(results)?;
+/// A directory with `suspect.py`, and with `kv.toml`, whose nodes have this role and quirk.
+fn system(node: &str, rest: &str) -> TempDir {
+    let directory = results();
     fs::write(directory.path().join("suspect.py"), include_str!("suspect.py")).unwrap();
     let file = format!("node.command = 'python3 suspect.py {node} {{client}} {{data}}'\n{rest}");
     fs::write(directory.path().join("kv.toml"), file).unwrap();
-    Some(directory)
+    directory
 }
 
 fn exec(quirk: &str) -> String {
@@ -35,8 +35,7 @@ fn exec(quirk: &str) -> String {
 
 /// Expects a status and texts. The output of a run that has a verdict must not give advice about the target file.
 #[track_caller]
-fn expect(directory: Option<&TempDir>, command: &str, status: i32, texts: &[&str]) -> String {
-    let Some(directory) = directory else { return String::new() };
+fn expect(directory: &TempDir, command: &str, status: i32, texts: &[&str]) -> String {
     let said = expect_in(directory.path(), command, status, "");
     assert!(texts.iter().all(|text| said.contains(text)), "expected {texts:?}: {said}");
     assert!(status == 254 || !said.contains("[errors]") && !said.contains("compare the"), "{said}");
@@ -46,18 +45,18 @@ fn expect(directory: Option<&TempDir>, command: &str, status: i32, texts: &[&str
 #[needs("python3")]
 #[test]
 fn a_malformed_answer_after_good_ones_is_a_finding() {
-    let Some(directory) = system("server truncates", HTTP) else { return };
-    expect(Some(&directory), RUN, 1, &["answers (invalid)", "the value is empty", "index.html"]);
+    let directory = system("server truncates", HTTP);
+    expect(&directory, RUN, 1, &["answers (invalid)", "the value is empty", "index.html"]);
     assert_same_verdict_again(&directory.path().join("results/latest"));
     let command = "run --maelstrom 'python3 suspect.py stdio forgets - -' -w echo -n 1 -t 2";
-    expect(Some(&directory), command, 1, &["answers (invalid)"]);
+    expect(&directory, command, 1, &["answers (invalid)"]);
 }
 
 #[needs("python3")]
 #[test]
 fn a_number_is_the_same_as_a_float_and_as_a_text() {
     for client in [HTTP, &exec("none")] {
-        expect(system("server floats", client).as_ref(), RUN, 0, &["VALID"]);
+        expect(&system("server floats", client), RUN, 0, &["VALID"]);
     }
 }
 
@@ -65,13 +64,13 @@ fn a_number_is_the_same_as_a_float_and_as_a_text() {
 #[test]
 fn a_broken_client_is_shown_with_its_standard_error() {
     expect(
-        system("server none", &exec("dies")).as_ref(),
+        &system("server none", &exec("dies")),
         RUN,
         254,
         &["client program ended", "ImportError: no driver"],
     );
     expect(
-        system("server none", &exec("omits")).as_ref(),
+        &system("server none", &exec("omits")),
         RUN,
         254,
         &["\"value\" in read_ok", "the client has a request"],
@@ -82,7 +81,7 @@ fn a_broken_client_is_shown_with_its_standard_error() {
 #[test]
 fn a_slow_server_is_not_invalid() {
     let command = "run kv.toml -n 1 --faults none -t 1s --client-timeout 300ms --liveness 3s";
-    let said = expect(system("server slow", HTTP).as_ref(), command, 2, &["raise --client-timeout"]);
+    let said = expect(&system("server slow", HTTP), command, 2, &["raise --client-timeout"]);
     assert!(said.matches("raise --client-timeout").count() <= 1, "{said}");
 }
 
@@ -92,14 +91,14 @@ fn a_slow_server_is_not_invalid() {
 fn a_server_with_one_thread_that_becomes_slow_is_not_invalid() {
     let command =
         "run kv.toml -n 1 --faults none -t 3s -r 100 -c 5 --keys 1 --client-timeout 300ms --liveness 3s";
-    let said = expect(system("server slows", HTTP).as_ref(), command, 2, &["raise --client-timeout"]);
+    let said = expect(&system("server slows", HTTP), command, 2, &["raise --client-timeout"]);
     assert!(!said.contains("never answer"), "{said}");
 }
 
 #[needs("python3")]
 #[test]
 fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_the_node() {
-    let Some(directory) = system("stdio none", "") else { return };
+    let directory = system("stdio none", "");
     let mut command = ordalia();
     command.current_dir(&directory).args(["run", "--maelstrom", "python3 suspect.py stdio holds - -"]);
     command.args("-w echo -n 1 -t 1 --rate 100 --availability total --client-timeout 3s".split(' '));
@@ -121,9 +120,9 @@ fn a_request_that_times_out_while_the_controller_is_stopped_is_not_held_against_
 #[test]
 fn nodes_that_hang_at_their_start_get_a_report_with_their_tracebacks() {
     let rest = format!("start_timeout = '4s'\nnode.ready.http = '/ready'\n{HTTP}");
-    let Some(directory) = system("server deadlock", &rest) else { return };
+    let directory = system("server deadlock", &rest);
     let texts = ["the nodes accept connections and never answer", "index.html"];
-    let said = expect(Some(&directory), "run kv.toml -n 2 --faults none", 2, &texts);
+    let said = expect(&directory, "run kv.toml -n 2 --faults none", 2, &texts);
     assert!(said.rfind("the vote of n4").unwrap() < said.find("the end of the log of n1").unwrap(), "{said}");
 }
 
@@ -133,13 +132,13 @@ fn expect_of_wrapper(command: &str, status: i32, texts: &[&str]) -> String {
     const SCHEDULE: &str = r#"{"version":1,"nodes":1,"faults":[
         {"id":0,"at_ms":100,"for_ms":1200,"kind":"pause","targets":{"nodes":["n1"]}},
         {"id":1,"at_ms":1500,"for_ms":1200,"kind":"kill","targets":{"nodes":["n1"]}}]}"#;
-    let Some(directory) = system("wrapper none", HTTP) else { return String::new() };
+    let directory = system("wrapper none", HTTP);
     fs::write(directory.path().join("faults.json"), SCHEDULE).unwrap();
     let mut daemon = Command::new("python3");
     daemon.current_dir(&directory).args("suspect.py daemon none - -".split(' '));
     let _daemon = Background(daemon.spawn().unwrap());
     eventually("the daemon", || directory.path().join("daemon.sock").exists().then_some(()));
-    expect(Some(&directory), command, status, texts)
+    expect(&directory, command, status, texts)
 }
 
 #[needs("python3")]
@@ -154,10 +153,10 @@ fn faults_of_a_wrapper_have_no_effect() {
 #[needs("python3")]
 #[test]
 fn the_check_tells_a_timeout_a_password_and_a_stale_read_apart() {
-    expect(system("server hangs", HTTP).as_ref(), CHECK, 2, &["hangs or is slow"]);
-    expect(system("server stale", HTTP).as_ref(), CHECK, 1, &["stale read"]);
-    let said = expect(system("server password", HTTP).as_ref(), CHECK, 254, &["demands credentials"]);
+    expect(&system("server hangs", HTTP), CHECK, 2, &["hangs or is slow"]);
+    expect(&system("server stale", HTTP), CHECK, 1, &["stale read"]);
+    let said = expect(&system("server password", HTTP), CHECK, 254, &["demands credentials"]);
     assert!(!said.contains("[errors]"), "{said}");
     let elsewhere = HTTP.replace("read.path = \"/", "read.path = \"/other/");
-    expect(system("server none", &elsewhere).as_ref(), CHECK, 254, &["check that the write sends {value}"]);
+    expect(&system("server none", &elsewhere), CHECK, 254, &["check that the write sends {value}"]);
 }

@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 use ordalia_needs::needs;
 
-use crate::support::{has, ordalia, results, status, stderr_of};
+use crate::support::{ordalia, results, status, stderr_of};
 
 const RIGHT: &str = "right-5f0c9e";
 const WRONG: &str = "wrong-77b1d4";
@@ -134,14 +134,13 @@ struct System {
 }
 
 impl System {
-    /// `None` if a program is not installed.
-    fn new(programs: &[&str], file: &str) -> Option<Self> {
-        let directory = (has(programs) && has(&["openssl"])).then(results)?;
+    fn new(file: &str) -> Self {
+        let directory = results();
         let made = Command::new("sh").args(["-c", CERTIFICATES]).current_dir(&directory).output().unwrap();
         assert!(made.status.success(), "{}", stderr_of(&made));
         fs::write(directory.path().join("right.txt"), format!("{RIGHT}\n")).unwrap();
         fs::write(directory.path().join("indexed.py"), include_str!("indexed.py")).unwrap();
-        Some(Self { directory, file: format!("{file}{TLS}") })
+        Self { directory, file: format!("{file}{TLS}") }
     }
 
     /// Runs a command with a secret and one change of the file. No output and no file that it leaves may have a secret.
@@ -183,7 +182,7 @@ const OF_SERVER: &str = "the certificate of the server is not accepted";
 #[needs("openssl python3")]
 #[test]
 fn http_with_a_password() {
-    let Some(system) = System::new(&["python3"], HTTP) else { return };
+    let system = System::new(HTTP);
     system.tells_right_from_wrong();
     system.refuses_a_stranger();
     system.expect(CHECK, RIGHT, SAME, 0, "read_ok");
@@ -197,23 +196,23 @@ fn http_with_a_token_and_a_probe() {
     let file = HTTP
         .replace("basic\"", "bearer\"\nready.http = '/health'")
         .replace("user = \"alice\"\npassword", "token");
-    let Some(system) = System::new(&["python3"], &file) else { return };
+    let system = System::new(&file);
     system.tells_right_from_wrong();
 }
 
 #[needs("openssl redis-server")]
 #[test]
 fn redis_with_a_password() {
-    let Some(system) = System::new(&["redis-server"], REDIS) else { return };
+    let system = System::new(REDIS);
     system.tells_right_from_wrong();
     system.refuses_a_stranger();
     system.expect(RUN, RIGHT, ("user = \"alice\"\npassword", "#"), 254, "NOAUTH");
 }
 
-#[needs("openssl etcd")]
+#[needs("openssl etcd curl")]
 #[test]
 fn etcd_with_a_password() {
-    let Some(system) = System::new(&["etcd", "curl"], ETCD) else { return };
+    let system = System::new(ETCD);
     system.tells_right_from_wrong();
     // The check restarts the server, which forgets its tokens.
     system.expect(CHECK, RIGHT, SAME, 0, "is ready again");
@@ -222,15 +221,15 @@ fn etcd_with_a_password() {
 #[needs("openssl pg_ctlcluster")]
 #[test]
 fn postgres_with_a_password() {
-    let Some(system) = System::new(&["pg_ctlcluster"], POSTGRES) else { return };
+    let system = System::new(POSTGRES);
     system.tells_right_from_wrong();
     system.refuses_a_stranger();
 }
 
-#[needs("openssl mariadbd")]
+#[needs("openssl mariadbd mariadb-install-db")]
 #[test]
 fn mariadb_with_a_password() {
-    let Some(system) = System::new(&["mariadbd", "mariadb-install-db"], MARIADB) else { return };
+    let system = System::new(MARIADB);
     system.tells_right_from_wrong();
     system.refuses_a_stranger();
 }
@@ -238,7 +237,7 @@ fn mariadb_with_a_password() {
 #[needs("openssl python3")]
 #[test]
 fn credentials_that_cannot_be_loaded_are_named() {
-    let Some(system) = System::new(&[], HTTP) else { return };
+    let system = System::new(HTTP);
     let literal = format!("password = \"{RIGHT}\"");
     for (change, text) in [
         (("password.env = \"SECRET\"", literal.as_str()), "kv.toml:11: expected { env"),

@@ -5,7 +5,7 @@ use std::fs;
 use ordalia_needs::needs;
 
 use crate::own_system::expect;
-use crate::support::{ROOT, expect_in, has, json, results};
+use crate::support::{ROOT, expect_in, json, results};
 
 /// n2 cannot reach n1 for a while.
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
@@ -65,28 +65,20 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
 #[needs("node")]
 #[test]
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
-    if has(&["node"]) {
-        let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
-        expect(command, 1, "linearizable (invalid)");
-        expect(&format!("{command} --server fixed.js"), 0, "VALID");
-    }
+    let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
+    expect(command, 1, "linearizable (invalid)");
+    expect(&format!("{command} --server fixed.js"), 0, "VALID");
 }
 
-#[needs("python3 node go")]
+#[needs("python3 node go cargo")]
 #[test]
 fn the_clients_in_all_languages_pass_the_check() {
-    for (language, program) in
-        [("python", "python3"), ("javascript", "node"), ("go", "go"), ("rust", "cargo")]
-    {
-        if has(&["python3", program]) {
-            expect(
-                &format!(
-                    "target check ROOT/harness/examples/clients/clients.toml -n 1 --language {language}"
-                ),
-                0,
-                "ready again",
-            );
-        }
+    for language in ["python", "javascript", "go", "rust"] {
+        expect(
+            &format!("target check ROOT/harness/examples/clients/clients.toml -n 1 --language {language}"),
+            0,
+            "ready again",
+        );
     }
 }
 

@@ -5,7 +5,7 @@ use std::fs;
 use ordalia_needs::needs;
 
 use crate::own_system::expect;
-use crate::support::{expect_in, has, json, results};
+use crate::support::{expect_in, json, results};
 
 const NODE: &str = "ROOT/harness/examples/maelstrom/node.py";
 const PROGRAM: &str = env!("CARGO_BIN_EXE_ordalia");
@@ -13,7 +13,7 @@ const PROGRAM: &str = env!("CARGO_BIN_EXE_ordalia");
 #[needs("python3")]
 #[test]
 fn the_example_passes_its_workloads() {
-    for workload in ["echo", "unique-ids", "lin-kv", "kafka"].into_iter().filter(|_| has(&["python3"])) {
+    for workload in ["echo", "unique-ids", "lin-kv", "kafka"] {
         let flags =
             "--node-count 2 --time-limit 2 --rate 100 --latency 1 --availability total --client-timeout 20s";
         expect(&format!("run --maelstrom {NODE} -w {workload} {flags}"), 0, "VALID");
@@ -114,15 +114,13 @@ for m in map(json.loads, sys.stdin):
         ("print('\\n' * 1000000)", "it floods"),
         ("print('x' * 20000000)", "longer than 16 MB"),
     ] {
-        if has(&["python3"]) {
-            let directory = results();
-            fs::write(directory.path().join("bad.py"), format!("{START}{mistake}")).unwrap();
-            expect_in(directory.path(), "run --maelstrom 'python3 bad.py' -w echo -n 1 -t 60", 254, said);
-            assert!(
-                fs::read_to_string(directory.path().join("results/latest/history.jsonl"))
-                    .unwrap()
-                    .contains("echo")
-            );
-        }
+        let directory = results();
+        fs::write(directory.path().join("bad.py"), format!("{START}{mistake}")).unwrap();
+        expect_in(directory.path(), "run --maelstrom 'python3 bad.py' -w echo -n 1 -t 60", 254, said);
+        assert!(
+            fs::read_to_string(directory.path().join("results/latest/history.jsonl"))
+                .unwrap()
+                .contains("echo")
+        );
     }
 }

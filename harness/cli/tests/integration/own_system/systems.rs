@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use ordalia_needs::needs;
 
 use crate::own_system::expect;
-use crate::support::{Background, ROOT, eventually, has, results, skip, status, stderr_of};
+use crate::support::{Background, ROOT, eventually, results, status, stderr_of};
 
 const NOBODY: u32 = 65_534;
 
@@ -23,8 +23,7 @@ struct Home {
 }
 
 impl Home {
-    /// `None` if this system or namespaces are not available.
-    fn with(system: &str) -> Option<Self> {
+    fn new() -> Self {
         static MACHINE: Mutex<()> = Mutex::new(());
         let home =
             Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), directory: results() };
@@ -34,11 +33,7 @@ impl Home {
         assert!(
             Command::new("cp").arg("-r").args(files).arg(home.directory.path()).status().unwrap().success()
         );
-        let (_, said) = home.run("doctor");
-        let lack = said
-            .lines()
-            .find(|line| line.starts_with("NO") && (line.contains("userns") || line.contains(system)));
-        lack.inspect(|line| skip(line)).is_none().then_some(home)
+        home
     }
 
     fn command(&self, args: &str) -> Command {
@@ -95,7 +90,7 @@ impl Home {
 
 /// With the first option the system is invalid, and with the second one valid.
 fn finding(system: &str, [weak, safe]: [&str; 2], test: &str, reason: &str) {
-    let Some(home) = Home::with(system) else { return };
+    let home = Home::new();
     home.find(&format!("run {system} {weak} {test}"), reason);
 
     let (status, said) = home.run(&format!("run {system} {safe} {test} --seed 1"));
@@ -124,7 +119,7 @@ fn serializable_reads_of_etcd_are_stale() {
 #[needs("namespaces java /usr/share/java/zookeeper.jar")]
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
-    let Some(home) = Home::with("zookeeper") else { return };
+    let home = Home::new();
     home.find(&format!("run zookeeper --reads local {CUT_IN_TURN}"), "linearizable (invalid)");
     let (status, said) = home.run(&format!("run zookeeper --reads sync {CUT_IN_TURN} --seed 1"));
     assert!(status == 0 || status == 1 && home.needs_a_read_at_the_leader(), "{said}");
@@ -133,7 +128,7 @@ fn reads_at_followers_of_zookeeper_need_a_sync() {
 #[needs("namespaces nats-server")]
 #[test]
 fn direct_gets_of_nats_are_stale() {
-    let Some(home) = Home::with("nats") else { return };
+    let home = Home::new();
     home.find(&format!("run nats --reads direct {CUT_IN_TURN}"), "linearizable (invalid)");
     let (status, said) =
         home.run("run nats --reads leader -w plain-register --faults none -t 3s -r max --keys 1 --seed 1");
@@ -176,7 +171,7 @@ fn an_asynchronous_standby_of_postgres_loses_commits() {
 #[needs("namespaces redis-server")]
 #[test]
 fn clients_of_redis_cluster_follow_their_keys() {
-    let Some(home) = Home::with("redis-cluster") else { return };
+    let home = Home::new();
     let (status, said) = home.run(
         "run redis-cluster -w register -t 3s -r 200 --faults client-cut:one --fault-interval 1s --seed 1",
     );
@@ -192,16 +187,14 @@ fn redis_alone_needs_its_file_and_can_store_the_means_of_the_sensors() {
         "-w set -t 3s -r 200",
         "acknowledged writes lost",
     );
-    if has(&["redis-server"]) {
-        expect("run sensor-barrier --sink redis --api breaks --faults none -t 5s --seed 1", 0, "VALID");
-    }
+    expect("run sensor-barrier --sink redis --api breaks --faults none -t 5s --seed 1", 0, "VALID");
     expect("sim sensor-barrier --sink redis", 254, "needs real processes");
 }
 
 #[needs("namespaces etcd")]
 #[test]
 fn nothing_outlives_a_killed_controller() {
-    let Some(home) = Home::with("etcd") else { return };
+    let home = Home::new();
     let file = fs::read_to_string(format!("{ROOT}/targets/systems/etcd.toml")).unwrap();
     let with_grandchild =
         file.replace("etcd --name", r#"sh -c 'setsid sleep 600 & exec etcd "$@"' sh --name"#);
@@ -218,7 +211,7 @@ fn nothing_outlives_a_killed_controller() {
 #[needs("namespaces etcd")]
 #[test]
 fn forbidden_namespaces_are_explained() {
-    let Some(home) = Home::with("etcd") else { return };
+    let home = Home::new();
     let forbid = "echo 0 > /proc/sys/user/max_user_namespaces; exec setpriv --bounding-set -all ./ordalia $0";
     for (args, expected) in
         [("doctor", 0), ("run etcd --network userns", 254), ("run etcd --faults partition", 254)]

@@ -5,7 +5,6 @@
 #![allow(dead_code, clippy::unwrap_used)]
 
 use std::fs;
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
@@ -27,14 +26,6 @@ pub fn ordalia_with(args: &[&str]) -> Output {
 /// A directory for results, removed at the end of the test.
 pub fn results() -> TempDir {
     tempfile::tempdir().unwrap()
-}
-
-/// Reports that a test is skipped because something is not installed. `ORDALIA_DEMAND_REAL` makes that a failure.
-pub fn skip(why: &str) {
-    assert!(std::env::var_os("ORDALIA_DEMAND_REAL").is_none(), "required, but missing: {why}");
-    // The output of eprintln is captured if a test passes.
-    let mut errors = std::io::stderr();
-    writeln!(errors, "skipped: {}", why.trim()).unwrap();
 }
 
 /// Polls until there is a value. The limit only ends a test that would hang.
@@ -78,13 +69,6 @@ pub fn expect_in(directory: &Path, command: &str, expected: i32, text: &str) -> 
         "{command}: expected {expected} and {text:?}, found {status}: {said}"
     );
     said
-}
-
-/// Whether these programs are installed. If not, the test is [skipped](skip).
-pub fn has(programs: &[&str]) -> bool {
-    let missing =
-        programs.iter().find(|program| ordalia_runner::placement::installed_program(program).is_none());
-    missing.inspect(|program| skip(&format!("{program} is not installed"))).is_none()
 }
 
 /// The exit status.

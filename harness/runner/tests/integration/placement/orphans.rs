@@ -2,13 +2,14 @@
 //! controller ends.
 
 use std::fs;
-use std::io::{BufRead, BufReader, Write};
+use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use ordalia_needs::needs;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement};
 
@@ -75,18 +76,6 @@ fn isolated(root: &Path, node: NodeId) -> (NodeId, LaunchSpec) {
     (node, LaunchSpec { pid_namespace: true, ..script(root, node, &text) })
 }
 
-/// Whether the machine allows PID namespaces. If not, the skip is reported.
-fn has_pid_namespaces() -> bool {
-    let flags = if nix::unistd::geteuid().is_root() { "-pf" } else { "-Urpf" };
-    let tried = Command::new("unshare").args([flags, "--mount-proc", "true"]).status();
-    let is_allowed = tried.is_ok_and(|status| status.success());
-    if !is_allowed {
-        assert!(std::env::var_os("ORDALIA_DEMAND_REAL").is_none(), "required, but missing: PID namespaces");
-        let _ = writeln!(std::io::stderr(), "skipped: this machine forbids PID namespaces");
-    }
-    is_allowed
-}
-
 fn descendants(pid: i32) -> Vec<i32> {
     let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
     let lists: String =
@@ -110,11 +99,9 @@ fn controller_with_namespaces() {
     });
 }
 
+#[needs("namespaces")]
 #[test]
 fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
-    if !has_pid_namespaces() {
-        return;
-    }
     let root = tempfile::tempdir().unwrap();
     let mut controller = Command::new(std::env::current_exe().unwrap())
         .args(["--exact", "placement::orphans::controller_with_namespaces", "--ignored"])
@@ -134,11 +121,9 @@ fn no_process_survives_if_the_controller_and_its_guards_are_killed_together() {
     eventually("no program runs", || !all.iter().any(|pid| runs(*pid) && has_name(*pid, "sleep")));
 }
 
+#[needs("namespaces")]
 #[tokio::test]
 async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
-    if !has_pid_namespaces() {
-        return;
-    }
     let (root, [n1, n2]) = (tempfile::tempdir().unwrap(), [1, 2].map(NodeId::new));
     let mut cluster = Cluster::new([n1, n2].map(|node| isolated(root.path(), node)).into());
     cluster.start_all().await;
