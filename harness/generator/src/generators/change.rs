@@ -4,55 +4,28 @@ use std::collections::BTreeSet;
 
 use ordalia_history::{Event, EventType, Process};
 
+use super::closures::around;
 use crate::{Context, Generator, Next, Op};
 
 /// Changes each operation with a function.
-pub fn map<G: Generator, F: FnMut(Op) -> Op + Send>(change: F, inner: G) -> impl Generator {
-    Map { change, inner }
-}
-
-struct Map<G, F> {
-    change: F,
-    inner: G,
-}
-
-impl<G: Generator, F: FnMut(Op) -> Op + Send> Generator for Map<G, F> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        match self.inner.next(context) {
-            Next::Op { op, thread, intended } => Next::Op { op: (self.change)(op), thread, intended },
-            other => other,
-        }
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+pub fn map<G: Generator, F: FnMut(Op) -> Op + Send>(mut change: F, inner: G) -> impl Generator {
+    around(inner, move |inner, context| match inner.next(context) {
+        Next::Op { op, thread, intended } => Next::Op { op: change(op), thread, intended },
+        other => other,
+    })
 }
 
 /// Keeps only the accepted operations. An endless inner generator must produce accepted operations again and again,
 /// otherwise this loops forever.
-pub fn filter<G: Generator, F: FnMut(&Op) -> bool + Send>(accept: F, inner: G) -> impl Generator {
-    Filter { accept, inner }
-}
-
-struct Filter<G, F> {
-    accept: F,
-    inner: G,
-}
-
-impl<G: Generator, F: FnMut(&Op) -> bool + Send> Generator for Filter<G, F> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
+pub fn filter<G: Generator, F: FnMut(&Op) -> bool + Send>(mut accept: F, inner: G) -> impl Generator {
+    around(inner, move |inner, context| {
         loop {
-            match self.inner.next(context) {
-                Next::Op { op, .. } if !(self.accept)(&op) => {}
+            match inner.next(context) {
+                Next::Op { op, .. } if !accept(&op) => {}
                 other => return other,
             }
         }
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+    })
 }
 
 /// The operations of the inner generator until one of them succeeds. Other open operations are not cancelled.

@@ -17,15 +17,7 @@ where
     G: Generator,
     F: FnMut(&Value) -> G + Send,
 {
-    Keys {
-        group_size: None,
-        keys: keys.into_iter(),
-        make,
-        groups: Vec::new(),
-        formed: false,
-        turn: 0,
-        last: None,
-    }
+    concurrent_keys(usize::MAX, keys, make)
 }
 
 /// Several keys at the same time: the threads are divided into groups of `group_size` (at least 1; the last group may
@@ -38,7 +30,7 @@ where
     G: Generator,
     F: FnMut(&Value) -> G + Send,
 {
-    let group_size = Some(group_size.max(1));
+    let group_size = group_size.max(1);
     Keys { group_size, keys: keys.into_iter(), make, groups: Vec::new(), formed: false, turn: 0, last: None }
 }
 
@@ -50,8 +42,8 @@ struct Group<G> {
 }
 
 struct Keys<K, G, F> {
-    /// The number of threads for each key; `None` if all threads work on the same key.
-    group_size: Option<usize>,
+    /// The number of threads for each key.
+    group_size: usize,
     keys: K,
     make: F,
     groups: Vec<Group<G>>,
@@ -73,10 +65,9 @@ where
         if std::mem::replace(&mut self.formed, true) {
             return;
         }
-        let size = self.group_size.unwrap_or(threads.max(1));
         let mut left: VecDeque<usize> = (0..threads).collect();
         while !left.is_empty() {
-            let members = left.drain(..size.min(left.len())).collect();
+            let members = left.drain(..self.group_size.min(left.len())).collect();
             self.groups.push(Group { members, current: None });
         }
     }

@@ -16,6 +16,7 @@
 mod bursts;
 mod change;
 mod choose;
+mod closures;
 mod final_phase;
 mod keys;
 mod pace;

@@ -1,10 +1,10 @@
 //! Generators that control the time of operations.
 
-use ordalia_history::Event;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-use crate::{Context, Generator, Next};
+use super::closures::{around, from_fn};
+use crate::{Generator, Next};
 
 /// Spaces the operations of all threads with exponentially distributed intervals, like requests of many independent
 /// clients.
@@ -12,132 +12,68 @@ use crate::{Context, Generator, Next};
 /// If the threads cannot keep up, an operation starts as soon as a thread is free, and its `intended` time says when it
 /// should have started. The intended times depend on the seed only. With a mean of 0 there is no pacing.
 pub fn stagger<G: Generator>(mean_ns: u64, seed: u64, inner: G) -> impl Generator {
-    let mut stagger = Stagger { mean_ns, rng: ChaCha8Rng::seed_from_u64(seed), due: 0, inner };
-    stagger.due = stagger.gap();
-    stagger
-}
-
-struct Stagger<G> {
-    mean_ns: u64,
-    rng: ChaCha8Rng,
-    /// The intended time of the next operation.
-    due: u64,
-    inner: G,
-}
-
-impl<G> Stagger<G> {
-    /// A random interval between two operations, by inversion of the exponential distribution.
-    fn gap(&mut self) -> u64 {
-        let uniform: f64 = self.rng.random();
-        (-(1.0 - uniform).ln() * self.mean_ns as f64) as u64
-    }
-}
-
-impl<G: Generator> Generator for Stagger<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        if context.time < self.due {
-            return Next::Pending { until: Some(self.due) };
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    // A random interval between two operations, by inversion of the exponential distribution.
+    let mut gap = move || (-(1.0 - rng.random::<f64>()).ln() * mean_ns as f64) as u64;
+    // The intended time of the next operation.
+    let mut due = gap();
+    around(inner, move |inner, context| {
+        if context.time < due {
+            return Next::Pending { until: Some(due) };
         }
-        match self.inner.next(context) {
+        match inner.next(context) {
             Next::Op { op, thread, intended } => {
-                let due = self.due;
-                self.due = due.saturating_add(self.gap());
-                let intended = if self.mean_ns == 0 { intended } else { due };
+                let intended = if mean_ns == 0 { intended } else { due };
+                due = due.saturating_add(gap());
                 Next::Op { op, thread, intended }
             }
             other => other,
         }
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+    })
 }
 
 /// Keeps a minimum interval between two operations of all threads.
 pub fn delay<G: Generator>(gap_ns: u64, inner: G) -> impl Generator {
-    Delay { gap_ns, due: 0, inner }
-}
-
-struct Delay<G> {
-    gap_ns: u64,
-    due: u64,
-    inner: G,
-}
-
-impl<G: Generator> Generator for Delay<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        if context.time < self.due {
-            return Next::Pending { until: Some(self.due) };
+    let mut due = 0;
+    around(inner, move |inner, context| {
+        if context.time < due {
+            return Next::Pending { until: Some(due) };
         }
-        let next = self.inner.next(context);
+        let next = inner.next(context);
         if matches!(next, Next::Op { .. }) {
-            self.due = context.time.saturating_add(self.gap_ns);
+            due = context.time.saturating_add(gap_ns);
         }
         next
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+    })
 }
 
 /// A generator that has no operations and never ends. Only the time limit of the test ends its phase.
 pub fn idle() -> impl Generator {
-    Idle
-}
-
-struct Idle;
-
-impl Generator for Idle {
-    fn next(&mut self, _: &Context<'_>) -> Next {
-        Next::Pending { until: None }
-    }
+    from_fn(|_| Next::Pending { until: None })
 }
 
 /// A generator that has no operations for this time, counted from the first call, and is then done.
 pub fn sleep(for_ns: u64) -> impl Generator {
-    Sleep { for_ns, end: None }
-}
-
-struct Sleep {
-    for_ns: u64,
-    end: Option<u64>,
-}
-
-impl Generator for Sleep {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        let end = *self.end.get_or_insert(context.time.saturating_add(self.for_ns));
+    let mut end = None;
+    from_fn(move |context| {
+        let end = *end.get_or_insert(context.time.saturating_add(for_ns));
         if context.time < end { Next::Pending { until: Some(end) } } else { Next::Done }
-    }
+    })
 }
 
 /// The inner generator for this time, counted from the first call; then done.
 pub fn time_limit<G: Generator>(for_ns: u64, inner: G) -> impl Generator {
-    TimeLimit { for_ns, end: None, inner }
-}
-
-struct TimeLimit<G> {
-    for_ns: u64,
-    end: Option<u64>,
-    inner: G,
-}
-
-impl<G: Generator> Generator for TimeLimit<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        let end = *self.end.get_or_insert(context.time.saturating_add(self.for_ns));
+    let mut end = None;
+    around(inner, move |inner, context| {
+        let end = *end.get_or_insert(context.time.saturating_add(for_ns));
         if context.time >= end {
             return Next::Done;
         }
-        match self.inner.next(context) {
+        match inner.next(context) {
             Next::Pending { until } => Next::Pending { until: Some(until.map_or(end, |at| at.min(end))) },
             other => other,
         }
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+    })
 }
 
 #[cfg(test)]

@@ -2,33 +2,22 @@
 
 use ordalia_history::Event;
 
+use super::closures::around;
 use crate::{Context, Generator, Next};
 
 /// A generator that ends after at most `count` operations of `inner`.
 pub fn limit<G: Generator>(count: u64, inner: G) -> impl Generator {
-    Limit { left: count, inner }
-}
-
-struct Limit<G> {
-    left: u64,
-    inner: G,
-}
-
-impl<G: Generator> Generator for Limit<G> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        if self.left == 0 {
+    let mut left = count;
+    around(inner, move |inner, context| {
+        if left == 0 {
             return Next::Done;
         }
-        let next = self.inner.next(context);
+        let next = inner.next(context);
         if matches!(next, Next::Op { .. }) {
-            self.left -= 1;
+            left -= 1;
         }
         next
-    }
-
-    fn update(&mut self, context: &Context<'_>, event: &Event) {
-        self.inner.update(context, event);
-    }
+    })
 }
 
 /// Runs one generator after the other. The next one begins even if operations of the last one are still open. See

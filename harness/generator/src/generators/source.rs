@@ -1,7 +1,8 @@
 //! Generators with given operations.
 
+use super::closures::from_fn;
 use super::rotation::Rotation;
-use crate::{Context, Generator, Next, Op};
+use crate::{Generator, Next, Op};
 
 /// The operations of an iterator in order, each as soon as a thread is free. Threads take turns.
 pub fn ops<I>(ops: I) -> impl Generator + use<I>
@@ -9,7 +10,15 @@ where
     I: IntoIterator<Item = Op>,
     I::IntoIter: Send,
 {
-    Source { ops: ops.into_iter(), rotation: Rotation::default() }
+    let (mut ops, mut rotation) = (ops.into_iter(), Rotation::default());
+    from_fn(move |context| {
+        // Choose the thread first, because an operation must not be lost after it was taken from the iterator.
+        let mut turned = rotation;
+        let Some(thread) = turned.take(context) else { return Next::Pending { until: None } };
+        let Some(op) = ops.next() else { return Next::Done };
+        rotation = turned;
+        Next::Op { op, thread, intended: context.time }
+    })
 }
 
 /// A generator that returns one operation, once.
@@ -20,22 +29,6 @@ pub fn once(op: Op) -> impl Generator {
 /// A generator that returns the same operation forever.
 pub fn repeat(op: Op) -> impl Generator {
     ops(std::iter::repeat(op))
-}
-
-struct Source<I> {
-    ops: I,
-    rotation: Rotation,
-}
-
-impl<I: Iterator<Item = Op> + Send> Generator for Source<I> {
-    fn next(&mut self, context: &Context<'_>) -> Next {
-        // Choose the thread first, because an operation must not be lost after it was taken from the iterator.
-        let mut rotation = self.rotation;
-        let Some(thread) = rotation.take(context) else { return Next::Pending { until: None } };
-        let Some(op) = self.ops.next() else { return Next::Done };
-        self.rotation = rotation;
-        Next::Op { op, thread, intended: context.time }
-    }
 }
 
 #[cfg(test)]

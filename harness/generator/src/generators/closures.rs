@@ -1,0 +1,41 @@
+//! Generators made of a closure, which keeps their state.
+
+use ordalia_history::Event;
+
+use crate::{Context, Generator, Next};
+
+/// A generator whose `next` is a closure, and which ignores all events.
+pub(super) fn from_fn<F: FnMut(&Context<'_>) -> Next + Send>(next: F) -> impl Generator + use<F> {
+    FromFn(next)
+}
+
+struct FromFn<F>(F);
+
+impl<F: FnMut(&Context<'_>) -> Next + Send> Generator for FromFn<F> {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        (self.0)(context)
+    }
+}
+
+/// A generator whose `next` is a closure that may ask the inner generator. The inner generator gets all events.
+pub(super) fn around<G: Generator, F: FnMut(&mut G, &Context<'_>) -> Next + Send>(
+    inner: G,
+    next: F,
+) -> impl Generator {
+    Around { inner, next }
+}
+
+struct Around<G, F> {
+    inner: G,
+    next: F,
+}
+
+impl<G: Generator, F: FnMut(&mut G, &Context<'_>) -> Next + Send> Generator for Around<G, F> {
+    fn next(&mut self, context: &Context<'_>) -> Next {
+        (self.next)(&mut self.inner, context)
+    }
+
+    fn update(&mut self, context: &Context<'_>, event: &Event) {
+        self.inner.update(context, event);
+    }
+}
