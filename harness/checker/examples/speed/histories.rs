@@ -1,41 +1,26 @@
-//! Measures how fast histories of one cas-register are decided, and how much memory that takes.
-//!
-//! The clients are saturated: each begins its next operation as soon as one completes. In an illegal history
-//! one read, after nine tenths of the history, returns a value that was never written, or one that was
-//! overwritten some time before. Usage: `cargo run --release -p ordalia-checker --example speed -- [ROW]
-//! [ALGORITHM,…] [DIRECTORY]`. ROW is a part of the name of the rows. The peak memory of the process is printed
-//! after each row, so run a row alone to see its own. With DIRECTORY the histories are written there as JSON
-//! Lines and not checked, so that other checkers can check the same ones.
-
-#![allow(clippy::print_stdout, clippy::unwrap_used, reason = "a program for developers")]
+//! Generated histories of one cas-register. The benchmark `linearizable` uses them too.
 
 use std::collections::VecDeque;
-use std::fs::File;
-use std::io::BufWriter;
-use std::path::Path;
-use std::time::{Duration, Instant};
 
-use ordalia_checker::Budget;
-use ordalia_checker::linearizable::{BudgetTracker, Call, Finding, Task, ValueId, Values, algorithm};
+use ordalia_checker::linearizable::{Call, Task, ValueId, Values};
 use ordalia_checker::models::{Register, RegisterOp};
-use ordalia_history::{Event, EventType, OpError, Process, jsonl};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use serde_json::{Value, json};
+use serde_json::json;
 
 /// A row of the table.
 #[derive(Clone, Copy)]
-struct Row {
-    name: &'static str,
+pub struct Row {
+    pub name: &'static str,
     clients: usize,
-    count: usize,
+    pub count: usize,
     /// The number of values; above 100 no value is written twice.
     domain: usize,
     crashed: usize,
     /// Whether there are cas operations too.
     cas: bool,
     /// The value that one read returns: `never`, `stale`, or empty if all reads are correct.
-    broken: &'static str,
+    pub broken: &'static str,
 }
 
 /// A register and the pending calls of its clients.
@@ -127,7 +112,8 @@ impl World {
 /// The value that is never written.
 const NEVER: i64 = 999_999_999;
 
-fn generate(seed: u64, row: &Row) -> (Task<Register>, Values) {
+/// The history of a row, and the values that it uses.
+pub fn generate(seed: u64, row: &Row) -> (Task<Register>, Values) {
     let mut values = Values::default();
     let mut world = World {
         rng: ChaCha8Rng::seed_from_u64(seed),
@@ -194,94 +180,15 @@ const ROWS: [Shape; 35] = [
     ("8c 2M", 8, 2_000_000, 5, 0, ""),
 ];
 
-fn main() {
-    let args: Vec<String> = std::env::args().collect();
-    let only = args.get(1).map_or("", String::as_str);
-    let algorithms = args.get(2).map_or("auto", String::as_str);
-    for (name, clients, count, domain, crashed, broken) in ROWS {
-        let cas = !name.contains("rw");
-        let row = Row { name, clients, count, domain, crashed, cas, broken };
-        if !name.contains(only) {
-            continue;
-        }
-        let (task, values) = generate(7, &row);
-        match args.get(3) {
-            Some(directory) => {
-                write(&task, &values, &Path::new(directory).join(format!("{}.jsonl", name.replace(' ', "-"))))
-            }
-            None => algorithms.split(',').for_each(|algorithm| measure(&row, &task, algorithm)),
-        }
-    }
-}
-
-/// Writes a history; each call has its own process.
-fn write(task: &Task<Register>, values: &Values, path: &Path) {
-    let mut events: Vec<(u64, Event)> = Vec::new();
-    for (process, call) in task.calls.iter().enumerate() {
-        let value = |id: ValueId| values.value(id).clone();
-        let (f, asked, answer) = match call.op {
-            RegisterOp::Read(seen) => ("read", Value::Null, value(seen)),
-            RegisterOp::Write(written) => ("write", value(written), value(written)),
-            RegisterOp::Cas(from, to) | RegisterOp::Refused(from, to) => {
-                ("cas", json!([value(from), value(to)]), json!([value(from), value(to)]))
-            }
-        };
-        let refused = matches!(call.op, RegisterOp::Refused(..));
-        let mut event = |index: u64, kind: EventType, value: Value, error: Option<OpError>| {
-            let (process, f) = (Process::Client(process as u64), f.into());
-            let (key, node, intended) = (None, None, None);
-            events.push((
-                index,
-                Event { index, time: index, process, kind, f, key, value, error, node, intended },
-            ));
-        };
-        event(call.invoke, EventType::Invoke, asked, None);
-        match call.complete {
-            Some(end) if refused => {
-                event(end, EventType::Fail, answer, Some(OpError::new("precondition-failed")))
-            }
-            Some(end) => event(end, EventType::Ok, answer, None),
-            None => {}
-        }
-    }
-    events.sort_by_key(|(index, _)| *index);
-    let mut out = BufWriter::new(File::create(path).unwrap());
-    for (at, (_, event)) in events.into_iter().enumerate() {
-        jsonl::write_event(&mut out, &Event { index: at as u64, ..event }).unwrap();
-    }
-}
-
-fn measure(row: &Row, task: &Task<Register>, name: &str) {
-    let model = Register::with_cas(Value::Null);
-    let search = algorithm(&model, name).unwrap();
-    let tracker = BudgetTracker::new(&Budget { time: Duration::from_secs(20), memory_bytes: 2 << 30 });
-    let (cpu, wall) = (cpu(), Instant::now());
-    let found = search.search(&model, task, &tracker);
-    let (cpu, wall) = (self::cpu() - cpu, wall.elapsed());
-    let verdict = match found {
-        Finding::Linearizable { .. } => "legal".into(),
-        Finding::NotLinearizable(counterexample) => format!("illegal at {}", counterexample.stuck),
-        Finding::Exhausted { limit, placed, .. } => format!("{limit} after {placed}"),
-    };
-    println!(
-        "{:28} {name:9} {:9.1} ms of one core, {:9.1} ms passed, {:9.0} operations/s, peak {}: {verdict}",
-        row.name,
-        cpu.as_secs_f64() * 1e3,
-        wall.as_secs_f64() * 1e3,
-        row.count as f64 / cpu.as_secs_f64(),
-        peak()
-    );
-}
-
-/// The processor time of this thread, if the system reports it; it has a resolution of a few milliseconds.
-fn cpu() -> Duration {
-    let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
-    Duration::from_nanos(text.split(' ').next().and_then(|ns| ns.parse().ok()).unwrap_or(0))
-}
-
-/// The peak memory of the process, if the system reports it.
-fn peak() -> String {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
-    line.unwrap_or("unknown").trim().to_owned()
+/// All rows of the table.
+pub fn rows() -> [Row; 35] {
+    ROWS.map(|(name, clients, count, domain, crashed, broken)| Row {
+        name,
+        clients,
+        count,
+        domain,
+        crashed,
+        cas: !name.contains("rw"),
+        broken,
+    })
 }
