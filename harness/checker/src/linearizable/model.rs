@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::hash::Hash;
 
 use ordalia_history::verdict::Message;
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Operation, Outcome, Value};
 
 use super::{Call, DecisionProcedure, Reachable, Unsupported, ValueId, Values};
 
@@ -143,4 +143,15 @@ pub enum Parsed<Op> {
     Optional(Op),
     /// The operation has no effect and shows nothing about the object, like a failed write.
     Ignored,
+}
+
+impl<Op> Parsed<Op> {
+    /// An update with this outcome: required if it is ok, optional if it is unknown, and ignored if it failed.
+    pub fn update(op: Op, outcome: Outcome) -> Self {
+        match outcome {
+            Outcome::Ok => Parsed::Required(op),
+            Outcome::Info => Parsed::Optional(op),
+            Outcome::Fail => Parsed::Ignored,
+        }
+    }
 }

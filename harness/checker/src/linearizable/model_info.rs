@@ -83,6 +83,13 @@ pub enum ModelError {
     },
 }
 
+impl ModelError {
+    /// The error for an initial value that a model cannot begin with.
+    pub(crate) fn initial(model: &'static str, expected: &'static str, found: &Value) -> Self {
+        Self::Initial { model, expected, found: found.to_string() }
+    }
+}
+
 /// The checker of a model with the algorithm of that name.
 pub(crate) fn checker<M: Model + 'static>(
     model: M,
@@ -103,7 +110,7 @@ pub(crate) fn list(model: &'static str, initial: Option<&Value>) -> Result<Vec<V
         None | Some(Value::Null) => Ok(Vec::new()),
         Some(Value::String(text)) if text.is_empty() => Ok(Vec::new()),
         Some(Value::Array(list)) => Ok(list.clone()),
-        Some(other) => Err(ModelError::Initial { model, expected: "a list", found: other.to_string() }),
+        Some(other) => Err(ModelError::initial(model, "a list", other)),
     }
 }
 
@@ -111,8 +118,6 @@ pub(crate) fn list(model: &'static str, initial: Option<&Value>) -> Result<Vec<V
 pub(crate) fn nothing<M>(name: &'static str, initial: Option<&Value>, model: M) -> Result<M, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(model),
-        Some(other) => {
-            Err(ModelError::Initial { model: name, expected: "nothing", found: other.to_string() })
-        }
+        Some(other) => Err(ModelError::initial(name, "nothing", other)),
     }
 }

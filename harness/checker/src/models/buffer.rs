@@ -94,11 +94,7 @@ impl<D: Discipline> Buffer<D> {
             return Err(ParseContext { model: D::NAME, operation }.input("a value other than null"));
         }
         let put = BufferOp::Put(values.intern(&operation.input));
-        Ok(match operation.outcome {
-            Outcome::Ok => Parsed::Required(put),
-            Outcome::Info => Parsed::Optional(put),
-            Outcome::Fail => Parsed::Ignored,
-        })
+        Ok(Parsed::update(put, operation.outcome))
     }
 
     fn parse_take(

@@ -32,11 +32,9 @@ pub(super) const INFO: ModelInfo = ModelInfo {
 fn initially(initial: Option<&Value>) -> Result<i64, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(0),
-        Some(other) => other.as_i64().ok_or_else(|| ModelError::Initial {
-            model: "counter",
-            expected: "an integer of 64 bits",
-            found: other.to_string(),
-        }),
+        Some(other) => {
+            other.as_i64().ok_or_else(|| ModelError::initial("counter", "an integer of 64 bits", other))
+        }
     }
 }
 
@@ -158,11 +156,7 @@ impl Model for Counter {
             None if operation.outcome != Outcome::Ok => return Ok(Parsed::Ignored),
             None => CounterOp::Read(number(&operation.output)?),
         };
-        Ok(match operation.outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        })
+        Ok(Parsed::update(op, operation.outcome))
     }
 
     fn step(&self, state: &i128, op: &CounterOp) -> Option<i128> {

@@ -28,9 +28,7 @@ fn free(initial: Option<&Value>) -> Result<FencedLock, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(FencedLock),
         Some(Value::String(state)) if state == "free" => Ok(FencedLock),
-        Some(other) => {
-            Err(ModelError::Initial { model: "fenced-lock", expected: "\"free\"", found: other.to_string() })
-        }
+        Some(other) => Err(ModelError::initial("fenced-lock", "\"free\"", other)),
     }
 }
 

@@ -70,9 +70,7 @@ impl Discipline for Fifo {
     }
 
     fn show(state: &Sequence, values: &Values) -> String {
-        let mut held: Vec<ValueId> = state.iter_back().collect();
-        held.reverse();
-        format!("[{}]", brief(&held, ", ", values))
+        format!("[{}]", brief(&state.to_vec(), ", ", values))
     }
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<FifoQueue>>> {

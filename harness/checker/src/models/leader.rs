@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use ordalia_history::{Operation, Outcome, Value};
 
+use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, nothing};
 use crate::linearizable::{
@@ -90,9 +91,7 @@ impl Model for Leader {
             return Ok(Parsed::Ignored);
         }
         if !matches!(operation.f.as_str(), "leader" | "elect" | "campaign" | "leads") {
-            let expected = "leader, elect, campaign, resign or leads".to_owned();
-            let found = format!("{:?}", operation.f);
-            return Err(Unsupported { event, model, expected, found });
+            return Err(ParseContext { model, operation }.name("leader, elect, campaign, resign or leads"));
         }
         let value = if operation.output.is_null() { &operation.input } else { &operation.output };
         if operation.outcome != Outcome::Ok || value.is_null() {

@@ -29,11 +29,7 @@ fn registers(initial: Option<&Value>) -> Result<Map<String, Value>, ModelError> 
     match initial {
         None | Some(Value::Null) => Ok(Map::new()),
         Some(Value::Object(registers)) => Ok(registers.clone()),
-        Some(other) => Err(ModelError::Initial {
-            model: "multi-register",
-            expected: "an object of registers and values",
-            found: other.to_string(),
-        }),
+        Some(other) => Err(ModelError::initial("multi-register", "an object of registers and values", other)),
     }
 }
 
@@ -204,11 +200,7 @@ impl Model for MultiRegister {
 
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Transaction>, Unsupported> {
         let steps = self.steps(operation, values)?;
-        Ok(match operation.outcome {
-            Outcome::Ok if !steps.is_empty() => Parsed::Required(steps),
-            Outcome::Info if !steps.is_empty() => Parsed::Optional(steps),
-            _ => Parsed::Ignored,
-        })
+        Ok(if steps.is_empty() { Parsed::Ignored } else { Parsed::update(steps, operation.outcome) })
     }
 
     fn step(&self, state: &Registers, op: &Transaction) -> Option<Registers> {

@@ -5,7 +5,7 @@
 //! release that fails with `not-held` may only mean that this process did not hold the lock. So it shows
 //! nothing here, like all other failures.
 
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::{Operation, Value};
 
 use super::fenced_lock::gives_tokens;
 use super::words::{ParseContext, found_held};
@@ -26,11 +26,7 @@ fn held(initial: Option<&Value>) -> Result<bool, ModelError> {
         None | Some(Value::Null) => Ok(false),
         Some(Value::String(state)) if state == "free" => Ok(false),
         Some(Value::String(state)) if state == "held" => Ok(true),
-        Some(other) => Err(ModelError::Initial {
-            model: "mutex",
-            expected: "\"free\" or \"held\"",
-            found: other.to_string(),
-        }),
+        Some(other) => Err(ModelError::initial("mutex", "\"free\" or \"held\"", other)),
     }
 }
 
@@ -76,11 +72,7 @@ impl Model for Mutex {
             "release" => MutexOp::Release,
             _ => return Err(ParseContext { model: self.name(), operation }.name("acquire or release")),
         };
-        Ok(match operation.outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        })
+        Ok(Parsed::update(op, operation.outcome))
     }
 
     fn step(&self, held: &bool, op: &MutexOp) -> Option<bool> {

@@ -116,11 +116,7 @@ impl Model for Register {
 
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<RegisterOp>, Unsupported> {
         let outcome = operation.outcome;
-        let effect = |op| match outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        };
+        let effect = |op| Parsed::update(op, outcome);
         match operation.f.as_str() {
             "read" if outcome == Outcome::Ok => {
                 Ok(Parsed::Required(RegisterOp::Read(values.intern(&operation.output))))

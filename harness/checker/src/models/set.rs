@@ -140,11 +140,7 @@ impl Model for Set {
 
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp>, Unsupported> {
         let outcome = operation.outcome;
-        let effect = |op| match outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        };
+        let effect = |op| Parsed::update(op, outcome);
         match operation.f.as_str() {
             "add" => Ok(effect(SetOp::Add(values.intern(&operation.input)))),
             "remove" => Ok(effect(SetOp::Remove(values.intern(&operation.input)))),

@@ -126,11 +126,7 @@ impl Model for VersionedRegister {
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<VersionedOp>, Unsupported> {
         let context = ParseContext { model: self.name(), operation };
         let outcome = operation.outcome;
-        let effect = |op| match outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        };
+        let effect = |op| Parsed::update(op, outcome);
         let version = || returned(operation).map_err(|()| context.output("a version"));
         match operation.f.as_str() {
             "read" if outcome == Outcome::Ok => {

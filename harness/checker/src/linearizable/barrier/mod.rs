@@ -49,11 +49,9 @@ pub(crate) const INFO: ModelInfo = ModelInfo {
 fn parties(initial: Option<&Value>) -> Result<Option<u64>, ModelError> {
     match initial {
         None | Some(Value::Null) => Ok(None),
-        Some(other) => other.as_u64().map(Some).ok_or_else(|| ModelError::Initial {
-            model: NAME,
-            expected: "a number of parties",
-            found: other.to_string(),
-        }),
+        Some(other) => {
+            other.as_u64().map(Some).ok_or_else(|| ModelError::initial(NAME, "a number of parties", other))
+        }
     }
 }
 

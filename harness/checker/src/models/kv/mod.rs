@@ -140,11 +140,7 @@ impl Model for Kv {
 
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<KvOp>, Unsupported> {
         let outcome = operation.outcome;
-        let effect = |op| match outcome {
-            Outcome::Ok => Parsed::Required(op),
-            Outcome::Info => Parsed::Optional(op),
-            Outcome::Fail => Parsed::Ignored,
-        };
+        let effect = |op| Parsed::update(op, outcome);
         let missing = |values: &mut Values| Parsed::Required(KvOp::Missing(self.datum(&Value::Null, values)));
         Ok(match operation.f.as_str() {
             "get" | "read" if outcome == Outcome::Ok => {

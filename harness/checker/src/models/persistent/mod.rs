@@ -7,10 +7,12 @@ mod sequence;
 pub use multiset::Multiset;
 pub use sequence::Sequence;
 
-/// Hashes a number (the finalizer of Steele, Lea and Flood's SplitMix, 2014). Collisions only cost time,
+use crate::linearizable::ValueId;
+
+/// Hashes one member (the finalizer of Steele, Lea and Flood's SplitMix, 2014). Collisions only cost time,
 /// because contents are compared too.
-fn mix(number: u64) -> u64 {
-    let mut z = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
+fn term(value: ValueId) -> u64 {
+    let mut z = u64::from(value.number()).wrapping_add(0x9e37_79b9_7f4a_7c15);
     z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     z ^ (z >> 31)

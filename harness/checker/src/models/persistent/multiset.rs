@@ -4,7 +4,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use super::mix;
+use super::term;
 use crate::linearizable::ValueId;
 
 /// A multiset of values as a big-endian Patricia trie (Okasaki and Gill, *Fast Mergeable Integer Maps*,
@@ -39,11 +39,6 @@ impl Branch {
     fn side(&self, number: u32) -> usize {
         usize::from(number & self.bit != 0)
     }
-}
-
-/// The hash of one member.
-fn term(value: ValueId) -> u64 {
-    mix(u64::from(value.number()))
 }
 
 /// The bits above the given bit.

@@ -4,7 +4,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use super::mix;
+use super::term;
 use crate::linearizable::ValueId;
 
 /// The base of the polynomial hash. It is odd, so it has an inverse modulo 2⁶⁴.
@@ -167,10 +167,13 @@ impl Sequence {
     pub fn iter_back(&self) -> impl Iterator<Item = ValueId> + '_ {
         self.links().map(|link| link.value)
     }
-}
 
-fn term(value: ValueId) -> u64 {
-    mix(u64::from(value.number()))
+    /// The values from the first to the last.
+    pub(crate) fn to_vec(&self) -> Vec<ValueId> {
+        let mut values: Vec<ValueId> = self.iter_back().collect();
+        values.reverse();
+        values
+    }
 }
 
 impl FromIterator<ValueId> for Sequence {
@@ -206,9 +209,7 @@ impl Hash for Sequence {
 
 impl fmt::Debug for Sequence {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut values: Vec<ValueId> = self.iter_back().collect();
-        values.reverse();
-        f.debug_list().entries(values).finish()
+        f.debug_list().entries(self.to_vec()).finish()
     }
 }
 

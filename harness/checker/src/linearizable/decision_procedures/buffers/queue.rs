@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use super::cover::free_moments;
 use super::crashed::assign;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair, Pairs};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::FifoQueue;
 
 /// The decision procedure `queue`, for FIFO queues in which each value is put once.
@@ -39,8 +39,7 @@ impl DecisionProcedure<FifoQueue> for QueueRules {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let mut initial: Vec<ValueId> = task.init.iter_back().collect();
-        initial.reverse();
+        let initial = task.init.to_vec();
         let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
         if !matches!(decision, Decision::Abstain(_)) {
             tracker.advance(task.completed() as u64);

@@ -17,7 +17,7 @@
 use super::cover::free_moments;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair};
 use super::trees::{Coverage, Greatest};
-use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
+use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::Stack;
 
 /// The decision procedure `stack`, for stacks on which each value is pushed once.
@@ -33,8 +33,7 @@ impl DecisionProcedure<Stack> for StackRules {
         tracker.check_time()?;
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
-        let mut initial: Vec<ValueId> = task.init.iter_back().collect();
-        initial.reverse();
+        let initial = task.init.to_vec();
         let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
         if !matches!(decision, Decision::Abstain(_)) {
             tracker.advance(task.completed() as u64);
