@@ -1,6 +1,7 @@
 //! The style sheet, the script and the small elements that several pages share.
 
-use maud::{Markup, html};
+use maud::{DOCTYPE, Markup, PreEscaped, html};
+use ordalia_history::verdict::Verdict;
 
 use crate::load::Loaded;
 
@@ -26,4 +27,30 @@ pub(crate) fn scrolling(table: &Markup) -> Markup {
 /// The text, or a dash if there is none.
 pub(crate) fn or_dash(text: Option<String>) -> String {
     text.unwrap_or_else(|| "–".to_owned())
+}
+
+/// A whole page: its title, its style sheet, what `main` contains, and the scripts after it.
+pub(crate) fn document(title: &str, style: &str, main: &Markup, scripts: &Markup) -> Markup {
+    html! {
+        (DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                meta name="color-scheme" content="light dark";
+                title { (title) " · Ordalia" }
+                style { (PreEscaped(style)) }
+            }
+            body { main { (main) } (scripts) }
+        }
+    }
+}
+
+/// The CSS class and the sign of a verdict.
+pub(crate) fn appearance(verdict: Verdict) -> (&'static str, &'static str) {
+    match verdict {
+        Verdict::Valid => ("valid", "✓"),
+        Verdict::Invalid => ("invalid", "✕"),
+        Verdict::Unknown => ("unknown", "?"),
+    }
 }

@@ -3,8 +3,9 @@
 use maud::{Markup, html};
 use ordalia_store::campaign::{CellSummary, Finding, Summary};
 
-use super::runs::{appearance, report_of};
+use super::runs::report_of;
 use crate::format;
+use crate::markup::appearance;
 
 /// The most seeds listed for a finding.
 const LISTED: usize = 24;

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use maud::{Markup, html};
 use ordalia_store::campaign::{CellSummary, JobResult, Summary};
 
-use super::runs::{appearance, report_of};
+use super::runs::report_of;
 use crate::format;
+use crate::markup::appearance;
 
 /// The most squares drawn. In larger campaigns each row shows the number of seeds.
 const MAX_SQUARES: u64 = 50_000;

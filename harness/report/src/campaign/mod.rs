@@ -5,12 +5,11 @@ mod grid;
 mod metrics;
 mod runs;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_store::campaign::{Summary, Totals};
 use ordalia_store::record::ConfinedPath;
-use runs::appearance;
 
-use crate::markup::{SCRIPT, STYLE};
+use crate::markup::{SCRIPT, STYLE, appearance, document};
 use crate::{ReportError, format, palette};
 
 /// The style sheet of this page alone.
@@ -26,37 +25,28 @@ pub fn draw_campaign(summary: &Summary, path: &ConfinedPath) -> Result<(), Repor
 
 /// Renders the whole page.
 fn render(summary: &Summary) -> Markup {
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (summary.verdict) " · " (summary.name) " · Ordalia" }
-                style { (PreEscaped(palette::style(STYLE))) (PreEscaped(OWN_STYLE)) }
-            }
-            body {
-                main {
-                    (header(summary))
-                    (banner(summary))
-                    nav {
-                        a href="#runs" { "Runs" }
-                        a href="#findings" { "Findings" }
-                        a href="#metrics" { "Performance" }
-                    }
-                    (grid::section(summary))
-                    (findings::section(summary))
-                    (metrics::section(summary))
-                    footer {
-                        "Ordalia " (summary.plan.version) " · binary " code { (summary.plan.binary) }
-                        " · matrix " code { (summary.plan.checksum) } " · started " (summary.started)
-                    }
-                }
-                script { (PreEscaped(SCRIPT)) }
-            }
+    let main = html! {
+        (header(summary))
+        (banner(summary))
+        nav {
+            a href="#runs" { "Runs" }
+            a href="#findings" { "Findings" }
+            a href="#metrics" { "Performance" }
         }
-    }
+        (grid::section(summary))
+        (findings::section(summary))
+        (metrics::section(summary))
+        footer {
+            "Ordalia " (summary.plan.version) " · binary " code { (summary.plan.binary) }
+            " · matrix " code { (summary.plan.checksum) } " · started " (summary.started)
+        }
+    };
+    document(
+        &format!("{} · {}", summary.verdict, summary.name),
+        &(palette::style(STYLE) + OWN_STYLE),
+        &main,
+        &html! { script { (PreEscaped(SCRIPT)) } },
+    )
 }
 
 fn header(summary: &Summary) -> Markup {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
 use ordalia_store::metrics::comparison::{ComparedRun, Comparison, Side, Unit};
 
@@ -42,22 +42,12 @@ pub(super) fn render(comparison: &Comparison, seeds: &BTreeMap<u64, Vec<Picture>
 /// A page of a comparison with this content.
 pub(super) fn document(title: &str, body: &Markup, script: &'static str) -> Markup {
     let rules = format!("{}{STYLE}", markup::STYLE);
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (title) " · Ordalia" }
-                style { (PreEscaped(palette::style(&rules))) }
-            }
-            body {
-                main { (body) }
-                script { (PreEscaped(script)) (PreEscaped(markup::SCRIPT)) }
-            }
-        }
-    }
+    markup::document(
+        title,
+        &palette::style(&rules),
+        body,
+        &html! { script { (PreEscaped(script)) (PreEscaped(markup::SCRIPT)) } },
+    )
 }
 
 fn title(comparison: &Comparison) -> String {
@@ -95,14 +85,6 @@ fn seeds_text(seeds: &[u64]) -> String {
     }
 }
 
-fn class(verdict: Verdict) -> &'static str {
-    match verdict {
-        Verdict::Valid => "valid",
-        Verdict::Unknown => "unknown",
-        Verdict::Invalid => "invalid",
-    }
-}
-
 /// The result in a sentence.
 fn outcome(comparison: &Comparison) -> Markup {
     let named = |verdict: Verdict| {
@@ -131,7 +113,7 @@ fn article(at: usize, side: &Side) -> Markup {
         Verdict::Unknown => format!("unknown: {} of {all}", side.unknown),
     };
     html! {
-        article.judgement.(class(side.verdict)) {
+        article.judgement.(side.verdict) {
             h3 { (swatch(at)) (side.name) @if at == 0 { span.field { " baseline" } } }
             p.side-word { (side.verdict) }
             p.reason { (result) }
@@ -233,7 +215,7 @@ fn run_row(comparison: &Comparison, run: &ComparedRun) -> Markup {
         tr {
             td.number { (run.seed) }
             td { (swatch(run.side)) (format::shorten(name, 60)) }
-            td { span class={ "pill " (class(run.verdict)) } title=(run.why) { (run.verdict) } }
+            td { span class={ "pill " (run.verdict) } title=(run.why) { (run.verdict) } }
             td.number { (format::count(metrics.ok)) }
             td.number { (format::count(metrics.fail)) }
             td.number { (format::count(metrics.info)) }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_checker::transactions::{Arrow, Example, Shown};
 use ordalia_history::verdict::{Judgement, Verdict};
 use serde::Deserialize;
 
 use crate::names::Names;
-use crate::{format, markup, palette};
+use crate::{format, markup};
 
 const STYLE: &str = include_str!("style.css");
 /// The most transactions of an example, and the most operations of one that force no edge.
@@ -28,24 +28,13 @@ struct Details {
 pub fn isolation_page(title: &str, judgement: &Judgement) -> String {
     let level = judgement.details.get("level").and_then(|level| level.as_str()).unwrap_or_default();
     let markup = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (judgement.valid) " · " (title) " · Ordalia" }
-                style { (PreEscaped(palette::style(markup::STYLE))) }
-            }
-            body { main {
-                p.under { (title) }
-                h1 { (level) ": " span.tone.(judgement.valid) { (judgement.valid) } }
-                @for reason in judgement.findings.iter().filter(|finding| finding.valid == Verdict::Unknown) { p.because { (reason) } }
-                (section(judgement, Names::default()))
-            } }
-        }
+        p.under { (title) }
+        h1 { (level) ": " span.tone.(judgement.valid) { (judgement.valid) } }
+        @for reason in judgement.findings.iter().filter(|finding| finding.valid == Verdict::Unknown) { p.because { (reason) } }
+        (section(judgement, Names::default()))
     };
-    markup.into_string()
+    markup::document(&format!("{} · {title}", judgement.valid), &crate::style(), &markup, &html! {})
+        .into_string()
 }
 
 /// The first example of each anomaly, those that the level forbids first, and then the levels.

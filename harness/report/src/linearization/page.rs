@@ -1,6 +1,6 @@
 //! The HTML page around the timeline.
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::{KeyVisualization, Verdict};
 use ordalia_history::{NumberedBy, Operation};
 
@@ -8,6 +8,7 @@ use super::LinearizationPage;
 use super::data::Data;
 use super::selection::{drawn, first_to_show};
 use crate::format::precise_time;
+use crate::markup::{appearance, document};
 use crate::packing::packed;
 use crate::{format, palette};
 
@@ -34,32 +35,26 @@ impl LinearizationPage<'_> {
 /// Renders the whole page.
 fn render(page: &LinearizationPage<'_>) -> Markup {
     let key = first_to_show(page.visualization, page.operations).map(|at| &page.visualization.keys[at]);
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (page.visualization.verdict) " · " (page.title) " · Ordalia" }
-                style { (PreEscaped(palette::style(STYLE))) }
-            }
-            body {
-                main {
-                    (header(page))
-                    (facts(page, key))
-                    (picture(page))
-                    section { h2 #table-title { (table_title(key)) } (table(page, key)) }
-                    footer {
-                        (origin(page)) " Each point is a possible linearization point of its operation; "
-                        "the points of a key from left to right are one legal order."
-                    }
-                }
-                script #data type="application/octet-stream" { (PreEscaped(packed(&Data::of(page)))) }
-                script { (PreEscaped(SCRIPT)) }
-            }
+    let main = html! {
+        (header(page))
+        (facts(page, key))
+        (picture(page))
+        section { h2 #table-title { (table_title(key)) } (table(page, key)) }
+        footer {
+            (origin(page)) " Each point is a possible linearization point of its operation; "
+            "the points of a key from left to right are one legal order."
         }
-    }
+    };
+    let scripts = html! {
+        script #data type="application/octet-stream" { (PreEscaped(packed(&Data::of(page)))) }
+        script { (PreEscaped(SCRIPT)) }
+    };
+    document(
+        &format!("{} · {}", page.visualization.verdict, page.title),
+        &palette::style(STYLE),
+        &main,
+        &scripts,
+    )
 }
 
 /// What the numbers of events and the times refer to.
@@ -77,11 +72,7 @@ fn origin(page: &LinearizationPage<'_>) -> String {
 /// The heading with the verdict.
 fn header(page: &LinearizationPage<'_>) -> Markup {
     let verdict = page.visualization.verdict;
-    let (class, sign) = match verdict {
-        Verdict::Valid => ("valid", "✓"),
-        Verdict::Invalid => ("invalid", "✕"),
-        Verdict::Unknown => ("unknown", "?"),
-    };
+    let (class, sign) = appearance(verdict);
     html! {
         header class=(class) {
             p.kicker { "Ordalia · linearizability" @if let Some(back) = page.back { " · " a href=(back) { "full report" } } }

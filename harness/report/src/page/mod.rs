@@ -12,12 +12,12 @@ mod statistics;
 mod verdict;
 mod violation;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_checker::transactions::Isolation;
 
 use crate::finding::{self, Explanation};
 use crate::load::Loaded;
-use crate::markup::{SCRIPT, STYLE, title};
+use crate::markup::{SCRIPT, STYLE, document, title};
 use crate::plots::Plot;
 use crate::section::Shown;
 use crate::{format, palette};
@@ -42,51 +42,42 @@ pub(crate) fn render(
     let (title, finding) = (title(loaded), Explanation::of(loaded));
     let is_of_isolation = finding.as_ref().is_some_and(|finding| finding.checker == Isolation::NAME);
     let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { (verdict::word(loaded)) " · " (title) " · Ordalia" }
-                style { (PreEscaped(palette::style(STYLE))) }
-            }
-            body {
-                main {
-                    (header(loaded, &title))
-                    (contents(loaded, finding.is_some(), sections))
-                    (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
-                    @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
-                    @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
-                    @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
-                    @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
-                    (violation::section(loaded))
-                    @for section in sections { (section.markup()) }
-                    (verdict::section(loaded, finding.as_ref()))
-                    (metrics::section(loaded))
-                    (settings::section(loaded))
-                    section #plots {
-                        h2 { "Latency and throughput" }
-                        @let special = |p: &&Plot| [VIOLATION_PLOT, LATENCY_PLOT, LEADERS_PLOT].contains(&p.file);
-                        @let general = plots.iter().filter(|p| !special(p));
-                        @for plot in general { (plot.figure()) }
-                        @if loaded.clients().is_empty() {
-                            p.absent { "No client operations were recorded." }
-                        }
-                    }
-                    (nodes::leaders_section(loaded, find(LEADERS_PLOT)))
-                    (nodes::section(loaded))
-                    (links::section(loaded))
-                    (faults::section(loaded))
-                    (assertions::section(loaded))
-                    (statistics::section(loaded))
-                    (footer(loaded))
-                }
-                script { (PreEscaped(SCRIPT)) }
+    let main = html! {
+        (header(loaded, &title))
+        (contents(loaded, finding.is_some(), sections))
+        (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
+        @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
+        @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
+        @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
+        @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
+        (violation::section(loaded))
+        @for section in sections { (section.markup()) }
+        (verdict::section(loaded, finding.as_ref()))
+        (metrics::section(loaded))
+        (settings::section(loaded))
+        section #plots {
+            h2 { "Latency and throughput" }
+            @let special = |p: &&Plot| [VIOLATION_PLOT, LATENCY_PLOT, LEADERS_PLOT].contains(&p.file);
+            @let general = plots.iter().filter(|p| !special(p));
+            @for plot in general { (plot.figure()) }
+            @if loaded.clients().is_empty() {
+                p.absent { "No client operations were recorded." }
             }
         }
-    }
+        (nodes::leaders_section(loaded, find(LEADERS_PLOT)))
+        (nodes::section(loaded))
+        (links::section(loaded))
+        (faults::section(loaded))
+        (assertions::section(loaded))
+        (statistics::section(loaded))
+        (footer(loaded))
+    };
+    document(
+        &format!("{} · {title}", verdict::word(loaded)),
+        &palette::style(STYLE),
+        &main,
+        &html! { script { (PreEscaped(SCRIPT)) } },
+    )
 }
 
 /// The heading of the page.

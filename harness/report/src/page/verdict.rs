@@ -7,6 +7,7 @@ use serde_json::Value;
 use super::details;
 use crate::finding::Explanation;
 use crate::load::Loaded;
+use crate::markup::appearance;
 use crate::quantiles::Basis;
 use crate::summary::{by_severity, recoveries};
 use crate::{format, statistics};
@@ -19,25 +20,16 @@ pub(super) fn word(loaded: &Loaded) -> String {
     }
 }
 
-/// The CSS class and the sign of a verdict.
-fn appearance(verdict: Option<Verdict>) -> (&'static str, &'static str) {
-    match verdict {
-        Some(Verdict::Valid) => ("valid", "✓"),
-        Some(Verdict::Invalid) => ("invalid", "✕"),
-        Some(Verdict::Unknown) => ("unknown", "?"),
-        None => ("unjudged", "–"),
-    }
-}
-
 /// A verdict as a small label.
 fn pill(verdict: Verdict) -> Markup {
-    let (class, sign) = appearance(Some(verdict));
+    let (class, sign) = appearance(verdict);
     html! { span class={ "pill " (class) } { (sign) " " (verdict) } }
 }
 
 /// The verdict in large letters, with the finding, or else with its first reason and the most important numbers.
 pub(super) fn banner(loaded: &Loaded, finding: Option<crate::Story>) -> Markup {
-    let (class, sign) = appearance(loaded.verdict.as_ref().map(|verdict| verdict.valid));
+    let (class, sign) =
+        loaded.verdict.as_ref().map_or(("unjudged", "–"), |verdict| appearance(verdict.valid));
     html! {
         section.verdict.(class) #verdict {
             div.word {
@@ -162,7 +154,7 @@ fn held_invariants(loaded: &Loaded) -> Vec<&str> {
 fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Explanation<'_>>) -> Markup {
     let reasons = shown.map_or_else(|| judgement.reasons(), |shown| shown.other_reasons(judgement));
     let own = shown.filter(|shown| shown.checker == name);
-    let (class, _) = appearance(Some(judgement.valid));
+    let (class, _) = appearance(judgement.valid);
     html! {
         article.judgement.(class) {
             h3 { (name) " " (pill(judgement.valid)) }

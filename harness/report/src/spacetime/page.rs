@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, PreEscaped, html};
 use ordalia_history::verdict::Verdict;
 
 use super::data::extent;
@@ -12,6 +12,7 @@ use super::window::Focus;
 use crate::finding::{Explanation, Story};
 use crate::format::{self, many};
 use crate::load::Loaded;
+use crate::markup::{appearance, document};
 use crate::palette;
 
 /// The file of the diagram.
@@ -44,43 +45,28 @@ pub(super) fn render(
     packed: &str,
 ) -> Markup {
     let title = crate::markup::title(loaded);
-    html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                meta name="color-scheme" content="light dark";
-                title { "Space–time · " (title) " · Ordalia" }
-                style { (PreEscaped(palette::style(STYLE))) }
-            }
-            body {
-                main {
-                    (header(loaded, reporter, diagram, &title))
-                    (picture(focus, diagram, shown))
-                    (notes())
-                }
-                script #data type="application/octet-stream" { (PreEscaped(packed)) }
-                script { (PreEscaped(SCRIPT)) }
-            }
-        }
-    }
+    let main = html! {
+        (header(loaded, reporter, diagram, &title))
+        (picture(focus, diagram, shown))
+        (notes())
+    };
+    let scripts = html! {
+        script #data type="application/octet-stream" { (PreEscaped(packed)) }
+        script { (PreEscaped(SCRIPT)) }
+    };
+    document(&format!("Space–time · {title}"), &palette::style(STYLE), &main, &scripts)
 }
 
 /// The heading, with the first reason of the verdict.
 fn header(loaded: &Loaded, reporter: &crate::Reporter<'_>, diagram: &Diagram, title: &str) -> Markup {
     let valid = loaded.verdict.as_ref().map(|verdict| verdict.valid);
-    let (class, sign, word) = match valid {
-        Some(Verdict::Valid) => ("valid", "✓", "valid"),
-        Some(Verdict::Invalid) => ("invalid", "✕", "invalid"),
-        Some(Verdict::Unknown) | None => ("unknown", "?", "unknown"),
-    };
+    let (word, sign) = appearance(valid.unwrap_or(Verdict::Unknown));
     let reason = loaded.verdict.as_ref().and_then(|verdict| {
         let mut all = verdict.checkers.iter().filter(|(_, judgement)| Some(judgement.valid) == valid);
         all.find_map(|(name, judgement)| Some((name, judgement.main_finding()?)))
     });
     html! {
-        header class=(class) {
+        header class=(word) {
             p.kicker { "Ordalia · space–time diagram · " a href="index.html" { "full report" } }
             h1 { span.word { span aria-hidden="true" { (sign) " " } (word) } " " span.title { (title) } }
             p.under {
