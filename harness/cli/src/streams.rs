@@ -9,6 +9,7 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::{fmt, mem};
 
 use ordalia_history::verdict::text::printable;
+use serde::Serialize;
 
 /// The first error of the standard output. Nothing is written after it.
 static BROKEN: OnceLock<ErrorKind> = OnceLock::new();
@@ -61,6 +62,13 @@ pub fn is_live(plain: bool) -> bool {
 /// The standard output, for results. Writing to it never fails; see [`is_cut_off`].
 pub fn stdout() -> Output {
     Output::default()
+}
+
+/// Prints a result as indented JSON.
+pub fn print_json(result: &(impl Serialize + ?Sized)) -> anyhow::Result<()> {
+    let mut out = stdout();
+    serde_json::to_writer_pretty(&mut out, result)?;
+    Ok(writeln!(out)?)
 }
 
 /// On a terminal, breaks the long lines of a summary between words, and indents what continues them.

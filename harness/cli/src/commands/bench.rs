@@ -30,7 +30,7 @@ use tokio::sync::watch;
 
 use crate::args::BenchArgs;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 
 /// The share of a measurement that is ignored as warm-up.
 const WARM_UP: f64 = 0.1;
@@ -96,8 +96,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     }
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &all)?;
-        writeln!(out)?;
+        print_json(&all)?;
     } else {
         write!(out, "{}", table(args, &all))?;
     }

@@ -14,7 +14,7 @@ use crate::args::CompareArgs;
 use crate::commands::interrupt;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{print_json, stdout};
 use crate::view::View;
 
 /// Runs and compares the sides, or compares stored runs, and prints the result.
@@ -53,8 +53,7 @@ fn print(
 ) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
-        serde_json::to_writer_pretty(&mut out, comparison)?;
-        return Ok(writeln!(out)?);
+        return print_json(comparison);
     }
     write!(out, "{text}")?;
     writeln!(out, "json        {}", directory.json().display())?;

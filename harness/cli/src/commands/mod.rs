@@ -26,7 +26,6 @@ mod sim;
 mod table;
 mod target_check;
 mod up;
-mod verdict;
 mod verify;
 
 use ordalia::Catalog;

@@ -11,7 +11,7 @@ use ordalia_store::plan::Mode;
 use crate::args::MutantsArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{print_json, stdout};
 use crate::view::{Tally, View};
 
 /// Searches for every bug.
@@ -46,8 +46,7 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
 fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
-        serde_json::to_writer_pretty(&mut out, rows)?;
-        return Ok(writeln!(out)?);
+        return print_json(rows);
     }
     let header = ["bug", "seeds", "median", "seconds", "found", "by"].map(ToOwned::to_owned);
     write!(out, "{}", table([header].into_iter().chain(rows.iter().map(cells)), &[2, 3]))?;

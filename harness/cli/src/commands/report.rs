@@ -10,10 +10,9 @@ use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{RunDirectory, RunInfo, judge_directory};
 
 use crate::args::ReportArgs;
-use crate::commands::verdict::print_json;
 use crate::exit::Outcome;
 use crate::interactive::Interactive;
-use crate::streams::{stdout, wrapped};
+use crate::streams::{print_json, stdout, wrapped};
 
 /// Checks a stored run and writes its report.
 pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {

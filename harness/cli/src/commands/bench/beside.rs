@@ -17,7 +17,7 @@ use super::halves::Halves;
 use super::{Metrics, conditions, measure_target, median, row, typical};
 use crate::args::BenchArgs;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 
 /// The share of a measurement that is ignored as warm-up.
 const WARM_UP: f64 = 0.5;
@@ -54,8 +54,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     }
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &all)?;
-        writeln!(out)?;
+        print_json(&all)?;
         return Ok(None);
     }
     writeln!(out, "half reads, half writes, {}", conditions(args))?;

@@ -21,7 +21,7 @@ use serde_json::json;
 use crate::args::BenchArgs;
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{print_json, stdout};
 use crate::view::{Tally, View};
 
 /// One search: for a planted bug, until it is found or the events are used up, or for states if there is none.
@@ -65,8 +65,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     let [fresh, search] = run_all(&searches, |search| search.run(catalog, &plan, args.events))?;
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &json!({ "fresh": fresh, "search": search }))?;
-        writeln!(out)?;
+        print_json(&json!({ "fresh": fresh, "search": search }))?;
         return Ok(None);
     }
     let (events, rounds) = (many(args.events, "event"), many(args.rounds, "round"));

@@ -18,7 +18,7 @@ use serde::Serialize;
 use super::{conditions, median};
 use crate::args::BenchArgs;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 
 /// One measurement.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
@@ -61,8 +61,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     }
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &all)?;
-        writeln!(out)?;
+        print_json(&all)?;
         return Ok(None);
     }
     writeln!(out, "{}, {}", args.target.target, conditions(args))?;

@@ -6,7 +6,7 @@ use ordalia_history::verdict::text::many;
 use ordalia_store::campaign::{CampaignDirectory, CellSummary, Detection, Finding, Summary, Totals};
 
 use crate::commands::table::table;
-use crate::streams::stdout;
+use crate::streams::{print_json, stdout};
 
 /// How many seeds of a finding are listed.
 const LISTED: usize = 12;
@@ -15,8 +15,7 @@ const LISTED: usize = 12;
 pub fn print(directory: &CampaignDirectory, summary: &Summary, json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
-        serde_json::to_writer_pretty(&mut out, summary)?;
-        return Ok(writeln!(out)?);
+        return print_json(summary);
     }
     let Totals { jobs, done, valid, unknown, invalid } = summary.totals;
     let verdict = summary.verdict;

@@ -7,15 +7,14 @@ use ordalia::store::Differences;
 
 use crate::args::DiffArgs;
 use crate::exit::Outcome;
-use crate::streams::stdout;
+use crate::streams::{print_json, stdout};
 
 /// Prints how two runs differ.
 pub fn diff(results: &Path, args: &DiffArgs) -> Outcome {
     let differences = Differences::of(results, &args.first, &args.second, true)?;
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &differences)?;
-        writeln!(out)?;
+        print_json(&differences)?;
         return Ok(None);
     }
     let [first, second] = &differences.runs;

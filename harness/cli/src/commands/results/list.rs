@@ -11,7 +11,7 @@ use ordalia_history::verdict::text::{count, many};
 use crate::args::{ListResultsArgs, VerdictFilter};
 use crate::commands::table::table;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 
 /// The row of a run. If its settings cannot be read, a note says why.
 fn row_or_note(run: &StoredRun) -> Option<Row> {
@@ -36,8 +36,7 @@ pub fn list(results: &Path, args: &ListResultsArgs) -> Outcome {
     let rows: Vec<Row> = rows.take(limit).collect();
     let mut out = stdout();
     if args.json {
-        serde_json::to_writer_pretty(&mut out, &rows)?;
-        writeln!(out)?;
+        print_json(&rows)?;
         return Ok(None);
     }
     write!(out, "{}", table(rows.iter().map(line), &[4]))?;

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use crate::args::ShowArgs;
 use crate::exit::Outcome;
-use crate::streams::{stdout, wrapped};
+use crate::streams::{print_json, stdout, wrapped};
 
 /// Shows one run.
 pub fn show(catalog: &ordalia::Catalog, results: &Path, args: &ShowArgs) -> Outcome {
@@ -24,8 +24,7 @@ pub fn show(catalog: &ordalia::Catalog, results: &Path, args: &ShowArgs) -> Outc
         let verdict: Option<Value> = read_json(&directory.verdict(), "a verdict").ok();
         let metrics = metrics_of(&directory).ok();
         let whole = json!({"run": run.name, "settings": info, "verdict": verdict, "metrics": metrics});
-        serde_json::to_writer_pretty(&mut out, &whole)?;
-        writeln!(out)?;
+        print_json(&whole)?;
         return Ok(None);
     }
     write!(out, "{}", wrapped(&catalog.reporter(&directory).summary(&directory)))?;

@@ -21,7 +21,7 @@ use super::{record, repeat};
 use crate::args::SimArgs;
 use crate::commands::interrupt;
 use crate::exit::Outcome;
-use crate::streams::{note, stdout};
+use crate::streams::{note, print_json, stdout};
 use crate::view::{Tally, View, waiting};
 
 /// How many failing seeds are listed for each checker.
@@ -112,8 +112,7 @@ fn per_minute(number: u64, wall_s: f64) -> String {
 fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
     let mut out = stdout();
     if json {
-        serde_json::to_writer_pretty(&mut out, swept)?;
-        return Ok(writeln!(out)?);
+        return print_json(swept);
     }
     let Swept { ran, valid, unknown, invalid, wall_s, virtual_s, messages, .. } = swept;
     let (verdict, seeds) = (swept.verdict(), many(*ran, "seed"));
