@@ -12,7 +12,7 @@ use anyhow::Context;
 pub use draws::Telling;
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::BugInfo;
-use ordalia_sim::{Go, SimSettings, Tried, sweep};
+use ordalia_sim::{Go, SimSettings, Tried, try_sweep};
 use ordalia_store::plan::TestPlan;
 use serde::Serialize;
 
@@ -187,63 +187,38 @@ impl Search<'_> {
     /// Runs seeds until the bug is found.
     fn run_round(&self, tests: &[SimTests], start: u64) -> Result<Option<Found>, Failure> {
         let started = Instant::now();
-        let (mut found, mut broken): (Option<(u64, Failing)>, Option<Failure>) = (None, None);
-        let seeds = start..start + self.seeds;
-        sweep(
-            seeds,
-            self.jobs,
-            &AtomicBool::new(false),
-            |seed| run_seed(tests, seed),
-            |seed, result| match result {
-                Ok(None) => Go::On,
-                Ok(Some(failing)) => {
-                    // All smaller seeds are running or done, so the smallest failing seed is among the results.
-                    if found.as_ref().is_none_or(|(least, _)| seed < *least) {
-                        found = Some((seed, failing));
-                    }
-                    Go::Stop
-                }
-                Err(failure) => {
-                    broken = Some(failure);
-                    Go::Stop
-                }
-            },
-        )?;
-        let found = found.map(|(seed, (workload, verdict, faults))| Found {
+        let mut found: Option<(u64, Failing)> = None;
+        let run = |seed| run_seed(tests, seed);
+        try_sweep(start..start + self.seeds, self.jobs, &AtomicBool::new(false), run, |seed, failing| {
+            let Some(failing) = failing else { return Go::On };
+            // All smaller seeds are running or done, so the smallest failing seed is among the results.
+            if found.as_ref().is_none_or(|(least, _)| seed < *least) {
+                found = Some((seed, failing));
+            }
+            Go::Stop
+        })?;
+        Ok(found.map(|(seed, (workload, verdict, faults))| Found {
             seeds: seed - start + 1,
             seconds: started.elapsed().as_secs_f64(),
             seed,
             workload,
             checkers: failing_checkers(&verdict),
             faults,
-        });
-        broken.map_or(Ok(found), Err)
+        }))
     }
 
     /// Runs more seeds, and finds the drawn settings that the failing ones have in common.
     fn telling(&self, tests: &[SimTests]) -> Result<Vec<Telling>, Failure> {
-        let (start, mut seen, mut broken) = (self.rounds * ROUND, Vec::new(), None);
-        let run = |seed| -> Result<_, Failure> { Ok((seed, run_seed(tests, seed)?.is_some())) };
-        sweep(
-            start..start + self.sample,
-            self.jobs,
-            &AtomicBool::new(false),
-            run,
-            |_, result| match result {
-                Ok(one) => {
-                    seen.push(one);
-                    Go::On
-                }
-                Err(failure) => {
-                    broken = Some(failure);
-                    Go::Stop
-                }
-            },
-        )?;
+        let (start, mut seen) = (self.rounds * ROUND, Vec::new());
+        let run = |seed| run_seed(tests, seed);
+        try_sweep(start..start + self.sample, self.jobs, &AtomicBool::new(false), run, |seed, failing| {
+            seen.push((seed, failing.is_some()));
+            Go::On
+        })?;
         // All workloads of a seed have the same draws.
         let choices = |(seed, fails)| Some((tests.first()?.test(seed).settings.choices(), fails));
         let seeds: Vec<_> = seen.into_iter().filter_map(choices).collect();
-        broken.map_or_else(|| Ok(draws::telling(&seeds)), Err)
+        Ok(draws::telling(&seeds))
     }
 
     /// Shrinks a failing test, and returns its faults as text and the number of its operations.

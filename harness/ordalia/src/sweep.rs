@@ -106,22 +106,15 @@ impl Sweep<'_> {
             demands_points: self.demands_points,
             ..Swept::default()
         };
-        let mut broken = None;
         let is_over = || self.time.is_some_and(|time| started.elapsed() >= time);
         let is_done = |swept: &Swept| self.fail_fast && swept.invalid > 0 || is_over();
         let run = |seed| self.run_test(seed);
-        ordalia_sim::sweep(self.seeds.clone(), self.jobs, stop, run, |seed, result| match result {
-            Err(failure) => {
-                broken.get_or_insert(failure);
-                Go::Stop
-            }
-            Ok(checked) => {
-                swept.add(seed, checked);
-                swept.wall_s = started.elapsed().as_secs_f64();
-                swept.states = self.tests.searched().map(|searched| searched.states);
-                on_progress(&swept);
-                if is_done(&swept) { Go::Stop } else { Go::On }
-            }
+        ordalia_sim::try_sweep(self.seeds.clone(), self.jobs, stop, run, |seed, checked| {
+            swept.add(seed, checked);
+            swept.wall_s = started.elapsed().as_secs_f64();
+            swept.states = self.tests.searched().map(|searched| searched.states);
+            on_progress(&swept);
+            if is_done(&swept) { Go::Stop } else { Go::On }
         })?;
         swept.wall_s = started.elapsed().as_secs_f64();
         swept.interrupted = swept.ran < self.seeds.end - self.seeds.start && !is_done(&swept);
@@ -135,7 +128,7 @@ impl Sweep<'_> {
         if swept.states.is_some() {
             swept.variations = self.variations(&swept);
         }
-        broken.map_or(Ok(swept), Err)
+        Ok(swept)
     }
 
     /// The commands that repeat the variations of a search that were not valid.

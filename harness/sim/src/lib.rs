@@ -48,7 +48,7 @@ pub use run::{Effort, Reached, SimRun, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};
 pub use swarm::Swarm;
-pub use sweep::{Go, sweep};
+pub use sweep::{Go, sweep, try_sweep};
 pub use trace::{Happened, TraceEvent};
 pub use world::options::check_options;
 

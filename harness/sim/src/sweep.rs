@@ -48,6 +48,28 @@ pub fn sweep<T: Send>(
     })
 }
 
+/// A [`sweep`] with a function that can fail. The first error ends it.
+///
+/// # Errors
+/// The first error of `run`, or that of [`sweep`].
+pub fn try_sweep<T: Send, E: Send + From<io::Error>>(
+    seeds: Range<u64>,
+    threads: usize,
+    stop: &AtomicBool,
+    run: impl Fn(u64) -> Result<T, E> + Sync,
+    mut seen: impl FnMut(u64, T) -> Go,
+) -> Result<(), E> {
+    let mut failure = None;
+    sweep(seeds, threads, stop, run, |seed, result| match result {
+        Ok(result) => seen(seed, result),
+        Err(error) => {
+            failure.get_or_insert(error);
+            Go::Stop
+        }
+    })?;
+    failure.map_or(Ok(()), Err)
+}
+
 /// Whether a sweep continues.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Go {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_node::Beyond;
-use ordalia_sim::{Go, sweep};
+use ordalia_sim::{Go, try_sweep};
 use ordalia_store::plan::TestPlan;
 
 use super::{Example, Outcome, Row, Tested};
@@ -82,18 +82,18 @@ impl<'a> Tester<'a> {
         seeds: u64,
         stops: impl Fn(&TestVerdict) -> bool,
     ) -> Result<Verdicts, Failure> {
-        let check = |seed| {
+        let check = |seed| -> Result<_, Failure> {
             let (mut verdict, _) = tests.test(seed).check(&tests.plan().budget())?;
             verdict.checkers.values_mut().for_each(|judgement| judgement.details.clear());
-            Ok((seed, verdict))
+            Ok(verdict)
         };
-        let mut results: Vec<Result<_, Failure>> = Vec::new();
-        sweep(0..seeds, self.jobs, &AtomicBool::new(false), check, |_, result| {
-            let goes_on = result.as_ref().is_ok_and(|(_, verdict)| !stops(verdict));
-            results.push(result);
-            if goes_on { Go::On } else { Go::Stop }
+        let mut verdicts = Verdicts::new();
+        try_sweep(0..seeds, self.jobs, &AtomicBool::new(false), check, |seed, verdict| {
+            let go = if stops(&verdict) { Go::Stop } else { Go::On };
+            verdicts.insert(seed, verdict);
+            go
         })?;
-        results.into_iter().collect()
+        Ok(verdicts)
     }
 }
 

@@ -13,7 +13,7 @@ use ordalia::mutants::{Mutant, ROUND, run_seed};
 use ordalia::sweep::processors;
 use ordalia::test::{Searched, SimTests};
 use ordalia_history::verdict::text::{count, many};
-use ordalia_sim::{Go, sweep};
+use ordalia_sim::{Go, try_sweep};
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 use serde_json::json;
@@ -82,21 +82,15 @@ fn run_all(
 ) -> Result<[Total; 2], Failure> {
     let all = searches.len() as u64;
     let view = View::new("bench", true);
-    let (mut totals, mut done, mut broken) = ([Total::default(); 2], 0, None);
+    let (mut totals, mut done) = ([Total::default(); 2], 0);
     let run = |at: u64| run(&searches[at as usize]);
-    sweep(0..all, processors(), &AtomicBool::new(false), run, |at, result| match result {
-        Ok(found) => {
-            totals[usize::from(searches[at as usize].vary)].add(&found);
-            done += 1;
-            view.count(Tally::of(done, all, "round"));
-            Go::On
-        }
-        Err(failure) => {
-            broken.get_or_insert(failure);
-            Go::Stop
-        }
+    try_sweep(0..all, processors(), &AtomicBool::new(false), run, |at, found| {
+        totals[usize::from(searches[at as usize].vary)].add(&found);
+        done += 1;
+        view.count(Tally::of(done, all, "round"));
+        Go::On
     })?;
-    broken.map_or(Ok(totals), Err)
+    Ok(totals)
 }
 
 impl Search<'_> {

@@ -11,7 +11,7 @@ use ordalia::Failure;
 use ordalia::sweep::processors;
 use ordalia::test::SimTests;
 use ordalia_checker::{Budget, Verdict};
-use ordalia_sim::{Effort, Go, sweep};
+use ordalia_sim::{Effort, Go, try_sweep};
 use ordalia_store::plan::{Mode, TestPlan};
 use serde::Serialize;
 
@@ -84,26 +84,19 @@ fn measure(catalog: &Catalog, args: &BenchArgs, faults: bool, cores: usize) -> R
     };
     let tests = SimTests::new(catalog, &plan)?;
     let mut metrics = Metrics { faults, cores, ..Metrics::default() };
-    let mut broken = None;
     let run = |seed| -> Result<_, Failure> {
         let before = processor_time();
         let judged = tests.test(seed).check(&Budget::default())?;
         Ok((judged, processor_time().saturating_sub(before)))
     };
     let started = Instant::now();
-    sweep(args.seeds.clone(), cores, &AtomicBool::new(false), run, |_, result| match result {
-        Ok(((verdict, effort), took)) => {
-            metrics.add(verdict.valid, &effort);
-            metrics.processor_s += took.as_secs_f64();
-            Go::On
-        }
-        Err(failure) => {
-            broken.get_or_insert(failure);
-            Go::Stop
-        }
+    try_sweep(args.seeds.clone(), cores, &AtomicBool::new(false), run, |_, ((verdict, effort), took)| {
+        metrics.add(verdict.valid, &effort);
+        metrics.processor_s += took.as_secs_f64();
+        Go::On
     })?;
     metrics.wall_s = started.elapsed().as_secs_f64();
-    broken.map_or(Ok(metrics), Err)
+    Ok(metrics)
 }
 
 /// The processor time of this thread so far; 0 if the system does not report it.
