@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::os::unix::fs::FileExt;
 
 use ordalia_history::verdict::{TestVerdict, Visualization};
-use ordalia_history::{Event, FaultWindow, Operation, PairError, Process, fault_windows, pair};
+use ordalia_history::{Event, FaultWindow, Operation, Process, fault_windows, pair};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunDirectory, RunInfo, StatusSample,
@@ -186,7 +186,7 @@ impl Loaded {
             Err(error) => {
                 self.missing
                     .push(format!("The history is drawn only up to an event that is not valid: {error}"));
-                let valid = recorded.events.iter().take_while(|event| event.index < event_index(&error));
+                let valid = recorded.events.iter().take_while(|event| event.index < error.index());
                 pair(&valid.cloned().collect::<Vec<_>>()).unwrap_or_default()
             }
         };
@@ -213,16 +213,6 @@ fn ends_within_a_line(path: &ConfinedPath) -> bool {
     let mut last = [b'\n'];
     let read = path.open().and_then(|file| file.read_at(&mut last, file.metadata()?.len().saturating_sub(1)));
     read.is_ok() && last != [b'\n']
-}
-
-/// The index of the event at which pairing failed.
-fn event_index(error: &PairError) -> u64 {
-    match error {
-        PairError::AlreadyOpen { index, .. }
-        | PairError::NothingOpen { index, .. }
-        | PairError::OtherOperation { index, .. }
-        | PairError::TimeBackwards { index, .. } => *index,
-    }
 }
 
 /// A member of an object, if it is a whole number.

@@ -4,6 +4,7 @@ use ordalia_history::FaultWindow;
 use plotters::prelude::*;
 
 use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend};
+use super::latency_over_time::broken_line;
 use super::raw_latency::{LogSpan, logarithm, span};
 use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
@@ -87,19 +88,6 @@ fn latency(
 
 /// The points of a line, in order; `None` for a window without a value.
 type Broken = Vec<Option<(f64, f64)>>;
-
-/// Draws a line with a gap for each missing point.
-fn broken_line(chart: &mut Chart<'_>, ink: Ink, points: &[Option<(f64, f64)>]) -> Drawn {
-    for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
-        let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
-        if let [alone] = run[..] {
-            chart.draw_series([Circle::new(alone, 2, ink.rgb().filled())])?;
-        } else {
-            chart.draw_series(LineSeries::new(run, ink.rgb().stroke_width(2)))?;
-        }
-    }
-    Ok(())
-}
 
 fn rates(
     side_runs: &[SideRun],

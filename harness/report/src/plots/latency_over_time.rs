@@ -59,13 +59,19 @@ fn lines(chart: &mut Chart<'_>, windows: &[Option<Quantiles>], width: u64) -> Dr
             window.as_ref().map(|window| (middle, logarithm(metric(window))))
         };
         let points: Vec<Option<(f64, f64)>> = windows.iter().enumerate().map(point).collect();
-        for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
-            let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
-            if let [alone] = run[..] {
-                chart.draw_series([Circle::new(alone, 2, ink.rgb().filled())])?;
-            } else {
-                chart.draw_series(LineSeries::new(run, ink.rgb().stroke_width(2)))?;
-            }
+        broken_line(chart, ink, &points)?;
+    }
+    Ok(())
+}
+
+/// Draws a line with a gap for each missing point.
+pub(super) fn broken_line(chart: &mut Chart<'_>, ink: Ink, points: &[Option<(f64, f64)>]) -> Drawn {
+    for run in points.split(Option::is_none).filter(|run| !run.is_empty()) {
+        let run: Vec<(f64, f64)> = run.iter().copied().flatten().collect();
+        if let [alone] = run[..] {
+            chart.draw_series([Circle::new(alone, 2, ink.rgb().filled())])?;
+        } else {
+            chart.draw_series(LineSeries::new(run, ink.rgb().stroke_width(2)))?;
         }
     }
     Ok(())

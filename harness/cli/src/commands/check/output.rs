@@ -5,6 +5,7 @@ use std::io::Write as _;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::text::{abridge, many, named_process, one_line};
+use ordalia_report::format::precise_time;
 use serde_json::{Map, Value};
 
 use super::flags::has_proofs;
@@ -98,9 +99,9 @@ fn operation(details: &Map<String, Value>) -> Option<String> {
         let _ = write!(text, " at {node}");
     }
     let _ = write!(text, ", {}", events(operation)?);
-    let _ = write!(text, ", from {}", time(number(operation, "invoked_ns")?));
+    let _ = write!(text, ", from {}", precise_time(number(operation, "invoked_ns")?));
     if let Some(end) = number(operation, "completed_ns") {
-        let _ = write!(text, " to {}", time(end));
+        let _ = write!(text, " to {}", precise_time(end));
     }
     Some(text)
 }
@@ -242,11 +243,6 @@ fn shortened(texts: &[&str], between: &str) -> String {
 
 /// How many characters of a value are printed.
 const MAX_VALUE: usize = 90;
-
-/// `1.234567 s`
-fn time(ns: u64) -> String {
-    format!("{}.{:06} s", ns / 1_000_000_000, ns % 1_000_000_000 / 1_000)
-}
 
 #[cfg(test)]
 mod tests {
