@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Recovery, Scope,
-    Stats, Unit, View, message,
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Recovery, Stats, Unit,
+    View, message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
@@ -145,10 +145,6 @@ struct Durable;
 impl Checker for Durable {
     fn name(&self) -> &str {
         "durable"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -2,7 +2,7 @@
 
 use ordalia_checker::wording::{expected, found};
 use ordalia_checker::{
-    Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message, wording,
+    Availability, Budget, Checker, Judgement, Recovery, Stats, Verdict, View, message, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
@@ -86,10 +86,6 @@ struct EchoChecker;
 impl Checker for EchoChecker {
     fn name(&self) -> &str {
         NAME
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Recovery, Scope, Stats, Unit,
-    Verdict, View, message, models, wording,
+    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Recovery, Stats, Unit, Verdict,
+    View, message, models, wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -103,10 +103,6 @@ struct SameLeader;
 impl Checker for SameLeader {
     fn name(&self) -> &str {
         "same-leader"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

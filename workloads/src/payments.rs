@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
     Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Message, Metric, Recovery,
-    Scope, Unit, View, message,
+    Unit, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -139,10 +139,6 @@ impl Checker for NoDoubleSpend {
         "no-double-spend"
     }
 
-    fn scope(&self) -> Scope {
-        Scope::Clients
-    }
-
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let (mut findings, mut first, mut reported) =
             (Findings::of(&["double-spend"]), BTreeMap::new(), BTreeSet::new());
@@ -172,10 +168,6 @@ impl Checker for LedgerGrows {
 
     fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

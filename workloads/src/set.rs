@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Recovery, Scope, Stats,
-    Unit, Verdict, View, message,
+    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Recovery, Stats, Unit,
+    Verdict, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::verdict::text::{count, many, time};
@@ -157,10 +157,6 @@ struct LostWrites;
 impl Checker for LostWrites {
     fn name(&self) -> &str {
         "lost-writes"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

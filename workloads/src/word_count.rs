@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{found, show, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Message, Recovery, Scope, View, message,
+    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Message, Recovery, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -109,10 +109,6 @@ struct SequentialOutput;
 impl Checker for SequentialOutput {
     fn name(&self) -> &str {
         "sequential-output"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -7,9 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{describe, expected, found, show, wrong};
-use ordalia_checker::{
-    Availability, Budget, Checker, Judgement, Recovery, Scope, Stats, Verdict, View, message,
-};
+use ordalia_checker::{Availability, Budget, Checker, Judgement, Recovery, Stats, Verdict, View, message};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
@@ -224,10 +222,6 @@ struct OneValue;
 impl Checker for OneValue {
     fn name(&self) -> &str {
         "one-value"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

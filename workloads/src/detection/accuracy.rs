@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Scope, View, message, wording,
+    Budget, Checker, Findings, Judgement, Measured, Message, Metric, View, message, wording,
 };
 use ordalia_history::FaultWindow;
 use ordalia_history::verdict::text::time;
@@ -25,10 +25,6 @@ impl Checker for Accuracy {
 
     fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

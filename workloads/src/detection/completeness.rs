@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::wrong;
 use ordalia_checker::{
-    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Scope, Unit, View, message, wording,
+    Budget, Checker, Findings, Judgement, Measured, Message, Metric, Unit, View, message, wording,
 };
 use ordalia_history::verdict::text::{duration, time};
 use ordalia_history::{FaultEffect, FaultWindow};
@@ -30,10 +30,6 @@ impl Checker for Completeness {
 
     fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use ordalia_checker::wording::{describe, show, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, View, message};
 use ordalia_history::{Operation, Outcome, Value};
 use serde::Deserialize;
 
@@ -42,10 +42,6 @@ pub(super) struct Anomalies;
 impl Checker for Anomalies {
     fn name(&self) -> &str {
         NAME
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

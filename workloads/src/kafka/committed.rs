@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, expected, found, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View};
 use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 use serde::Deserialize;
@@ -58,10 +58,6 @@ pub(super) struct CommittedOffsets;
 impl Checker for CommittedOffsets {
     fn name(&self) -> &str {
         NAME
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

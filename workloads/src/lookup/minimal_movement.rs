@@ -4,7 +4,7 @@
 //! and a restart is a join. Without this property, one node more or less moves almost all keys.
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Scope, Unit, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, Unit, View, message};
 use ordalia_history::{Operation, Outcome};
 
 use super::REPAIR_NS;
@@ -22,10 +22,6 @@ fn owners<'a>(of: &OfKey<'a>) -> Vec<(&'a Operation, &'a str)> {
 impl Checker for MinimalMovement {
     fn name(&self) -> &str {
         "minimal-movement"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

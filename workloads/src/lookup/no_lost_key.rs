@@ -3,7 +3,7 @@
 //! During a fault and the repair after it, a lookup may miss a key (Stoica et al., *Chord*, SIGCOMM 2001, §5.1).
 
 use ordalia_checker::wording::{at, by_key, events, found, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::REPAIR_NS;
@@ -14,10 +14,6 @@ pub(super) struct NoLostKey;
 impl Checker for NoLostKey {
     fn name(&self) -> &str {
         "no-lost-key"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Scope, Unit, Verdict, View};
+use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Unit, Verdict, View};
 use ordalia_history::{Operation, Outcome};
 
 use crate::shared::averages::{mean, quantile_ms};
@@ -17,10 +17,6 @@ pub struct Fairness;
 impl Checker for Fairness {
     fn name(&self) -> &str {
         "fairness"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{
-    Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Scope, Unit, Verdict, View,
-    message, models,
+    Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
+    models,
 };
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::kv::Guarantee;
@@ -94,10 +94,6 @@ impl Checker for Promised {
             Guarantee::Regular => "regular",
             Guarantee::Atomic => "atomic",
         }
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, Scope, View, message, wording};
+use ordalia_checker::{Budget, Checker, Judgement, Measured, Metric, View, message, wording};
 use ordalia_history::{Name, Operation, Value};
 
 use super::final_reads;
@@ -22,10 +22,6 @@ impl Checker for AtEachNode {
 
     fn is_about_time(&self, finding: &ordalia_history::verdict::Finding) -> bool {
         finding.kind == "lost"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use ordalia_checker::wording::{at, events, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::shared::outages::Outages;
@@ -20,10 +20,6 @@ pub(super) struct CausalOrder;
 impl Checker for CausalOrder {
     fn name(&self) -> &str {
         "causal-order"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

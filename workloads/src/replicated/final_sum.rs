@@ -6,9 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{events, expected, found, wrong};
-use ordalia_checker::{
-    Budget, Checker, Findings, Judgement, Measured, Metric, Scope, View, message, wording,
-};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, View, message, wording};
 use ordalia_history::Outcome;
 
 use super::final_reads;
@@ -25,10 +23,6 @@ impl Checker for FinalSum {
 
     fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {
         true
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {

@@ -3,7 +3,7 @@
 //! A workload names its operations as the service does, and some of them concern no object of the model. So the
 //! operations are translated first, and the others are left out.
 
-use ordalia_checker::{Budget, Checker, Judgement, Scope, View};
+use ordalia_checker::{Budget, Checker, Judgement, View};
 use ordalia_history::Operation;
 
 /// A checker of the translated history.
@@ -19,10 +19,6 @@ pub(crate) struct Translated {
 impl Checker for Translated {
     fn name(&self) -> &str {
         self.name
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

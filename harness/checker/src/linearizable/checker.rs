@@ -19,7 +19,7 @@ use super::tracker::{BudgetTracker, Limit};
 use super::verify::verify;
 use super::{judgement, shrink, visualization};
 use crate::certificate::{Proved, Refusal};
-use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Scope, Verdict, View};
+use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Verdict, View};
 
 /// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
 static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());
@@ -101,10 +101,6 @@ impl<M: Model> Linearizable<M> {
 impl<M: Model> Checker for Linearizable<M> {
     fn name(&self) -> &str {
         "linearizable"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {

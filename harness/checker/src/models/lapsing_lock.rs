@@ -14,7 +14,7 @@ use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::FencedLock;
 use crate::linearizable::Linearizable;
-use crate::{Budget, Checker, Inputs, Judgement, Scope, View};
+use crate::{Budget, Checker, Inputs, Judgement, View};
 
 /// Checks fenced locks that may be lost.
 #[derive(Clone, Debug)]
@@ -82,10 +82,6 @@ fn lapse(acquire: &Operation, token: &Value) -> Operation {
 impl Checker for LeaseLock {
     fn name(&self) -> &str {
         self.name
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{OfKey, by_key, describe, found, listed, of_key, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks the total and the balances.
 #[derive(Clone, Copy, Debug, Default)]
@@ -34,10 +34,6 @@ type Balances = BTreeMap<String, i128>;
 impl Checker for Bank {
     fn name(&self) -> &str {
         "bank"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{OfKey, at_event, by_key, events, found, listed, of_key};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that the last reads of all nodes agree.
 #[derive(Clone, Copy, Debug, Default)]
@@ -33,10 +33,6 @@ type LastReads<'a> = BTreeMap<&'a str, &'a Operation>;
 impl Checker for Convergence {
     fn name(&self) -> &str {
         "convergence"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

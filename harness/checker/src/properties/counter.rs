@@ -18,7 +18,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use crate::models::{change, integer, returned};
 use crate::wording::{OfKey, by_key, of_key, show, wrong};
-use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Inputs, Judgement, Message, View, message, wording};
 
 /// Checks the bounds of all reads.
 #[derive(Clone, Copy, Debug, Default)]
@@ -69,10 +69,6 @@ enum Parsed {
 impl Checker for Counter {
     fn name(&self) -> &str {
         "counter"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, HashMap};
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that any two reads of a group are comparable.
 #[derive(Clone, Copy, Debug, Default)]
@@ -38,10 +38,6 @@ type Groups<'a> = BTreeMap<Vec<String>, Vec<(&'a Operation, Seen<'a>)>>;
 impl Checker for LongFork {
     fn name(&self) -> &str {
         "long-fork"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

@@ -19,7 +19,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that nothing goes backwards.
 #[derive(Clone, Copy, Debug)]
@@ -41,10 +41,6 @@ type Observation<'a> = (&'a Operation, Option<i128>);
 impl Checker for Monotonic {
     fn name(&self) -> &str {
         "monotonic"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

@@ -25,7 +25,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use serde::Serialize;
 
 use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that no element is lost, duplicated or made up.
 #[derive(Clone, Copy, Debug, Default)]
@@ -136,10 +136,6 @@ struct Counts {
 impl Checker for SetFull {
     fn name(&self) -> &str {
         if self.linearizable { "set-full-linearizable" } else { "set-full" }
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

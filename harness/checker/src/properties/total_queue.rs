@@ -18,7 +18,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{OfKey, by_key, describe, expected, found, listed, of_key, show, values, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that no value is lost, unexpected or duplicated.
 #[derive(Clone, Copy, Debug, Default)]
@@ -97,10 +97,6 @@ impl<'a> Queue<'a> {
 impl Checker for TotalQueue {
     fn name(&self) -> &str {
         "total-queue"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use ordalia_history::{Operation, Outcome, Value};
 
 use crate::wording::{describe, found, wrong};
-use crate::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message, wording};
 
 /// Checks that all generated identifiers are distinct.
 #[derive(Clone, Copy, Debug, Default)]
@@ -23,10 +23,6 @@ pub struct UniqueIds;
 impl Checker for UniqueIds {
     fn name(&self) -> &str {
         "unique-ids"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

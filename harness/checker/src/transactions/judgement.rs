@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_history::verdict::text::many;
-use ordalia_history::verdict::{Budget, Checker, Judgement, Message, Scope, Verdict, View, message, wording};
+use ordalia_history::verdict::{Budget, Checker, Judgement, Message, Verdict, View, message, wording};
 
 use crate::transactions::history::Access;
 use crate::transactions::{Analysis, Builder, Example, Level, Order};
@@ -23,10 +23,6 @@ impl Isolation {
 impl Checker for Isolation {
     fn name(&self) -> &str {
         Self::NAME
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View};
+use crate::verdict::{Budget, Checker, Judgement, Verdict, View};
 use crate::{FaultWindow, Operation, Outcome, fault_windows};
 
 /// Measures the fraction of operations that were ok, and the gaps in which clients waited and none was
@@ -46,10 +46,6 @@ impl Gap {
 impl Checker for Availability {
     fn name(&self) -> &str {
         "availability"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

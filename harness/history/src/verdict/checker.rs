@@ -49,8 +49,10 @@ pub trait Checker: Send + Sync {
     /// The name of the checker in `verdict.json`.
     fn name(&self) -> &str;
 
-    /// Whose operations the checker sees.
-    fn scope(&self) -> Scope;
+    /// Whose operations the checker sees. By default it sees those of the clients, and no events of nodes.
+    fn scope(&self) -> Scope {
+        Scope::Clients
+    }
 
     /// What the checker uses besides the operations.
     fn inputs(&self) -> Inputs {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::verdict::text::duration;
-use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
+use crate::verdict::{Budget, Checker, Judgement, Verdict, View, operation_kind};
 use crate::{FaultWindow, Operation, Outcome, fault_windows};
 
 /// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
@@ -59,10 +59,6 @@ pub struct FaultRecovery {
 impl Checker for Recovery {
     fn name(&self) -> &str {
         "recovery"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

@@ -18,7 +18,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{OfKey, by_key, describe, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, View, message};
 use ordalia_history::{Operation, Outcome};
 
 /// Checks the reads of leaders.
@@ -54,10 +54,6 @@ fn end(operation: &Operation) -> u64 {
 impl Checker for Leadership {
     fn name(&self) -> &str {
         "leadership"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

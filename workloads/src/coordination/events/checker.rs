@@ -18,7 +18,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{describe, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::coordination::{Change, Event};
 
@@ -59,10 +59,6 @@ struct Watch<'a> {
 impl Checker for Events {
     fn name(&self) -> &str {
         "events"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

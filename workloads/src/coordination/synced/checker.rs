@@ -15,7 +15,7 @@
 use std::collections::BTreeMap;
 
 use ordalia_checker::wording::{by_key, of_key, wrong};
-use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use crate::shared::operations::{begun, ended};
@@ -30,10 +30,6 @@ type Written<'a> = Vec<(u64, u64, &'a Operation)>;
 impl Checker for Synced {
     fn name(&self) -> &str {
         "synced"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {

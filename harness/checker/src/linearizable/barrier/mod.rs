@@ -35,7 +35,7 @@ use super::{
     BudgetTracker, Examination, Limit, LinearizabilityChecker, Progress, UnknownAlgorithm, Unsupported,
     Values,
 };
-use crate::{Budget, Checker, History, Judgement, Scope, View, clients};
+use crate::{Budget, Checker, History, Judgement, View, clients};
 
 /// The entry of the model `barrier` in the list of models.
 pub(crate) const INFO: ModelInfo = ModelInfo {
@@ -151,10 +151,6 @@ impl Barrier {
 impl Checker for Barrier {
     fn name(&self) -> &'static str {
         "linearizable"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {

@@ -28,7 +28,7 @@ use super::{Guarantee, SessionGuarantee};
 use crate::linearizable::{BudgetTracker, Model, Values};
 use crate::models::Register;
 use crate::wording::{describe, listed, of_key};
-use crate::{Budget, Checker, Inputs, Judgement, Message, Scope, Verdict, View, message};
+use crate::{Budget, Checker, Inputs, Judgement, Message, Verdict, View, message};
 
 /// Checks sequential consistency against a model.
 pub struct Sequential<M: Model> {
@@ -86,10 +86,6 @@ impl<M: Model> Sequential<M> {
 impl<M: Model> Checker for Sequential<M> {
     fn name(&self) -> &str {
         "sequential"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {

@@ -45,7 +45,7 @@ use order::judge;
 use traces::Traces;
 
 use crate::linearizable::BudgetTracker;
-use crate::{Budget, Checker, Findings, Inputs, Judgement, Scope, View};
+use crate::{Budget, Checker, Findings, Inputs, Judgement, View};
 
 /// The checker of one session guarantee.
 #[derive(Clone, Debug)]
@@ -71,10 +71,6 @@ impl SessionGuarantee {
 impl Checker for SessionGuarantee {
     fn name(&self) -> &str {
         self.guarantee.name()
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Clients
     }
 
     fn inputs(&self) -> Inputs {
