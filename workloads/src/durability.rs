@@ -22,10 +22,6 @@ use crate::Register;
 use crate::shared::averages::mean;
 use crate::shared::settings::{paced, reads_value, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "durability";
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["read", "cas"];
 /// The value of the final reads, by which the checker finds them.
 const FINALLY: &str = "finally";
 /// The third element of the result of a write that promises nothing.
@@ -81,10 +77,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Durability {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(
             &self.settings,

@@ -14,9 +14,6 @@ use crate::shared::settings::paced;
 /// The name on the command line. The only operation and the only request have the same name.
 pub(crate) const NAME: &str = "echo";
 
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["echo"];
-
 #[derive(Serialize)]
 #[serde(tag = "type", rename = "echo")]
 struct Echo<'a> {
@@ -47,10 +44,6 @@ fn operation(number: u64) -> Op {
 }
 
 impl Workload for Echoes {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, generators::ops((0..).map(operation)))
     }

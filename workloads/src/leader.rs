@@ -60,10 +60,6 @@ fn ask(value: Value) -> impl Generator {
 }
 
 impl Workload for Leader {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, ask(Value::Null))
     }

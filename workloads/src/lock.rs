@@ -17,9 +17,6 @@ use rand_chacha::ChaCha8Rng;
 use crate::shared::keys::{Keys, key, owner, rng};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "lock";
-
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
 
@@ -81,10 +78,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Lock {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -19,8 +19,6 @@ use serde_json::json;
 use crate::shared::averages::mean;
 use crate::shared::settings::{lenient_stats, paced};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "payments";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
 /// Operations per second, unless a rate is given. It is low because each read returns all payments so far.
@@ -64,10 +62,6 @@ fn payment(pair: &Value) -> Option<(u64, u64)> {
 }
 
 impl Workload for Payments {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn usual_rate(&self) -> Option<f64> {
         Some(USUAL_RATE)
     }

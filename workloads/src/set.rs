@@ -16,8 +16,6 @@ use crate::Register;
 use crate::shared::outages::overlaps;
 use crate::shared::settings::{paced, reads_value};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "set";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
 /// The number of faults that the verdict names.
@@ -41,10 +39,6 @@ fn operation(f: &'static str, number: u64, value: Value) -> Op {
 }
 
 impl Workload for Set {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn converges(&self) -> bool {
         true
     }

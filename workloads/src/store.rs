@@ -21,8 +21,7 @@ use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{paced, reads_value, request_key};
 use crate::shared::translated::Translated;
 
-/// The names on the command line. The second is also the name of its operation.
-pub(crate) const STORE: &str = "store";
+/// The name of the second workload, and of its operation.
 pub(crate) const TRANSFER: &str = "transfer";
 
 /// The types of request that a target must support.
@@ -113,10 +112,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Store {
-    fn name(&self) -> &'static str {
-        if self.has_transfers { TRANSFER } else { STORE }
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys, transfers) = (self.settings, self.keys.begin(), Arc::default());
         let nodes = self.has_transfers.then_some(settings.nodes);

@@ -8,11 +8,6 @@ use serde_json::json;
 
 use crate::shared::settings::{lenient_stats, paced};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "unique-ids";
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["generate"];
-
 const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 
 /// The generators and checkers of the workload `unique-ids`.
@@ -20,10 +15,6 @@ const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 pub struct UniqueIds(pub WorkloadSettings);
 
 impl Workload for UniqueIds {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.0, generators::repeat(GENERATE))
     }

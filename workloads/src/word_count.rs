@@ -19,8 +19,6 @@ use serde_json::json;
 use crate::shared::keys::rng;
 use crate::shared::settings::{MIN_TIMEOUT, lenient_stats, paced};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "word-count";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
 /// The only operation.
@@ -63,10 +61,6 @@ fn texts(value: &Value) -> impl Iterator<Item = &str> {
 }
 
 impl Workload for WordCount {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

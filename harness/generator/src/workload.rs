@@ -170,11 +170,9 @@ fn refusal_error(code: ErrorCode, text: String) -> OpError {
 }
 
 /// A workload: the operations of the clients, their requests, the meaning of the replies, and the checkers of the
-/// history. It does no I/O, so the runner and the simulator use the same workloads.
+/// history. It does no I/O, so the runner and the simulator use the same workloads. Its name and the
+/// requests that it needs are in its [`WorkloadInfo`].
 pub trait Workload: Send + Sync {
-    /// The name of the workload on the command line.
-    fn name(&self) -> &str;
-
     /// The shortest time-out that may be drawn for the clients. An operation of several steps would never be answered in
     /// less time on a slow network.
     fn least_timeout(&self) -> Duration {

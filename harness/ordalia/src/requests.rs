@@ -105,10 +105,6 @@ struct Recorder {
 }
 
 impl Workload for Recorder {
-    fn name(&self) -> &str {
-        self.workload.name()
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         self.workload.load()
     }

@@ -141,9 +141,6 @@ impl Writes {
 }
 
 impl Workload for Writes {
-    fn name(&self) -> &'static str {
-        "writes"
-    }
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::delay(5_000_000, generators::ops((0..).map(Self::op))))
     }

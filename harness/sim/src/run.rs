@@ -8,7 +8,8 @@ use crate::TraceEvent;
 /// The records of a simulated test.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SimRun {
-    /// The settings, phases and node deaths, as in `run.json`. The caller adds the version and the command.
+    /// The settings, phases and node deaths, as in `run.json`. The caller adds the version, the command and the name
+    /// of the workload.
     pub info: RunInfo,
     /// The history. Times count from the start of the load.
     pub events: Vec<Event>,

@@ -12,12 +12,6 @@ use rand_chacha::ChaCha8Rng;
 use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "counter";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["add", "total"];
-
 /// The percentage of reads.
 const READS: u32 = 30;
 
@@ -53,10 +47,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Counter {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client = move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), done: 0 };

@@ -20,15 +20,7 @@ use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, paced, reads_value};
 use crate::shared::translated::Translated;
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "nodes";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] =
-    &["open_session", "close_session", "create", "remove", "multi", "get", "GET", "DELETE"];
-
 /// The generators and checkers of the workload `nodes`.
-#[derive(Clone, Debug)]
 pub struct Nodes {
     settings: WorkloadSettings,
     keys: Keys,
@@ -91,10 +83,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Nodes {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client = move |thread| Client {

@@ -13,12 +13,6 @@ use serde_json::json;
 use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "queue";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["enqueue", "dequeue"];
-
 /// The percentage of enqueues. It is below 50, so that queues stay short and are sometimes empty.
 const ENQUEUES: u32 = 48;
 
@@ -82,10 +76,6 @@ impl ClientGenerator for Drain {
 }
 
 impl Workload for Queue {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client =

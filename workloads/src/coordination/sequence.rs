@@ -18,12 +18,6 @@ use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{has_elements, key_text, paced};
 use crate::shared::translated::Translated;
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "sequence";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["create", "remove", "children", "SET", "LIST"];
-
 /// The generators and checkers of the workload `sequence`.
 #[derive(Clone, Debug)]
 pub struct Sequence {
@@ -91,10 +85,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Sequence {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client = move |thread| Client {

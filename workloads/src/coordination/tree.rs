@@ -22,25 +22,6 @@ use serde_json::json;
 use crate::shared::keys::rng;
 use crate::shared::settings::paced;
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "tree";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &[
-    "open_session",
-    "close_session",
-    "heartbeat",
-    "create",
-    "get",
-    "set",
-    "remove",
-    "exists",
-    "children",
-    "multi",
-    "unwatch",
-    "SET",
-];
-
 /// One path is the beginning of another's name, and one is the name of a sequential node.
 const PATHS: &[&str] = &["/a", "/ab", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/b/x0000000001"];
 /// Paths with which most requests are refused.
@@ -164,10 +145,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Tree {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let seed = self.settings.seed;
         let client =

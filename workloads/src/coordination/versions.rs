@@ -19,12 +19,6 @@ use serde_json::json;
 use crate::shared::keys::{Keys, key, rng};
 use crate::shared::settings::{key_text, paced, reads_value};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "versions";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["get", "set", "multi", "SET"];
-
 /// The percentages of reads and writes; the others are cas.
 const READS: u32 = 40;
 const WRITES: u32 = 30;
@@ -94,10 +88,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Versions {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client = move |thread| Client {

@@ -17,8 +17,6 @@ use serde_json::json;
 
 use crate::shared::settings::paced;
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "detection";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
 /// The only operation.
@@ -60,10 +58,6 @@ fn queries() -> impl Generator {
 }
 
 impl Workload for Detection {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn usual_rate(&self) -> Option<f64> {
         Some(USUAL_RATE)
     }

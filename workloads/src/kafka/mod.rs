@@ -123,10 +123,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Kafka {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn converges(&self) -> bool {
         true
     }

@@ -17,8 +17,6 @@ use serde_json::json;
 use crate::shared::keys::{key, rng};
 use crate::shared::settings::{paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "lookup";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
 /// Operations per second, unless a rate is given. It is low because keys are never removed.
@@ -59,10 +57,6 @@ fn lookup(number: u64) -> Op {
 }
 
 impl Workload for Lookup {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn usual_rate(&self) -> Option<f64> {
         Some(USUAL_RATE)
     }

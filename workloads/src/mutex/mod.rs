@@ -21,10 +21,6 @@ use crate::shared::keys::{key, rng};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats};
 use crate::{Lock, lock};
 
-/// The names of these workloads on the command line.
-pub(crate) const MUTEX: &str = "mutex";
-pub(crate) const DEADLOCK: &str = "deadlock";
-
 /// The longest usual work in the critical section.
 const WORK_NS: u64 = 20_000_000;
 /// The work of the slow client, and how often it is slow.
@@ -131,10 +127,6 @@ impl Generator for Client {
 }
 
 impl Workload for Mutex {
-    fn name(&self) -> &'static str {
-        if self.takes_two { DEADLOCK } else { MUTEX }
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

@@ -15,8 +15,6 @@ use serde_json::json;
 
 use crate::register::{Register, Variant};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "read-write";
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
 
@@ -59,10 +57,6 @@ impl ReadWrite {
 }
 
 impl Workload for ReadWrite {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Variant::Plain(self.0).load()
     }

@@ -17,9 +17,6 @@ pub(crate) use variants::Variant;
 
 use crate::shared::settings::{paced, reads_value, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "register";
-
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write", "cas"];
 
@@ -42,10 +39,6 @@ impl Register {
 }
 
 impl Workload for Register {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, generators::ops(self.plan()))
     }

@@ -36,10 +36,6 @@ impl Variant {
 }
 
 impl Workload for Variant {
-    fn name(&self) -> &'static str {
-        if matches!(self, Variant::Plain(_)) { "plain-register" } else { "lin-kv" }
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         self.adapted(self.register().load())
     }

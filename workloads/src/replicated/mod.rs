@@ -66,22 +66,6 @@ pub enum Data {
 }
 
 impl Data {
-    /// The name of the workload for this kind of data.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Data::Broadcast => "broadcast",
-            Data::Causal => "causal",
-            Data::GSet => "g-set",
-            Data::GCounter => "g-counter",
-            Data::PnCounter => "pn-counter",
-        }
-    }
-
-    /// The types of request that a target must support.
-    pub(crate) const fn requires(self) -> &'static [&'static str] {
-        if self.is_broadcast() { &["topology", "broadcast", "read"] } else { &["add", "read"] }
-    }
-
     const fn is_broadcast(self) -> bool {
         matches!(self, Data::Broadcast | Data::Causal)
     }
@@ -149,10 +133,6 @@ fn final_reads(operations: &[Operation]) -> impl Iterator<Item = &Operation> {
 }
 
 impl Workload for Replicated {
-    fn name(&self) -> &'static str {
-        self.data.name()
-    }
-
     fn converges(&self) -> bool {
         true
     }

@@ -19,12 +19,6 @@ use plan::Plan;
 
 use crate::shared::settings::key_text;
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "sensors";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["get", "set"];
-
 /// The minimum mean time between operations, whatever the rate: the sensors need time to apply the configuration.
 const LEAST_GAP_NS: u64 = 1_000_000_000;
 
@@ -70,10 +64,6 @@ impl Sensors {
 }
 
 impl Workload for Sensors {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     /// Only one thread configures, so it knows the address for all later operations.
     fn load(&self) -> Box<dyn Generator> {
         if self.settings.is_idle() {

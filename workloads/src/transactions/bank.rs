@@ -31,10 +31,6 @@ fn shows_transfer(one: &Operation) -> bool {
 }
 
 impl Workload for Bank {
-    fn name(&self) -> &'static str {
-        "bank"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (accounts, mut rng) = (self.accounts(), rng(self.0.seed, 0));
         let next = move || {

@@ -39,9 +39,9 @@ pub(crate) enum Pattern {
     WriteSkew,
 }
 
-/// The workload with this name.
+/// The workload of transactions with this pattern.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Transactions(pub &'static str, pub Pattern, pub WorkloadSettings);
+pub(crate) struct Transactions(pub Pattern, pub WorkloadSettings);
 
 fn operation(steps: &[MicroOp]) -> Op {
     Op { f: "txn", key: None, value: json!(steps) }
@@ -70,18 +70,14 @@ fn reads_from_another(txn: &Operation) -> bool {
 }
 
 impl Workload for Transactions {
-    fn name(&self) -> &'static str {
-        self.0
-    }
-
     fn load(&self) -> Box<dyn Generator> {
-        let mut plan = Plan::new(self.1, &self.2);
-        paced(&self.2, generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
+        let mut plan = Plan::new(self.0, &self.1);
+        paced(&self.1, generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
     }
 
     /// Reads every key, so that the last writes have an order too.
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let mut plan = Plan::new(self.1, &self.2);
+        let mut plan = Plan::new(self.0, &self.1);
         (0..invoked).for_each(|_| drop(plan.transaction()));
         let reads = |first| operation(&(first..first + FINAL_KEYS).map(read).collect::<Vec<_>>());
         Box::new(generators::ops((0..=plan.keys).step_by(FINAL_KEYS as usize).map(reads)))

@@ -42,7 +42,8 @@ pub fn up(catalog: &Catalog, args: &UpArgs) -> Outcome {
         client_timeout: Some(Duration::from_secs(3)),
         ..args.target.plan(&TestArgs::default(), Mode::Real)
     };
-    let test = RealTest::new(catalog, &plan, &args.results)?.with_workload(Box::new(Interactive));
+    let test =
+        RealTest::new(catalog, &plan, &args.results)?.with_workload(Interactive::NAME, Box::new(Interactive));
     let ((remote, orders), nodes) = (Remote::new(), test.settings().schedule.nodes);
     let groups = test.target().layout().groups(nodes);
     let operator = Arc::new(Operator {

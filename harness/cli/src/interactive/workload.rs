@@ -21,10 +21,6 @@ impl Generator for Interactive {
 }
 
 impl Workload for Interactive {
-    fn name(&self) -> &'static str {
-        Self::NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(Self)
     }

@@ -22,9 +22,6 @@ const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 struct Generate(WorkloadSettings);
 
 impl Workload for Generate {
-    fn name(&self) -> &'static str {
-        INFO.name
-    }
     fn load(&self) -> Box<dyn Generator> {
         self.0.paced(generators::repeat(GENERATE))
     }

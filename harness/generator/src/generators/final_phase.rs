@@ -139,9 +139,6 @@ mod tests {
     struct Finals(u64);
 
     impl Workload for Finals {
-        fn name(&self) -> &'static str {
-            "finals"
-        }
         fn load(&self) -> Box<dyn Generator> {
             Box::new(ops([]))
         }

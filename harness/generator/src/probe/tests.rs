@@ -12,9 +12,6 @@ const LIMIT: u64 = 10 * SECOND;
 struct Slow(u64);
 
 impl Workload for Slow {
-    fn name(&self) -> &'static str {
-        "slow"
-    }
     fn load(&self) -> Box<dyn Generator> {
         let f = |number| if number == 0 { "setup" } else { ["read", "write"][number as usize % 2] };
         let ops = (0..self.0).map(move |number| Op { f: f(number), key: None, value: number.into() });

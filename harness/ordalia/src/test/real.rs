@@ -99,7 +99,8 @@ impl RealTest {
     }
 
     /// The same test with a workload that is not in the catalog.
-    pub fn with_workload(self, workload: Box<dyn Workload>) -> Self {
+    pub fn with_workload(mut self, name: &str, workload: Box<dyn Workload>) -> Self {
+        self.settings.plan.workload = Some(name.to_owned());
         Self { workload, ..self }
     }
 

@@ -138,7 +138,9 @@ impl SimTest {
 
     /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
     pub fn run(&self, watch: Watch) -> SimRun {
-        (self.target.simulate)(&self.settings, self.workload().as_ref(), watch)
+        let mut run = (self.target.simulate)(&self.settings, self.workload().as_ref(), watch);
+        run.info.workload = self.workload.name.clone();
+        run
     }
 
     /// Runs the test twice, and describes the first difference, if there is one.

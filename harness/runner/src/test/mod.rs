@@ -66,10 +66,10 @@ pub async fn run_test(
     interrupt: watch::Receiver<bool>,
 ) -> Result<RunDirectory, RunError> {
     check_test(target, settings)?;
-    let test = format!("{}.{}", target.info().settings.name, workload.name());
+    let info = describe(target, settings);
+    let test = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
-    let info = describe(target, workload, settings);
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
     let node_events = NodeEventsInfo::default();
@@ -345,7 +345,7 @@ pub fn check_test(target: &dyn Target, settings: &TestSettings) -> Result<(), Ru
 }
 
 /// The record of the run, as far as it is known before the run.
-fn describe(target: &dyn Target, workload: &dyn Workload, settings: &TestSettings) -> RunInfo {
+fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
     let plan = &settings.plan;
     let WorkloadSettings { seed, nodes, threads: concurrency, rate, shape } = settings.workload();
     let assumes = target.info().fault_model.assumes;
@@ -356,7 +356,7 @@ fn describe(target: &dyn Target, workload: &dyn Workload, settings: &TestSetting
         command: settings.command.clone(),
         started: time_text(),
         target: target.info().settings,
-        workload: workload.name().to_owned(),
+        workload: plan.workload.clone().unwrap_or_default(),
         seed,
         nodes,
         concurrency,

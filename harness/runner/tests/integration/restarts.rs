@@ -74,9 +74,6 @@ impl Client for Nobody {
 pub struct Idle;
 
 impl Workload for Idle {
-    fn name(&self) -> &'static str {
-        "idle"
-    }
     fn load(&self) -> Box<dyn Generator> {
         let read = Op { f: "read", key: None, value: 0.into() };
         Box::new(generators::delay(2_000_000_000, generators::ops([read.clone(), read])))

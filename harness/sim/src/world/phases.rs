@@ -207,7 +207,6 @@ impl<'a> World<'a> {
         let beyond = settings.schedule.beyond(&assumes);
         RunInfo {
             target: settings.target.clone(),
-            workload: self.workload.name().to_owned(),
             seed: settings.seed,
             nodes: settings.nodes,
             concurrency: settings.concurrency,

@@ -206,10 +206,6 @@ impl<'a, N: Node> SimulatedCluster<'a, N> {
 struct Idle;
 
 impl Workload for Idle {
-    fn name(&self) -> &'static str {
-        "idle"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }

@@ -128,9 +128,6 @@ impl ExternalService for Sink {
 struct Writes;
 
 impl Workload for Writes {
-    fn name(&self) -> &'static str {
-        "writes"
-    }
     fn load(&self) -> Box<dyn Generator> {
         let op = |number: u64| Op { f: "write", key: None, value: number.into() };
         Box::new(generators::delay(5_000_000, generators::ops((0..).map(op))))

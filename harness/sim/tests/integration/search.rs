@@ -101,10 +101,6 @@ const LOAD: Duration = Duration::from_secs(1);
 struct Idle;
 
 impl Workload for Idle {
-    fn name(&self) -> &'static str {
-        "idle"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::sleep(LOAD.as_nanos() as u64))
     }

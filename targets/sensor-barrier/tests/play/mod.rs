@@ -71,10 +71,6 @@ impl Play {
 }
 
 impl Workload for Play {
-    fn name(&self) -> &'static str {
-        "play"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let mut parts: Vec<Box<dyn Generator>> = Vec::new();
         let mut now = 0;

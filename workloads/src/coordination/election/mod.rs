@@ -24,12 +24,6 @@ use serde_json::json;
 use crate::shared::keys::{Keys, key, owner, rng};
 use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "election";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["campaign", "resign", "leader"];
-
 /// The checker of elections.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "leadership",
@@ -98,10 +92,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Election {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn least_timeout(&self) -> Duration {
         MIN_TIMEOUT
     }

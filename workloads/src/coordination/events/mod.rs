@@ -20,23 +20,6 @@ use serde_json::json;
 use crate::shared::keys::{Keys, rng};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, paced};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "events";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &[
-    "open_session",
-    "close_session",
-    "heartbeat",
-    "events",
-    "create",
-    "set",
-    "remove",
-    "exists",
-    "unwatch",
-    "WATCH",
-];
-
 /// The checker of watches on nodes that are created again.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "events",
@@ -162,10 +145,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Events {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         paced(&self.settings, self.clients(self.keys.begin()))
     }

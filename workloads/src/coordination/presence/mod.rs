@@ -22,14 +22,6 @@ use crate::sensors::checkers::SessionsKept;
 use crate::shared::keys::{key, owner, rng};
 use crate::shared::settings::{has_elements, paced, request_key};
 
-/// The names of these workloads on the command line.
-pub(crate) const EPHEMERAL: &str = "ephemeral";
-pub(crate) const MEMBERSHIP: &str = "membership";
-
-/// The types of request that a target must support.
-pub(crate) const EPHEMERAL_REQUIRES: &[&str] = &["hold", "holders"];
-pub(crate) const MEMBERSHIP_REQUIRES: &[&str] = &["join", "leave", "members"];
-
 /// The checker of ephemeral nodes.
 pub(crate) static EPHEMERAL_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "ephemeral",
@@ -65,7 +57,6 @@ pub struct Presence {
 /// The names of the operations.
 #[derive(Clone, Copy, Debug)]
 struct OperationNames {
-    name: &'static str,
     enter: &'static str,
     list: &'static str,
     /// The operation that leaves, and its percentage.
@@ -75,14 +66,13 @@ struct OperationNames {
 impl Presence {
     /// The workload `ephemeral`.
     pub fn ephemeral(settings: &WorkloadSettings) -> Self {
-        let names = OperationNames { name: EPHEMERAL, enter: "hold", list: "holders", leave: None };
+        let names = OperationNames { enter: "hold", list: "holders", leave: None };
         Self { settings: *settings, names }
     }
 
     /// The workload `membership`.
     pub fn membership(settings: &WorkloadSettings) -> Self {
-        let names =
-            OperationNames { name: MEMBERSHIP, enter: "join", list: "members", leave: Some(("leave", 20)) };
+        let names = OperationNames { enter: "join", list: "members", leave: Some(("leave", 20)) };
         Self { settings: *settings, names }
     }
 }
@@ -105,7 +95,7 @@ impl ClientGenerator for Client {
         self.left -= 1;
         let group = self.rng.random_range(0..GROUPS);
         let choice: u32 = self.rng.random_range(0..100);
-        let OperationNames { enter, list, leave, .. } = self.names;
+        let OperationNames { enter, list, leave } = self.names;
         let f = match leave {
             Some((leave, share)) if choice < share => leave,
             _ if choice < 60 => enter,
@@ -117,10 +107,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Presence {
-    fn name(&self) -> &'static str {
-        self.names.name
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let Self { settings, names } = *self;
         let client = move |thread| Client { rng: rng(settings.seed, thread), names, name: 0, left: 0 };
@@ -174,7 +160,7 @@ impl Workload for Presence {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let OperationNames { enter, list, leave, .. } = self.names;
+        let OperationNames { enter, list, leave } = self.names;
         let property: Box<dyn Checker> = match leave {
             None => Box::new(ephemeral::Ephemeral::default()),
             Some(_) => Box::new(membership::Membership::default()),

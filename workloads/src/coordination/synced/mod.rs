@@ -22,12 +22,6 @@ use serde_json::json;
 use crate::shared::keys::{key, rng};
 use crate::shared::settings::{key_text, paced, reads_value};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "synced";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["get", "sync", "SET", "transfer"];
-
 /// The checker of reads after a sync.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "synced",
@@ -97,10 +91,6 @@ impl ClientGenerator for Client {
 }
 
 impl Workload for Synced {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let settings = self.settings;
         let client = move |thread| Client { rng: rng(settings.seed, thread), thread, done: 0 };

@@ -21,12 +21,6 @@ use crate::sensors::checkers::SessionsKept;
 use crate::shared::keys::{Keys, key, owner, rng};
 use crate::shared::settings::{has_elements, key_text, paced, request_key};
 
-/// The name of the workload on the command line.
-pub(crate) const NAME: &str = "watch";
-
-/// The types of request that a target must support.
-pub(crate) const REQUIRES: &[&str] = &["watch_log", "SET"];
-
 /// The checker of persistent watches.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "watch",
@@ -89,10 +83,6 @@ fn last_write(last: std::ops::Range<u64>, thread: Thread) -> Op {
 }
 
 impl Workload for Watch {
-    fn name(&self) -> &'static str {
-        NAME
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         let (settings, keys) = (self.settings, self.keys.begin());
         let client =

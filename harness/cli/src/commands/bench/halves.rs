@@ -25,10 +25,6 @@ fn operation(n: u64) -> Op {
 }
 
 impl Workload for Halves {
-    fn name(&self) -> &'static str {
-        "halves"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(generators::ops((0..).map(operation)))
     }

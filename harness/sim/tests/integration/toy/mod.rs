@@ -124,10 +124,6 @@ impl Writes {
 }
 
 impl Workload for Writes {
-    fn name(&self) -> &'static str {
-        "writes"
-    }
-
     fn load(&self) -> Box<dyn Generator> {
         Box::new(Self::every(3_000_000))
     }
