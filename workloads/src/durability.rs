@@ -95,7 +95,7 @@ impl Workload for Durability {
         Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let (key, from, to) = (request_key(op), op.value[0].clone(), op.value[1].clone());
         Body::of(&match op.f {
             "cas" => KvRequest::Cas { key, create_if_not_exists: from.is_null(), from, to },

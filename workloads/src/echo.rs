@@ -52,7 +52,7 @@ impl Workload for Echoes {
         Box::new(generators::each_thread(move |thread| generators::once(operation(invoked + thread as u64))))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&Echo { echo: &op.value })
     }
 

@@ -69,7 +69,7 @@ impl Workload for Leader {
         Box::new(generators::each_thread(retried))
     }
 
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&LeaderRequest::ClusterLeader)
     }
 

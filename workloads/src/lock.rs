@@ -93,11 +93,7 @@ impl Workload for Lock {
         take_each(self.keys.last())
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         let (key, owner) = (request_key(op), owner(process));
         Body::of(&match op.f {
             "release" => LockRequest::Release { key, owner, token: op.value.as_u64().unwrap_or_default() },

@@ -81,7 +81,7 @@ impl Workload for Payments {
         }))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(
             &payment(&op.value).map_or(LedgerRequest::Ledger, |(coin, to)| LedgerRequest::Pay { coin, to }),
         )

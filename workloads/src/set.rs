@@ -63,8 +63,8 @@ impl Workload for Set {
         Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        Register::new(&self.0).request(op)
+    fn request(&self, op: &Op, process: u64) -> Body {
+        Register::new(&self.0).request(op, process)
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {

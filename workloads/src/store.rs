@@ -135,7 +135,7 @@ impl Workload for Store {
         Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
         Body::of(&match op.f {

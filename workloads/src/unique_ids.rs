@@ -23,7 +23,7 @@ impl Workload for UniqueIds {
         Box::new(generators::each_thread(|_| generators::once(GENERATE)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&json!({"type": op.f}))
     }
 

@@ -77,7 +77,7 @@ impl Workload for WordCount {
         Box::new(generators::ops(self.jobs().take(3)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&CountWords { texts: texts(&op.value).map(str::to_owned).collect() })
     }
 

@@ -203,15 +203,9 @@ pub trait Workload: Send + Sync {
         false
     }
 
-    /// The request of an operation.
-    fn request(&self, op: &Op) -> Body;
-
-    /// The request of an operation that depends on the process. Processes are never reused, so the process can be used
-    /// as the name of an owner, for example of a lock.
-    fn request_of(&self, op: &Op, process: u64) -> Body {
-        let _ = process;
-        self.request(op)
-    }
+    /// The request of an operation of a process. Processes are never reused, so the process can be used as the name of an
+    /// owner, for example of a lock.
+    fn request(&self, op: &Op, process: u64) -> Body;
 
     /// The completion of an operation for this reply.
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion;

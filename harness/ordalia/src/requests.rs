@@ -113,12 +113,8 @@ impl Workload for Recorder {
         self.workload.final_phase(invoked)
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
-        let request = self.workload.request_of(op, process);
+    fn request(&self, op: &Op, process: u64) -> Body {
+        let request = self.workload.request(op, process);
         self.made.lock().unwrap_or_else(PoisonError::into_inner).insert(request.kind().to_owned());
         request
     }

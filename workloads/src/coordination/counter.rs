@@ -59,7 +59,7 @@ impl Workload for Counter {
         Box::new(generators::ops(self.keys.used().map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         Body::of(&match op.f {
             "increment" => RecipeRequest::Add { key, delta: 1 },

@@ -103,12 +103,8 @@ impl Workload for Nodes {
         Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
     /// Processes with odd numbers use the simple forms.
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         use CoordinationRequest as Ask;
         let path = format!("/n-{}", key_text(op));
         let value = op.value.get(0).cloned().unwrap_or_default();

@@ -90,7 +90,7 @@ impl Workload for Queue {
         Box::new(generators::per_client(drain))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         Body::of(&match op.f {
             "enqueue" => RecipeRequest::Enqueue { key, value: op.value.clone() },

@@ -103,12 +103,8 @@ impl Workload for Sequence {
         Box::new(generators::ops(last.clone().chain(last.rev()).map(list)))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
     /// Processes with odd numbers use the simple form of a list.
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         use CoordinationRequest as Ask;
         let path = format!("/q-{}", key_text(op));
         Body::of(&match op.f {

@@ -160,7 +160,7 @@ impl Workload for Tree {
         Box::new(generators::ops(PATHS.iter().chain(PATHS.iter().rev()).map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&op.value)
     }
 

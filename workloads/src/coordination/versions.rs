@@ -109,7 +109,7 @@ impl Workload for Versions {
         Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/r/{}", key_text(op));
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
         Body::of(&match op.f {

@@ -73,7 +73,7 @@ impl Workload for Detection {
         }))
     }
 
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&DetectionRequest::Members { key: Key::new(NODES) })
     }
 

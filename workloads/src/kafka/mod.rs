@@ -159,7 +159,7 @@ impl Workload for Kafka {
         }))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&match op.f {
             "send" => json!({"type": op.f, "key": op.key, "msg": op.value}),
             LIST => json!({"type": op.f, "keys": op.value}),

@@ -75,7 +75,7 @@ impl Workload for Lookup {
         Box::new(generators::then(generators::sleep(REPAIR_NS + 1), all))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         Body::of(&match op.f {
             "insert" => LookupRequest::Insert { key, value: op.value.clone() },

@@ -160,12 +160,8 @@ impl Workload for Mutex {
         op.f == "release" || op.value == SECOND
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.lock.request(op)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
-        self.lock.request_of(op, process)
+    fn request(&self, op: &Op, process: u64) -> Body {
+        self.lock.request(op, process)
     }
 
     fn complete(&self, op: &Op, request: &Body, reply: Reply) -> Completion {

@@ -68,8 +68,8 @@ impl Workload for ReadWrite {
         Box::new(generators::phases(vec![Box::new(written), self.0.final_phase(invoked)]))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.0.request(op)
+    fn request(&self, op: &Op, process: u64) -> Body {
+        self.0.request(op, process)
     }
 
     /// The result of a read is its value, its guarantee, and the replica that served it.

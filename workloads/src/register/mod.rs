@@ -52,7 +52,7 @@ impl Workload for Register {
         Box::new(generators::ops(keys.into_iter().chain(back).map(read)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let key = request_key(op);
         let argument = |at: usize| op.value.get(at).cloned().unwrap_or_default();
         Body::of(&match op.f {

@@ -49,7 +49,7 @@ fn play(
         now = [until, first].into_iter().flatten().min().unwrap();
         while let Some(at) = open.iter().position(|(end, ..)| *end <= now) {
             let (_, thread, op, lost) = open.remove(at);
-            let request = workload.request(&op);
+            let request = workload.request(&op, 0);
             let reply = serve(&mut store, request.read().unwrap());
             let reply = if lost { Reply::Lost(OpError::new("timeout")) } else { reply };
             let event = interpreter.complete(now, thread, workload.complete(&op, &request, reply)).unwrap();
@@ -210,7 +210,7 @@ fn each_reply_has_its_outcome() {
     let workload = register(1, None);
     let outcome = |f, value: Value, reply: Reply| {
         let op = Op { f, key: Some(json!("k1")), value };
-        let request = workload.request(&op);
+        let request = workload.request(&op, 0);
         let Completion { kind, value, error } = workload.complete(&op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };

@@ -44,8 +44,8 @@ impl Workload for Variant {
         self.adapted(self.register().final_phase(invoked))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        let mut request = json!(self.register().request(op));
+    fn request(&self, op: &Op, process: u64) -> Body {
+        let mut request = json!(self.register().request(op, process));
         request["key"] = json!(op.key);
         Body::of(&request)
     }

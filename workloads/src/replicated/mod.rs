@@ -164,7 +164,7 @@ impl Workload for Replicated {
         Box::new(generators::then(generators::sleep(CONVERGE_NS), generators::each_thread(retried)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let value = op.value.clone();
         Body::of(&match op.f {
             "topology" => ReplicaRequest::Topology { topology: value },

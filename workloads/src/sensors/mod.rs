@@ -91,7 +91,7 @@ impl Workload for Sensors {
         Box::new(generators::on_threads(|thread| thread == 0, generators::phases(parts)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/config/{}", key_text(op));
         Body::of(&match op.f {
             "configure" => {

@@ -96,13 +96,13 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
     let workload = sensors();
     let stat = Stat { version: 4, children_version: 0, created: 1, modified: 9, owner: None };
     let outcome = |op: &Op, reply: Reply| {
-        let request = workload.request(op);
+        let request = workload.request(op, 0);
         let Completion { kind, value, error } = workload.complete(op, &request, reply);
         (kind, value, error.map(|error| error.kind))
     };
     let answer = |answer: CoordinationAnswer| Reply::Answer(Body::of(&answer));
     let set_period = plan::short_period();
-    let set = workload.request(&set_period);
+    let set = workload.request(&set_period, 0);
     let sent = serde_json::to_value(&set).unwrap();
     assert_eq!(sent, json!({"type": "set", "path": format!("/config/{PERIOD}"), "value": 200}));
     let done = answer(CoordinationAnswer::SetDone { stat });

@@ -45,7 +45,7 @@ impl Workload for Bank {
         Box::new(generators::each_thread(|_| generators::once(READ)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let add = |account: &str, amount: i64| MicroOp(Verb::Add, op.value[account].clone(), amount.into());
         let transfer =
             op.value["amount"].as_i64().map(|amount| vec![add("from", -amount), add("to", amount)]);

@@ -83,7 +83,7 @@ impl Workload for Transactions {
         Box::new(generators::ops((0..=plan.keys).step_by(FINAL_KEYS as usize).map(reads)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         Body::of(&json!({"type": "txn", "txn": op.value}))
     }
 

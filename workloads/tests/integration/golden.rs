@@ -97,7 +97,7 @@ fn play(workload: &dyn Workload, phase: Box<dyn Generator>, most: u64) -> String
         match interpreter.poll(now) {
             Poll::Invoke(invocation) => {
                 number += 1;
-                let request = workload.request_of(&invocation.op, invocation.process);
+                let request = workload.request(&invocation.op, invocation.process);
                 let done = workload.complete(&invocation.op, &request, answer(&request, number));
                 let sent = serde_json::to_string(&request).expect("requests are JSON");
                 let event =

@@ -29,7 +29,7 @@ impl Workload for Interactive {
         Box::new(generators::ops(std::iter::empty()))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let (key, value) =
             (Key(op.key.as_ref().and_then(Value::as_str).unwrap_or_default().into()), op.value.clone());
         Body::of(&match op.f {

@@ -3,7 +3,7 @@
 use crate::support::{ordalia_with, status, stderr_of};
 
 #[test]
-fn every_request_of_each_target_is_made_by_a_workload() {
+fn every_request_each_target_is_made_by_a_workload() {
     let listed = ordalia_with(&["list", "requests"]);
     assert_eq!(status(&listed), 0, "{}", stderr_of(&listed));
     let text = String::from_utf8(listed.stdout).unwrap();

@@ -28,7 +28,7 @@ impl Workload for Generate {
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::once(GENERATE))
     }
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&Request::Generate)
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

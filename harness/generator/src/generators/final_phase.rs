@@ -145,7 +145,7 @@ mod tests {
         fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
             Box::new(ops((invoked..invoked + self.0).map(op)))
         }
-        fn request(&self, _: &Op) -> Body {
+        fn request(&self, _: &Op, _: u64) -> Body {
             Body::of(&std::collections::BTreeMap::from([("type", "read")]))
         }
         fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {

@@ -20,7 +20,7 @@ impl Workload for Slow {
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&BTreeMap::from([("type", "read")]))
     }
     fn complete(&self, _: &Op, _: &Body, _: Reply) -> Completion {

@@ -35,7 +35,7 @@ impl Calls<'_> {
     /// Runs an operation on a node, records it in the history, and returns its completion.
     pub async fn call(&self, node: NodeId, op: &Op) -> Result<Event, OrderError> {
         let (World { target, info, addresses, for_clients, .. }, request) =
-            (self.world, self.workload.request(op));
+            (self.world, self.workload.request(op, 0));
         // Other objects have a request `read` too.
         let is_missing = |kind: &&str| !info.supports.iter().any(|known| known == kind);
         if let Some(kind) = [request.kind(), "write"].into_iter().find(is_missing) {

@@ -107,7 +107,7 @@ impl<'a> Load<'a> {
         });
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
         self.invoked += 1;
-        let request = self.workload.request_of(&op, process);
+        let request = self.workload.request(&op, process);
         self.clients.send(thread, Job { node, op, request, invoked_ns });
         Ok(())
     }

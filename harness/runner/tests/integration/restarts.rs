@@ -81,7 +81,7 @@ impl Workload for Idle {
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&serde_json::json!({"type": "read"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

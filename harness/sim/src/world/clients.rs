@@ -129,7 +129,7 @@ impl<'a> World<'a> {
             node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
-        let request = self.workload.request_of(&op, process);
+        let request = self.workload.request(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);
         self.tracer.note(self.now_ns, || Happened::Asked {

@@ -214,7 +214,7 @@ impl Workload for Idle {
         Box::new(generators::ops([]))
     }
 
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         unreachable!("no operation is ever invoked")
     }
 

@@ -135,7 +135,7 @@ impl Workload for Writes {
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         Box::new(generators::ops([]))
     }
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&serde_json::json!({"type": "write"}))
     }
     fn complete(&self, op: &Op, _: &Body, reply: Reply) -> Completion {

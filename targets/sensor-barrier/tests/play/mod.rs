@@ -88,7 +88,7 @@ impl Workload for Play {
         Box::new(generators::sleep(1))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let path = format!("/config/{}", op.key.as_ref().unwrap().as_str().unwrap());
         Body::of(&CoordinationRequest::SimpleSet { path, value: op.value.clone() })
     }

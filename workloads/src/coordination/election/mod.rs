@@ -114,11 +114,7 @@ impl Workload for Election {
         Box::new(generators::ops(last.clone().chain(last.rev()).map(ask)))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         let (key, owner) = (request_key(op), owner(process));
         Body::of(&match op.f {
             "campaign" => RecipeRequest::Campaign { key, owner },

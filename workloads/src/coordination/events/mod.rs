@@ -155,12 +155,8 @@ impl Workload for Events {
         Box::new(generators::limit(operations, self.clients(self.keys.clone())))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
     /// Processes with odd numbers get their events with heartbeats, and the others wait for them.
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         use CoordinationRequest as Ask;
         let path = key_text(op);
         let number = |at: usize| op.value.get(at).and_then(Value::as_u64).unwrap_or_default();

@@ -124,11 +124,7 @@ impl Workload for Presence {
         Box::new(generators::phases((0..FINAL_READS).flat_map(|_| round()).collect()))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         let key = request_key(op);
         let owner = format!("{}.{}", owner(process), op.value);
         Body::of(&match op.f {

@@ -103,7 +103,7 @@ impl Workload for Synced {
         Box::new(generators::on_threads(|thread| thread == 0, generators::ops(ops)))
     }
 
-    fn request(&self, op: &Op) -> Body {
+    fn request(&self, op: &Op, _: u64) -> Body {
         let path = || format!("/s/{}", key_text(op));
         if op.f == "transfer" {
             return Body::of(&KvRequest::Transfer { to: None });

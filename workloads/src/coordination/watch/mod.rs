@@ -104,11 +104,7 @@ impl Workload for Watch {
         }))
     }
 
-    fn request(&self, op: &Op) -> Body {
-        self.request_of(op, 0)
-    }
-
-    fn request_of(&self, op: &Op, process: u64) -> Body {
+    fn request(&self, op: &Op, process: u64) -> Body {
         match op.f {
             "write" => Body::of(&CoordinationRequest::SimpleSet {
                 path: format!("/w/{}", key_text(op)),

@@ -132,7 +132,7 @@ impl Workload for Writes {
         Box::new(generators::limit(50, Self::every(3_000_000)))
     }
 
-    fn request(&self, _: &Op) -> Body {
+    fn request(&self, _: &Op, _: u64) -> Body {
         Body::of(&json!({"type": "write"}))
     }
 
