@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{OfKey, at, by_key, describe, events, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Recovery, Stats, Unit,
-    View, message,
+    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Metric, Stats, Unit, View, message,
 };
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
@@ -18,9 +17,9 @@ use ordalia_node::Body;
 use ordalia_vocabulary::kv::{CRITICAL, Guarantee, KvRequest, Qualified};
 use serde_json::json;
 
-use crate::Register;
+use crate::register::Register;
 use crate::shared::averages::mean;
-use crate::shared::settings::{paced, reads_value, request_key};
+use crate::shared::settings::{reads_value, request_key, retried, with_general};
 
 /// The value of the final reads, by which the checker finds them.
 const FINALLY: &str = "finally";
@@ -28,8 +27,6 @@ const FINALLY: &str = "finally";
 const UNSAFE: &str = "may be lost";
 /// The time that replicas have to catch up before the final reads, and between two attempts.
 const SETTLE_NS: u64 = 3_000_000_000;
-const RETRY_NS: u64 = 100_000_000;
-
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "durable",
@@ -39,16 +36,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 
 /// The generators and checkers of the workload `durability`.
 #[derive(Clone, Copy, Debug)]
-pub struct Durability {
-    settings: WorkloadSettings,
-}
-
-impl Durability {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Durability(pub WorkloadSettings);
 
 fn keys(thread: Thread) -> [Value; 2] {
     [format!("k{thread}").into(), format!("{CRITICAL}{thread}").into()]
@@ -78,18 +66,16 @@ impl ClientGenerator for Client {
 
 impl Workload for Durability {
     fn load(&self) -> Box<dyn Generator> {
-        paced(
-            &self.settings,
-            generators::per_client(|thread| Client { keys: keys(thread), known: [None, None], done: 0 }),
-        )
+        self.0.paced(generators::per_client(|thread| Client {
+            keys: keys(thread),
+            known: [None, None],
+            done: 0,
+        }))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let read = |key| -> Box<dyn Generator> {
-            Box::new(generators::until_ok(generators::delay(
-                RETRY_NS,
-                generators::repeat(Op { f: "read", key: Some(key), value: FINALLY.into() }),
-            )))
+            Box::new(retried(Op { f: "read", key: Some(key), value: FINALLY.into() }))
         };
         let reads = generators::each_thread(move |thread| generators::phases(keys(thread).map(read).into()));
         Box::new(generators::then(generators::sleep(SETTLE_NS), reads))
@@ -108,17 +94,13 @@ impl Workload for Durability {
             Some(Qualified { guarantee: Guarantee::Authentic, .. }) if op.f == "cas" => {
                 Completion::ok(json!([op.value[0], op.value[1], UNSAFE]))
             }
-            _ => Register::new(&self.settings).complete(op, request, reply),
+            _ => Register::new(&self.0).complete(op, request, reply),
         }
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(Durable),
-            Box::new(Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).sparing(["read"])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default().expecting(["cas"]).observing(&["cas"], reads_value).sparing(["read"]);
+        with_general(vec![Box::new(Durable)], stats)
     }
 }
 

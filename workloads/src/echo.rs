@@ -1,15 +1,13 @@
 //! `echo`, as defined by Maelstrom: every answer equals its request.
 
 use ordalia_checker::wording::{expected, found};
-use ordalia_checker::{
-    Availability, Budget, Checker, Judgement, Recovery, Stats, Verdict, View, message, wording,
-};
+use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View, message, wording};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
 use ordalia_node::Body;
 use serde::{Deserialize, Serialize};
 
-use crate::shared::settings::paced;
+use crate::shared::settings::with_general;
 
 /// The name on the command line. The only operation and the only request have the same name.
 pub(crate) const NAME: &str = "echo";
@@ -28,16 +26,7 @@ enum Answer {
 
 /// The generators and checkers of the workload `echo`.
 #[derive(Clone, Copy, Debug)]
-pub struct Echoes {
-    settings: WorkloadSettings,
-}
-
-impl Echoes {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Echoes(pub WorkloadSettings);
 
 fn operation(number: u64) -> Op {
     Op { f: NAME, key: None, value: format!("Please echo {number}").into() }
@@ -45,7 +34,7 @@ fn operation(number: u64) -> Op {
 
 impl Workload for Echoes {
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, generators::ops((0..).map(operation)))
+        self.0.paced(generators::ops((0..).map(operation)))
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
@@ -64,12 +53,8 @@ impl Workload for Echoes {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(EchoChecker),
-            Box::new(Stats::default().expecting([NAME])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default().expecting([NAME]);
+        with_general(vec![Box::new(EchoChecker)], stats)
     }
 }
 

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::listed;
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Recovery, Stats, Unit, Verdict,
-    View, message, models, wording,
+    Budget, Checker, CheckerInfo, Judgement, Measured, Metric, Stats, Unit, Verdict, View, message, models,
+    wording,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -21,7 +21,7 @@ use serde_json::json;
 
 use crate::shared::averages::mean;
 use crate::shared::outages::Outages;
-use crate::shared::settings::paced;
+use crate::shared::settings::{retried, with_general};
 
 /// The name on the command line. The only operation has the same name.
 pub(crate) const NAME: &str = "leader";
@@ -32,9 +32,6 @@ pub(crate) const REQUIRES: &[&str] = LeaderRequest::TYPES;
 /// The value of the final reads, by which the checker finds them.
 const FINALLY: &str = "finally";
 
-/// The delay before a failed final read is repeated.
-const RETRY_NS: u64 = 100_000_000;
-
 /// The checker of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "same-leader",
@@ -44,29 +41,19 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 
 /// The generators and checkers of the workload `leader`.
 #[derive(Clone, Copy, Debug)]
-pub struct Leader {
-    settings: WorkloadSettings,
-}
+pub struct Leader(pub WorkloadSettings);
 
-impl Leader {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
-
-fn ask(value: Value) -> impl Generator {
-    generators::repeat(Op { f: NAME, key: None, value })
+fn ask(value: Value) -> Op {
+    Op { f: NAME, key: None, value }
 }
 
 impl Workload for Leader {
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, ask(Value::Null))
+        self.0.paced(generators::repeat(ask(Value::Null)))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let retried = |_| generators::until_ok(generators::delay(RETRY_NS, ask(FINALLY.into())));
-        Box::new(generators::each_thread(retried))
+        Box::new(generators::each_thread(|_| retried(ask(FINALLY.into()))))
     }
 
     fn request(&self, _: &Op, _: u64) -> Body {
@@ -81,13 +68,8 @@ impl Workload for Leader {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::Leader.checker(),
-            Box::new(SameLeader),
-            Box::new(Stats::default().expecting([NAME])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default().expecting([NAME]);
+        with_general(vec![models::Leader.checker(), Box::new(SameLeader)], stats)
     }
 }
 

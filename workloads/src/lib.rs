@@ -25,41 +25,17 @@ mod word_count;
 use coordination::{
     counter, election, events, nodes, presence, queue, sequence, synced, tree, versions, watch,
 };
-pub use counter::Counter;
-pub use detection::Detection;
-pub use durability::Durability;
-pub use echo::Echoes;
-pub use election::Election;
-pub use events::Events;
-pub use leader::Leader;
-pub use lock::Lock;
-pub use lookup::Lookup;
-pub use mutex::Mutex;
-pub use nodes::Nodes;
 use ordalia_generator::WorkloadInfo;
 use ordalia_report::Section;
-pub use payments::Payments;
-pub use presence::Presence;
-pub use queue::Queue;
-pub use read_write::ReadWrite;
-pub use register::Register;
-pub use replicated::{Data, Replicated};
-pub use sensors::Sensors;
-pub use sequence::Sequence;
-pub use store::Store;
-pub use synced::Synced;
+use replicated::{Data, Replicated};
 use transactions::{Bank, Pattern, Transactions};
-pub use tree::Tree;
-pub use versions::Versions;
-pub use watch::Watch;
-pub use word_count::WordCount;
 
 /// Reads, writes and cas on many keys; each key must be linearizable. The other workloads are found by their names.
 pub const fn register() -> WorkloadInfo {
     WorkloadInfo {
         name: "register",
         about: "reads, writes and cas on many keys; each key must be linearizable",
-        make: |settings| Box::new(Register::new(settings)),
+        make: |settings| Box::new(register::Register::new(settings)),
         requires: register::REQUIRES,
         checkers: &[],
     }
@@ -71,35 +47,35 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "store",
         about: "keys that are deleted and created again; each key must be linearizable",
-        make: |settings| Box::new(Store::without_transfers(settings)),
+        make: |settings| Box::new(store::Store::without_transfers(settings)),
         requires: store::STORE_REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: store::TRANSFER,
         about: "like store, while clients ask the leader to transfer its leadership",
-        make: |settings| Box::new(Store::with_transfers(settings)),
+        make: |settings| Box::new(store::Store::with_transfers(settings)),
         requires: store::TRANSFER_REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "versions",
         about: "reads, writes and cas by version on nodes of a tree; each node must be linearizable",
-        make: |settings| Box::new(Versions::new(settings)),
+        make: |settings| Box::new(versions::Versions::new(settings)),
         requires: &["get", "set", "multi", "SET"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "nodes",
         about: "nodes of a tree that are created again, by sessions that end; each node must be linearizable",
-        make: |settings| Box::new(Nodes::new(settings)),
+        make: |settings| Box::new(nodes::Nodes::new(settings)),
         requires: &["open_session", "close_session", "create", "remove", "multi", "get", "GET", "DELETE"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "tree",
         about: "random requests of all kinds on a few paths of a tree, for the invariants of the target",
-        make: |settings| Box::new(Tree::new(settings)),
+        make: |settings| Box::new(tree::Tree(*settings)),
         requires: &[
             "open_session",
             "close_session",
@@ -119,63 +95,63 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "sequence",
         about: "sequential nodes that are removed: numbers never repeat, and lists have the nodes that are there",
-        make: |settings| Box::new(Sequence::new(settings)),
+        make: |settings| Box::new(sequence::Sequence::new(settings)),
         requires: &["create", "remove", "children", "SET", "LIST"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "synced",
         about: "a read after a sync on the same node must see all writes acknowledged before the sync",
-        make: |settings| Box::new(Synced::new(settings)),
+        make: |settings| Box::new(synced::Synced(*settings)),
         requires: &["get", "sync", "SET", "transfer"],
         checkers: synced::CHECKERS,
     },
     WorkloadInfo {
         name: "lock",
         about: "locks with fencing tokens; a lock may be lost with its session but never has two holders",
-        make: |settings| Box::new(Lock::new(settings)),
+        make: |settings| Box::new(lock::Lock::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "election",
         about: "clients are elected and resign; each epoch has one leader, and epochs increase",
-        make: |settings| Box::new(Election::new(settings)),
+        make: |settings| Box::new(election::Election::new(settings)),
         requires: &["campaign", "resign", "leader"],
         checkers: election::CHECKERS,
     },
     WorkloadInfo {
         name: leader::NAME,
         about: "clients ask the nodes for the leader: each epoch has one leader, and at the end all nodes agree",
-        make: |settings| Box::new(Leader::new(settings)),
+        make: |settings| Box::new(leader::Leader(*settings)),
         requires: leader::REQUIRES,
         checkers: leader::CHECKERS,
     },
     WorkloadInfo {
         name: "counter",
         about: "increments that return the new value; none is lost or applied twice",
-        make: |settings| Box::new(Counter::new(settings)),
+        make: |settings| Box::new(counter::Counter::new(settings)),
         requires: &["add", "total"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "queue",
         about: "first-in-first-out queues, which are drained at the end",
-        make: |settings| Box::new(Queue::new(settings)),
+        make: |settings| Box::new(queue::Queue::new(settings)),
         requires: &["enqueue", "dequeue"],
         checkers: &[],
     },
     WorkloadInfo {
         name: "watch",
         about: "persistent watches report every change, in order",
-        make: |settings| Box::new(Watch::new(settings)),
+        make: |settings| Box::new(watch::Watch::new(settings)),
         requires: &["watch_log", "SET"],
         checkers: watch::CHECKERS,
     },
     WorkloadInfo {
         name: "events",
         about: "watches report every change once and in order, also when a node is created again",
-        make: |settings| Box::new(Events::new(settings)),
+        make: |settings| Box::new(events::Events::new(settings)),
         requires: &[
             "open_session",
             "close_session",
@@ -193,28 +169,28 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "ephemeral",
         about: "ephemeral nodes exist while their session is open, and are removed soon after it ends",
-        make: |settings| Box::new(Presence::ephemeral(settings)),
+        make: |settings| Box::new(presence::Presence::ephemeral(settings)),
         requires: &["hold", "holders"],
         checkers: presence::EPHEMERAL_CHECKERS,
     },
     WorkloadInfo {
         name: "membership",
         about: "a group lists the members that joined and did not leave, while their sessions are open",
-        make: |settings| Box::new(Presence::membership(settings)),
+        make: |settings| Box::new(presence::Presence::membership(settings)),
         requires: &["join", "leave", "members"],
         checkers: presence::MEMBERSHIP_CHECKERS,
     },
     WorkloadInfo {
         name: "sensors",
         about: "sensors pass a barrier round by round while their configuration changes",
-        make: |settings| Box::new(Sensors::new(settings)),
+        make: |settings| Box::new(sensors::Sensors(*settings)),
         requires: &["get", "set"],
         checkers: sensors::checkers::ALL,
     },
     WorkloadInfo {
         name: echo::NAME,
         about: "Maelstrom's echo: every answer equals its request",
-        make: |settings| Box::new(Echoes::new(settings)),
+        make: |settings| Box::new(echo::Echoes(*settings)),
         requires: &["echo"],
         checkers: &[],
     },
@@ -256,70 +232,70 @@ pub static ALL: &[WorkloadInfo] = &[
     WorkloadInfo {
         name: "mutex",
         about: "all clients compete for a few locks; measures waiting time, fairness and messages",
-        make: |settings| Box::new(Mutex::new(settings)),
+        make: |settings| Box::new(mutex::Mutex::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "deadlock",
         about: "like mutex, but clients take two locks in any order",
-        make: |settings| Box::new(Mutex::with_deadlocks(settings)),
+        make: |settings| Box::new(mutex::Mutex::with_deadlocks(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "detection",
         about: "failure detectors suspect crashed nodes in time, and others only with a reason",
-        make: |settings| Box::new(Detection::new(settings)),
+        make: |settings| Box::new(detection::Detection(*settings)),
         requires: detection::REQUIRES,
         checkers: detection::CHECKERS,
     },
     WorkloadInfo {
         name: "lookup",
         about: "keys of a distributed hash table are not lost, and move only when they must",
-        make: |settings| Box::new(Lookup::new(settings)),
+        make: |settings| Box::new(lookup::Lookup(*settings)),
         requires: lookup::REQUIRES,
         checkers: lookup::CHECKERS,
     },
     WorkloadInfo {
         name: "durability",
         about: "chains of cas; finds and counts acknowledged writes that are lost",
-        make: |settings| Box::new(Durability::new(settings)),
+        make: |settings| Box::new(durability::Durability(*settings)),
         requires: &["read", "cas"],
         checkers: durability::CHECKERS,
     },
     WorkloadInfo {
         name: "read-write",
         about: "reads and writes, judged by what the target promises: authentic, monotonic, regular or atomic",
-        make: |settings| Box::new(ReadWrite::new(settings)),
+        make: |settings| Box::new(read_write::ReadWrite(register::Register::new(settings))),
         requires: read_write::REQUIRES,
         checkers: read_write::CHECKERS,
     },
     WorkloadInfo {
         name: "payments",
         about: "coins are spent twice; one payment of each is confirmed, for good",
-        make: |settings| Box::new(Payments::new(settings)),
+        make: |settings| Box::new(payments::Payments(*settings)),
         requires: payments::REQUIRES,
         checkers: payments::CHECKERS,
     },
     WorkloadInfo {
         name: "word-count",
         about: "batch jobs, whose output must be that of a sequential program",
-        make: |settings| Box::new(WordCount::new(settings)),
+        make: |settings| Box::new(word_count::WordCount(*settings)),
         requires: word_count::REQUIRES,
         checkers: word_count::CHECKERS,
     },
     WorkloadInfo {
         name: "plain-register",
         about: "as register, without cas",
-        make: |settings| Box::new(register::Variant::Plain(Register::new(settings))),
+        make: |settings| Box::new(register::Variant::Plain(register::Register::new(settings))),
         requires: read_write::REQUIRES,
         checkers: &[],
     },
     WorkloadInfo {
         name: "lin-kv",
         about: "as register, with numbers as keys, as in Maelstrom",
-        make: |settings| Box::new(register::Variant::LinKv(Register::new(settings))),
+        make: |settings| Box::new(register::Variant::LinKv(register::Register::new(settings))),
         requires: register::REQUIRES,
         checkers: &[],
     },

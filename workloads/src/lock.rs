@@ -5,17 +5,16 @@
 
 use std::time::Duration;
 
+use ordalia_checker::Checker;
 use ordalia_checker::models::LeaseLock;
-use ordalia_checker::{Availability, Checker, Recovery};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
-use ordalia_history::{Event, EventType, Value};
+use ordalia_history::{Event, EventType};
 use ordalia_node::Body;
 use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
-use rand_chacha::ChaCha8Rng;
 
-use crate::shared::keys::{Keys, key, owner, rng};
-use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
+use crate::shared::keys::{Draws, Keys, keyed, owner};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
@@ -36,12 +35,7 @@ impl Lock {
 }
 
 /// Generates the operations of one thread.
-struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    /// The number of operations so far.
-    done: u64,
-}
+struct Client(Draws);
 
 /// The release that must follow an operation: after a successful acquire, and after a failed release if the lock is
 /// still held.
@@ -59,21 +53,19 @@ pub(crate) fn take_each(
     mut numbers: impl Iterator<Item = u64> + Clone + Send + 'static,
 ) -> Box<dyn Generator> {
     let take = move |ended: Option<&Event>| {
-        ended
-            .and_then(release)
-            .or_else(|| Some(Op { f: "acquire", key: Some(key(numbers.next()?)), value: Value::Null }))
+        ended.and_then(release).or_else(|| Some(keyed("acquire", numbers.next()?)))
     };
     Box::new(generators::on_threads(|thread| thread == 0, generators::per_client(move |_| take.clone())))
 }
 
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        self.done += 1;
+        self.0.done += 1;
         if let Some(release) = last.and_then(release) {
             return Some(release);
         }
-        let number = self.keys.draw(self.done, &mut self.rng);
-        Some(Op { f: "acquire", key: Some(key(number)), value: Value::Null })
+        let number = self.0.object();
+        Some(keyed("acquire", number))
     }
 }
 
@@ -83,9 +75,7 @@ impl Workload for Lock {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), done: 0 };
-        paced(&settings, generators::per_client(client))
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
     /// Acquires and releases each of the locks used last.
@@ -110,15 +100,9 @@ impl Workload for Lock {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(LeaseLock::new("acquire", "release")),
-            Box::new(
-                lenient_stats()
-                    .expecting(["acquire", "release"])
-                    .observing(&["acquire"], |one| one.f == "release"),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = lenient_stats()
+            .expecting(["acquire", "release"])
+            .observing(&["acquire"], |one| one.f == "release");
+        with_general(vec![Box::new(LeaseLock::new("acquire", "release"))], stats)
     }
 }

@@ -7,8 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{at, describe, events, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Message, Metric, Recovery,
-    Unit, View, message,
+    Budget, Checker, CheckerInfo, Findings, Judgement, Measured, Message, Metric, Unit, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
@@ -17,7 +16,7 @@ use ordalia_vocabulary::ledger::{LedgerAnswer, LedgerRequest, RACE, REORGANISE};
 use serde_json::json;
 
 use crate::shared::averages::mean;
-use crate::shared::settings::{lenient_stats, paced};
+use crate::shared::settings::{lenient_stats, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LedgerRequest::TYPES;
@@ -42,16 +41,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 
 /// The generators and checkers of the workload `payments`.
 #[derive(Clone, Copy, Debug)]
-pub struct Payments {
-    settings: WorkloadSettings,
-}
-
-impl Payments {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Payments(pub WorkloadSettings);
 
 fn ledger() -> Op {
     Op { f: "ledger", key: None, value: Value::Null }
@@ -72,7 +62,7 @@ impl Workload for Payments {
         let ops = (0..).flat_map(move |coin| {
             [ledger(), pay(coin, 1), pay(coin, 2)].into_iter().take(if coin % 4 == 0 { 2 } else { 3 })
         });
-        paced(&self.settings, generators::ops(ops))
+        self.0.paced(generators::ops(ops))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
@@ -99,17 +89,10 @@ impl Workload for Payments {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(NoDoubleSpend),
-            Box::new(LedgerGrows),
-            Box::new(
-                lenient_stats()
-                    .expecting(REQUIRES.iter().copied())
-                    .observing(&["pay"], |one| confirmed(one).next().is_some()),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = lenient_stats()
+            .expecting(REQUIRES.iter().copied())
+            .observing(&["pay"], |one| confirmed(one).next().is_some());
+        with_general(vec![Box::new(NoDoubleSpend), Box::new(LedgerGrows)], stats)
     }
 }
 

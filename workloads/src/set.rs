@@ -4,17 +4,16 @@ use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{at, by_key, describe, expected, of_key, wrong};
 use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Recovery, Stats, Unit,
-    Verdict, View, message,
+    Budget, Checker, CheckerInfo, Judgement, Measured, Message, Metric, Stats, Unit, Verdict, View, message,
 };
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::verdict::text::{count, many, time};
 use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, fault_windows};
 use ordalia_node::Body;
 
-use crate::Register;
+use crate::register::Register;
 use crate::shared::outages::overlaps;
-use crate::shared::settings::{paced, reads_value};
+use crate::shared::settings::{reads_value, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
@@ -45,10 +44,9 @@ impl Workload for Set {
 
     fn load(&self) -> Box<dyn Generator> {
         let shape = self.0.shape;
-        paced(
-            &self.0,
-            generators::ops((0..).map(move |number| operation("write", number, shape.padded(number.into())))),
-        )
+        self.0.paced(generators::ops(
+            (0..).map(move |number| operation("write", number, shape.padded(number.into()))),
+        ))
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
@@ -73,12 +71,7 @@ impl Workload for Set {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats::default().expecting(REQUIRES.iter().copied()).observing(&["write"], reads_value);
-        vec![
-            Box::new(LostWrites),
-            Box::new(stats),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(vec![Box::new(LostWrites)], stats)
     }
 }
 

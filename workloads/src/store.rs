@@ -7,18 +7,17 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
-use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_checker::{Checker, Stats, models};
+use ordalia_generator::generators::ClientGenerator;
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Value};
 use ordalia_node::{Body, ErrorCode, NodeId};
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{paced, reads_value, request_key};
+use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::settings::{reads_value, request_key, with_general};
 use crate::shared::translated::Translated;
 
 /// The name of the second workload, and of its operation.
@@ -50,11 +49,7 @@ impl Store {
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    thread: Thread,
-    /// The number of operations so far.
-    done: u64,
+    draws: Draws,
     /// The last value seen of each key; null if it was deleted.
     seen: BTreeMap<String, Value>,
     /// The number of nodes to which the leadership can be transferred; `None` without transfers.
@@ -76,7 +71,7 @@ impl Client {
 
     /// Asks for a transfer to any node, to one that the leader chooses, or to one that does not exist.
     fn transfer(&mut self, nodes: u16) -> Op {
-        let to = self.rng.random_range(0..=nodes.saturating_add(1));
+        let to = self.draws.rng.random_range(0..=nodes.saturating_add(1));
         let value = if to == 0 { Value::Null } else { json!(NodeId::new(to).to_string()) };
         Op { f: TRANSFER, key: None, value }
     }
@@ -87,11 +82,11 @@ impl ClientGenerator for Client {
         if let Some(last) = last.filter(|last| last.kind == EventType::Ok) {
             self.observe(last);
         }
-        let key = key(self.keys.draw(self.done, &mut self.rng));
-        let choice = self.rng.random_range(0..1000);
-        self.done += 1;
+        let key = key(self.draws.object());
+        let choice = self.draws.rng.random_range(0..1000);
+        self.draws.done += 1;
         // Every value is written only once, so a read identifies the write that it saw.
-        let fresh = json!(format!("{}.{}", self.thread, self.done));
+        let fresh = self.draws.fresh();
         let transfers = self.transfers.load(Ordering::Relaxed);
         let (f, value) = match (choice, self.nodes) {
             _ if self.followed < transfers => {
@@ -113,26 +108,21 @@ impl ClientGenerator for Client {
 
 impl Workload for Store {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys, transfers) = (self.settings, self.keys.begin(), Arc::default());
-        let nodes = self.has_transfers.then_some(settings.nodes);
-        let client = move |thread| Client {
-            rng: rng(settings.seed, thread),
-            keys: keys.clone(),
-            thread,
-            done: 0,
+        let transfers = Arc::default();
+        let nodes = self.has_transfers.then_some(self.settings.nodes);
+        let client = move |draws| Client {
+            draws,
             seen: BTreeMap::new(),
             nodes,
             transfers: Arc::clone(&transfers),
             followed: 0,
         };
-        paced(&settings, generators::per_client(client))
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
     /// Reads the keys used last, forwards and backwards.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let last = self.keys.last();
-        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
-        Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
+        self.keys.final_reads("read")
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -172,17 +162,11 @@ impl Workload for Store {
             let translate = without_transfers;
             linearizable = Box::new(Translated { name: "linearizable", translate, checker: linearizable });
         }
-        vec![
-            linearizable,
-            Box::new(
-                Stats::default()
-                    .expecting(STORE_REQUIRES.iter().copied())
-                    .observing(&["write", "cas", "delete"], |one| one.f == "delete" || reads_value(one))
-                    .sparing([TRANSFER]),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(STORE_REQUIRES.iter().copied())
+            .observing(&["write", "cas", "delete"], |one| one.f == "delete" || reads_value(one))
+            .sparing([TRANSFER]);
+        with_general(vec![linearizable], stats)
     }
 }
 

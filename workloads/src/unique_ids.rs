@@ -1,12 +1,12 @@
 //! `unique-ids`, as defined by Maelstrom: no identifier is generated twice.
 
-use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_checker::{Checker, properties};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
 
-use crate::shared::settings::{lenient_stats, paced};
+use crate::shared::settings::{lenient_stats, with_general};
 
 const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 
@@ -16,7 +16,7 @@ pub struct UniqueIds(pub WorkloadSettings);
 
 impl Workload for UniqueIds {
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.0, generators::repeat(GENERATE))
+        self.0.paced(generators::repeat(GENERATE))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
@@ -36,11 +36,6 @@ impl Workload for UniqueIds {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = lenient_stats().expecting(["generate"]);
-        vec![
-            Box::new(properties::UniqueIds),
-            Box::new(stats),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(vec![Box::new(properties::UniqueIds)], stats)
     }
 }

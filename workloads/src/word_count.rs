@@ -6,9 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_checker::wording::{found, show, wrong};
-use ordalia_checker::{
-    Availability, Budget, Checker, CheckerInfo, Findings, Judgement, Message, Recovery, View, message,
-};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Message, View, message};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_node::Body;
@@ -17,7 +15,7 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::shared::keys::rng;
-use crate::shared::settings::{MIN_TIMEOUT, lenient_stats, paced};
+use crate::shared::settings::{MIN_TIMEOUT, lenient_stats, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = CountWords::TYPES;
@@ -35,19 +33,12 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 
 /// The generators and checkers of the workload `word-count`.
 #[derive(Clone, Copy, Debug)]
-pub struct WordCount {
-    settings: WorkloadSettings,
-}
+pub struct WordCount(pub WorkloadSettings);
 
 impl WordCount {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-
     /// Jobs of one to six texts, whose words are letters.
     fn jobs(&self) -> impl Iterator<Item = Op> + use<> {
-        let mut rng = rng(self.settings.seed, 0);
+        let mut rng = rng(self.0.seed, 0);
         std::iter::repeat_with(move || {
             let texts = (0..rng.random_range(1..=6))
                 .map(|_| [(); 8].map(|()| rng.random_range('a'..='j').to_string()).join(" "));
@@ -70,7 +61,7 @@ impl Workload for WordCount {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, generators::ops(self.jobs()))
+        self.0.paced(generators::ops(self.jobs()))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
@@ -89,12 +80,8 @@ impl Workload for WordCount {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(SequentialOutput),
-            Box::new(lenient_stats().expecting([JOB])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = lenient_stats().expecting([JOB]);
+        with_general(vec![Box::new(SequentialOutput)], stats)
     }
 }
 

@@ -1,16 +1,14 @@
 //! Counters: each increment returns the new value, and none is lost or applied twice.
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models, properties};
+use ordalia_checker::{Checker, Stats, models, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
-use ordalia_history::{Event, Value};
+use ordalia_history::Event;
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{paced, request_key};
+use crate::shared::keys::{Draws, Keys, keyed};
+use crate::shared::settings::{request_key, with_general};
 
 /// The percentage of reads.
 const READS: u32 = 30;
@@ -30,33 +28,23 @@ impl Counter {
 }
 
 /// Generates the operations of one thread.
-struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    /// The number of operations so far.
-    done: u64,
-}
+struct Client(Draws);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let f = if self.rng.random_range(0..100) < READS { "read" } else { "increment" };
-        self.done += 1;
-        Some(Op { f, key: Some(key(number)), value: Value::Null })
+        let (number, choice) = self.0.operation();
+        Some(keyed(if choice < READS { "read" } else { "increment" }, number))
     }
 }
 
 impl Workload for Counter {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), done: 0 };
-        paced(&settings, generators::per_client(client))
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
     /// Reads every counter.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
-        Box::new(generators::ops(self.keys.used().map(read)))
+        Box::new(generators::ops(self.keys.used().map(|number| keyed("read", number))))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -77,16 +65,12 @@ impl Workload for Counter {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::Counter::new(0).checker(),
-            Box::new(properties::Counter { initial: 0 }),
-            Box::new(
-                Stats::default()
-                    .expecting(["increment", "read"])
-                    .observing(&["increment"], |one| one.f == "read" && one.output != 0),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["increment", "read"])
+            .observing(&["increment"], |one| one.f == "read" && one.output != 0);
+        with_general(
+            vec![models::Counter::new(0).checker(), Box::new(properties::Counter { initial: 0 })],
+            stats,
+        )
     }
 }

@@ -6,18 +6,16 @@
 
 use std::collections::VecDeque;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
-use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_checker::{Checker, Stats, models};
+use ordalia_generator::generators::ClientGenerator;
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WriteOp};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, paced, reads_value};
+use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, reads_value, with_general};
 use crate::shared::translated::Translated;
 
 /// The generators and checkers of the workload `nodes`.
@@ -35,11 +33,7 @@ impl Nodes {
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    thread: Thread,
-    /// The number of operations so far.
-    done: u64,
+    draws: Draws,
     /// An open session without a node.
     session: Option<u64>,
     /// The operations that close the other sessions. Each has created one node.
@@ -64,11 +58,10 @@ impl ClientGenerator for Client {
         if let Some(last) = last {
             self.observe(last);
         }
-        let key = key(self.keys.draw(self.done, &mut self.rng));
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.draws.operation();
+        let key = key(number);
         // Every value is written only once, so a read identifies the write that it saw.
-        let fresh = format!("{}.{}", self.thread, self.done);
+        let fresh = self.draws.fresh();
         let (f, value) = match choice {
             0..10 if self.session.is_none() => return Some(Op { f: "open", key: None, value: Value::Null }),
             10..20 if !self.closes.is_empty() => return self.closes.pop_front(),
@@ -76,7 +69,7 @@ impl ClientGenerator for Client {
             50..75 => ("create", json!([fresh, self.session])),
             75..88 => ("remove", Value::Null),
             // A new node has version 0, so every second `multi` is refused.
-            _ => ("replace", json!([fresh, self.done % 2])),
+            _ => ("replace", json!([fresh, self.draws.done % 2])),
         };
         Some(Op { f, key: Some(key), value })
     }
@@ -84,23 +77,13 @@ impl ClientGenerator for Client {
 
 impl Workload for Nodes {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client {
-            rng: rng(settings.seed, thread),
-            keys: keys.clone(),
-            thread,
-            done: 0,
-            session: None,
-            closes: VecDeque::new(),
-        };
-        paced(&settings, generators::per_client(client))
+        let client = |draws| Client { draws, session: None, closes: VecDeque::new() };
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
     /// Reads the nodes used last, forwards and backwards.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let last = self.keys.last();
-        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
-        Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
+        self.keys.final_reads("read")
     }
 
     /// Processes with odd numbers use the simple forms.
@@ -152,12 +135,10 @@ impl Workload for Nodes {
         let stats = Stats::default()
             .expecting(["read", "create", "remove"])
             .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
-        vec![
-            Box::new(Translated { name: "linearizable", translate, checker }),
-            Box::new(stats.sparing(["open", "close", "replace"])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(
+            vec![Box::new(Translated { name: "linearizable", translate, checker })],
+            stats.sparing(["open", "close", "replace"]),
+        )
     }
 }
 

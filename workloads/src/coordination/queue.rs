@@ -1,17 +1,14 @@
 //! Queues: elements are dequeued in the order in which they were enqueued, each once, and none is left at the end.
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models, properties};
+use ordalia_checker::{Checker, Stats, models, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, OpError, Value};
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
-use serde_json::json;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{paced, request_key};
+use crate::shared::keys::{Draws, Keys, key, keyed};
+use crate::shared::settings::{request_key, with_general};
 
 /// The percentage of enqueues. It is below 50, so that queues stay short and are sometimes empty.
 const ENQUEUES: u32 = 48;
@@ -34,29 +31,17 @@ impl Queue {
 }
 
 /// Generates the operations of one thread.
-struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    thread: usize,
-    /// The number of operations so far.
-    done: u64,
-}
+struct Client(Draws);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.0.operation();
         if choice >= ENQUEUES {
-            return Some(dequeue(number));
+            return Some(keyed("dequeue", number));
         }
-        let value = json!(format!("{}.{}", self.thread, self.done));
+        let value = self.0.fresh();
         Some(Op { f: "enqueue", key: Some(key(number)), value })
     }
-}
-
-fn dequeue(number: u64) -> Op {
-    Op { f: "dequeue", key: Some(key(number)), value: Value::Null }
 }
 
 /// Drains the queues of one thread: each is dequeued until it is empty.
@@ -71,16 +56,13 @@ impl ClientGenerator for Drain {
         if self.current.is_none() || last.is_some_and(|last| last.kind == EventType::Fail && is_empty(last)) {
             self.current = self.left.next();
         }
-        self.current.map(dequeue)
+        self.current.map(|number| keyed("dequeue", number))
     }
 }
 
 impl Workload for Queue {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client =
-            move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), thread, done: 0 };
-        paced(&settings, generators::per_client(client))
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
     /// Drains all queues.
@@ -110,16 +92,15 @@ impl Workload for Queue {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::FifoQueue::default().checker(),
-            Box::new(properties::TotalQueue { crashed_take: true, ..properties::TotalQueue::default() }),
-            Box::new(
-                Stats::default()
-                    .expecting(["enqueue", "dequeue"])
-                    .observing(&["enqueue"], |one| one.f == "dequeue"),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["enqueue", "dequeue"])
+            .observing(&["enqueue"], |one| one.f == "dequeue");
+        with_general(
+            vec![
+                models::FifoQueue::default().checker(),
+                Box::new(properties::TotalQueue { crashed_take: true, ..properties::TotalQueue::default() }),
+            ],
+            stats,
+        )
     }
 }

@@ -5,17 +5,15 @@
 
 use std::collections::HashSet;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
-use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_checker::{Checker, Stats, models};
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{has_elements, key_text, paced};
+use crate::shared::keys::{Draws, Keys, keyed};
+use crate::shared::settings::{has_elements, key_text, with_general};
 use crate::shared::translated::Translated;
 
 /// The generators and checkers of the workload `sequence`.
@@ -36,10 +34,7 @@ impl Sequence {
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    /// The number of operations so far.
-    done: u64,
+    draws: Draws,
     /// The operation that creates a missing parent.
     parent: Option<Op>,
     /// The operations that remove the nodes of this thread, the newest last.
@@ -63,44 +58,30 @@ impl Client {
     }
 }
 
-fn list(number: u64) -> Op {
-    Op { f: "list", key: Some(key(number)), value: Value::Null }
-}
-
 impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
         if let Some(last) = last {
             self.observe(last);
         }
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.draws.operation();
         Some(match choice {
             _ if self.parent.is_some() => return self.parent.take(),
             0..40 if !self.removals.is_empty() => return self.removals.pop(),
-            40..60 => list(number),
-            _ => Op { f: "create", key: Some(key(number)), value: Value::Null },
+            40..60 => keyed("list", number),
+            _ => keyed("create", number),
         })
     }
 }
 
 impl Workload for Sequence {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client {
-            rng: rng(settings.seed, thread),
-            keys: keys.clone(),
-            done: 0,
-            parent: None,
-            removals: Vec::new(),
-        };
-        paced(&settings, generators::per_client(client))
+        let client = |draws| Client { draws, parent: None, removals: Vec::new() };
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
     /// Lists the nodes used last.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let last = self.keys.last();
-        Box::new(generators::ops(last.clone().chain(last.rev()).map(list)))
+        self.keys.final_reads("list")
     }
 
     /// Processes with odd numbers use the simple form of a list.
@@ -142,18 +123,17 @@ impl Workload for Sequence {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         // The first number is 0, and a counter returns its value after the change.
         let (numbers, nodes) = (models::Counter::new(-1).checker(), models::Set::default().checker());
-        vec![
-            Box::new(Translated { name: "numbers", translate: in_words_of_a_counter, checker: numbers }),
-            Box::new(Translated { name: "lists", translate: in_words_of_a_set, checker: nodes }),
-            Box::new(
-                Stats::default()
-                    .expecting(["create", "remove", "list"])
-                    .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
-                    .sparing(["parent"]),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["create", "remove", "list"])
+            .observing(&["create", "remove"], |one| one.f == "remove" || has_elements(&one.output))
+            .sparing(["parent"]);
+        with_general(
+            vec![
+                Box::new(Translated { name: "numbers", translate: in_words_of_a_counter, checker: numbers }),
+                Box::new(Translated { name: "lists", translate: in_words_of_a_set, checker: nodes }),
+            ],
+            stats,
+        )
     }
 }
 

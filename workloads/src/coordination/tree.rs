@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use ordalia_checker::wording::{describe, expected, found, show, wrong};
-use ordalia_checker::{Availability, Budget, Checker, Judgement, Recovery, Stats, Verdict, View, message};
+use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View, message};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Operation, Outcome, Value};
@@ -20,7 +20,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::shared::keys::rng;
-use crate::shared::settings::paced;
+use crate::shared::settings::with_general;
 
 /// One path is the beginning of another's name, and one is the name of a sequential node.
 const PATHS: &[&str] = &["/a", "/ab", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/b/x0000000001"];
@@ -29,16 +29,7 @@ const ODD_PATHS: &[&str] = &["/", "/a/", "a", "/none/x"];
 
 /// The generators and checkers of the workload `tree`.
 #[derive(Clone, Copy, Debug)]
-pub struct Tree {
-    settings: WorkloadSettings,
-}
-
-impl Tree {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Tree(pub WorkloadSettings);
 
 /// Generates the operations of one thread. The value of an operation is its request, and then its answer.
 struct Client {
@@ -146,10 +137,10 @@ impl ClientGenerator for Client {
 
 impl Workload for Tree {
     fn load(&self) -> Box<dyn Generator> {
-        let seed = self.settings.seed;
+        let seed = self.0.seed;
         let client =
             move |thread| Client { rng: rng(seed, thread), session: None, seq: 0, seen: 0, created: None };
-        paced(&self.settings, generators::per_client(client))
+        self.0.paced(generators::per_client(client))
     }
 
     /// Reads all paths, forwards and backwards.
@@ -169,17 +160,11 @@ impl Workload for Tree {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(OneValue),
-            Box::new(
-                Stats::default()
-                    .expecting(["read", "write"])
-                    .observing(&["write"], |one| one.input["type"] == "get" && !one.output["value"].is_null())
-                    .sparing(["session"]),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["read", "write"])
+            .observing(&["write"], |one| one.input["type"] == "get" && !one.output["value"].is_null())
+            .sparing(["session"]);
+        with_general(vec![Box::new(OneValue)], stats)
     }
 }
 

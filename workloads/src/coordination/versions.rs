@@ -6,18 +6,16 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
-use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_checker::{Checker, Stats, models};
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, LoadShape, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, WriteOp};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{Keys, key, rng};
-use crate::shared::settings::{key_text, paced, reads_value};
+use crate::shared::keys::{Draws, Keys, key};
+use crate::shared::settings::{key_text, reads_value, with_general};
 
 /// The percentages of reads and writes; the others are cas.
 const READS: u32 = 40;
@@ -39,12 +37,8 @@ impl Versions {
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
+    draws: Draws,
     shape: LoadShape,
-    keys: Keys,
-    thread: usize,
-    /// The number of operations so far.
-    done: u64,
     /// The last version seen of each object.
     seen: BTreeMap<String, u64>,
     /// The object whose version the client saw last.
@@ -70,11 +64,9 @@ impl ClientGenerator for Client {
         if let Some(last) = last {
             self.observe(last);
         }
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.draws.operation();
         // Every value is written only once, so a read identifies the write that it saw.
-        let value = self.shape.padded(json!(format!("{}.{}", self.thread, self.done)));
+        let value = self.shape.padded(self.draws.fresh());
         // With many objects or many clients, older versions are mostly unknown or outdated.
         let key = self.latest.take_if(|_| choice >= READS + WRITES).unwrap_or_else(|| key(number));
         let known = key.as_str().and_then(|name| self.seen.get(name)).copied();
@@ -89,24 +81,14 @@ impl ClientGenerator for Client {
 
 impl Workload for Versions {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client {
-            rng: rng(settings.seed, thread),
-            shape: settings.shape,
-            keys: keys.clone(),
-            thread,
-            done: 0,
-            seen: BTreeMap::new(),
-            latest: None,
-        };
-        paced(&settings, generators::per_client(client))
+        let shape = self.settings.shape;
+        let client = move |draws| Client { draws, shape, seen: BTreeMap::new(), latest: None };
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
     /// Reads the objects used last, forwards and backwards.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let last = self.keys.last();
-        let read = |number| Op { f: "read", key: Some(key(number)), value: Value::Null };
-        Box::new(generators::ops(last.clone().chain(last.rev()).map(read)))
+        self.keys.final_reads("read")
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -153,15 +135,8 @@ impl Workload for Versions {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::VersionedRegister::default().checker(),
-            Box::new(
-                Stats::default()
-                    .expecting(["read", "write", "cas"])
-                    .observing(&["write", "cas"], reads_value),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats =
+            Stats::default().expecting(["read", "write", "cas"]).observing(&["write", "cas"], reads_value);
+        with_general(vec![models::VersionedRegister::default().checker()], stats)
     }
 }

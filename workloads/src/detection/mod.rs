@@ -8,14 +8,14 @@ mod completeness;
 mod quality;
 mod queries;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, Key};
 use ordalia_vocabulary::detection::{DetectionRequest, NODES, Trusted};
 use serde_json::json;
 
-use crate::shared::settings::paced;
+use crate::shared::settings::with_general;
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = DetectionRequest::TYPES;
@@ -42,16 +42,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 
 /// The generators and checkers of the workload `detection`.
 #[derive(Clone, Copy, Debug)]
-pub struct Detection {
-    settings: WorkloadSettings,
-}
-
-impl Detection {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Detection(pub WorkloadSettings);
 
 fn queries() -> impl Generator {
     generators::repeat(Op { f: QUERY, key: None, value: Value::Null })
@@ -63,11 +54,11 @@ impl Workload for Detection {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, queries())
+        self.0.paced(queries())
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let count = (u64::from(self.settings.nodes) / 2 + 5).clamp(FINAL_QUERIES.0, FINAL_QUERIES.1);
+        let count = (u64::from(self.0.nodes) / 2 + 5).clamp(FINAL_QUERIES.0, FINAL_QUERIES.1);
         Box::new(generators::each_thread(move |_| {
             generators::limit(count, generators::delay(1_000_000_000, queries()))
         }))
@@ -87,12 +78,7 @@ impl Workload for Detection {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(accuracy::Accuracy),
-            Box::new(completeness::Completeness),
-            Box::new(Stats::default().expecting([QUERY])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default().expecting([QUERY]);
+        with_general(vec![Box::new(accuracy::Accuracy), Box::new(completeness::Completeness)], stats)
     }
 }

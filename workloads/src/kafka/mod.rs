@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use anomalies::Anomalies;
 use committed::CommittedOffsets;
 use logs::Logs;
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
+use ordalia_checker::{Checker, CheckerInfo};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
@@ -28,7 +28,7 @@ use serde::Deserialize;
 use serde_json::json;
 
 use crate::shared::keys::rng;
-use crate::shared::settings::{lenient_stats, paced};
+use crate::shared::settings::{lenient_stats, with_general};
 
 /// The name of the workload on the command line.
 pub(crate) const NAME: &str = "kafka";
@@ -134,7 +134,7 @@ impl Workload for Kafka {
             logs: Arc::clone(&logs),
             positions: Offsets::new(),
         };
-        paced(&self.0, generators::per_client(client))
+        self.0.paced(generators::per_client(client))
     }
 
     /// Each thread lists the committed offsets of its share of the logs, and polls them from their beginning until
@@ -185,13 +185,7 @@ impl Workload for Kafka {
             .expecting(["send", "poll", COMMIT, LIST])
             .observing(&["send"], |one| one.f == "poll" && !highest(&one.output).is_empty())
             .sparing([COMMIT, LIST]);
-        vec![
-            Box::new(Anomalies),
-            Box::new(CommittedOffsets),
-            Box::new(stats),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(vec![Box::new(Anomalies), Box::new(CommittedOffsets)], stats)
     }
 }
 

@@ -6,16 +6,15 @@
 mod minimal_movement;
 mod no_lost_key;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
-use ordalia_history::Value;
 use ordalia_node::Body;
 use ordalia_vocabulary::lookup::{Located, LookupRequest, REPAIR_MS};
 use rand::RngExt;
 use serde_json::json;
 
-use crate::shared::keys::{key, rng};
-use crate::shared::settings::{paced, request_key};
+use crate::shared::keys::{key, keyed, rng};
+use crate::shared::settings::{request_key, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = LookupRequest::TYPES;
@@ -41,20 +40,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 
 /// The generators and checkers of the workload `lookup`.
 #[derive(Clone, Copy, Debug)]
-pub struct Lookup {
-    settings: WorkloadSettings,
-}
-
-impl Lookup {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
-
-fn lookup(number: u64) -> Op {
-    Op { f: "lookup", key: Some(key(number)), value: Value::Null }
-}
+pub struct Lookup(pub WorkloadSettings);
 
 impl Workload for Lookup {
     fn usual_rate(&self) -> Option<f64> {
@@ -62,16 +48,16 @@ impl Workload for Lookup {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let mut rng = rng(self.settings.seed, 0);
+        let mut rng = rng(self.0.seed, 0);
         let op = move |number: u64| match (number / INSERT_EVERY, number % INSERT_EVERY) {
             (new, 0) => Op { f: "insert", key: Some(key(new)), value: new.into() },
-            (newest, _) => lookup(rng.random_range(0..=newest)),
+            (newest, _) => keyed("lookup", rng.random_range(0..=newest)),
         };
-        paced(&self.settings, generators::ops((0..).map(op)))
+        self.0.paced(generators::ops((0..).map(op)))
     }
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
-        let all = generators::ops((0..invoked.div_ceil(INSERT_EVERY)).map(lookup));
+        let all = generators::ops((0..invoked.div_ceil(INSERT_EVERY)).map(|number| keyed("lookup", number)));
         Box::new(generators::then(generators::sleep(REPAIR_NS + 1), all))
     }
 
@@ -94,16 +80,12 @@ impl Workload for Lookup {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(no_lost_key::NoLostKey),
-            Box::new(minimal_movement::MinimalMovement),
-            Box::new(
-                Stats { min_answered: 3, ..Stats::default() }
-                    .expecting(REQUIRES.iter().copied())
-                    .observing(&["insert"], |one| one.f == "lookup" && !one.output["value"].is_null()),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats { min_answered: 3, ..Stats::default() }
+            .expecting(REQUIRES.iter().copied())
+            .observing(&["insert"], |one| one.f == "lookup" && !one.output["value"].is_null());
+        with_general(
+            vec![Box::new(no_lost_key::NoLostKey), Box::new(minimal_movement::MinimalMovement)],
+            stats,
+        )
     }
 }

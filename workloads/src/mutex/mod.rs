@@ -7,19 +7,19 @@ mod fairness;
 
 use std::time::Duration;
 
+use ordalia_checker::Checker;
 use ordalia_checker::models::LeaseLock;
-use ordalia_checker::{Availability, Checker, Recovery};
 use ordalia_generator::{
     Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
 };
-use ordalia_history::{Event, EventType, Process, Value};
+use ordalia_history::{Event, EventType, Process};
 use ordalia_node::Body;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-use crate::shared::keys::{key, rng};
-use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats};
-use crate::{Lock, lock};
+use crate::lock::{self, Lock};
+use crate::shared::keys::{keyed, rng};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, with_general};
 
 /// The longest usual work in the critical section.
 const WORK_NS: u64 = 20_000_000;
@@ -73,7 +73,7 @@ struct Client {
 
 impl Client {
     fn op(&mut self) -> Op {
-        let acquire = |number| Op { f: "acquire", key: Some(key(number)), value: Value::Null };
+        let acquire = |number| keyed("acquire", number);
         if let Some(release) = self.releases.last() {
             return self
                 .second
@@ -169,16 +169,12 @@ impl Workload for Mutex {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(LeaseLock::new("acquire", "release")),
-            Box::new(fairness::Fairness),
-            Box::new(
-                lenient_stats()
-                    .expecting(["acquire", "release"])
-                    .observing(&["acquire"], |one| one.f == "release"),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = lenient_stats()
+            .expecting(["acquire", "release"])
+            .observing(&["acquire"], |one| one.f == "release");
+        with_general(
+            vec![Box::new(LeaseLock::new("acquire", "release")), Box::new(fairness::Fairness)],
+            stats,
+        )
     }
 }

@@ -6,20 +6,18 @@ mod anomalies;
 mod balance;
 
 use anomalies::Promised;
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
-use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::kv::{Guarantee, KvAnswer, Qualified};
 use serde_json::json;
 
 use crate::register::{Register, Variant};
+use crate::shared::settings::{RETRY_NS, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write"];
-
-/// The delay before a failed final write is repeated.
-const RETRY_NS: u64 = 100_000_000;
 
 /// The checkers of this workload.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[
@@ -47,14 +45,7 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 
 /// The workload. Its operations are those of [`Register`], with a read for each cas.
 #[derive(Clone, Copy, Debug)]
-pub struct ReadWrite(Register);
-
-impl ReadWrite {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self(Register::new(settings))
-    }
-}
+pub struct ReadWrite(pub Register);
 
 impl Workload for ReadWrite {
     fn load(&self) -> Box<dyn Generator> {
@@ -88,14 +79,10 @@ impl Workload for ReadWrite {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let mut checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
-        checkers.push(Box::new(
-            Stats { min_answered: 3, ..Stats::default() }
-                .expecting(REQUIRES.iter().copied())
-                .observing(&["write"], |one| one.f == "read" && !one.output[0].is_null()),
-        ));
-        checkers.push(Box::new(Availability::default()));
-        checkers.push(Box::new(Recovery::default()));
-        checkers
+        let checkers: Vec<_> = CHECKERS.iter().map(|info| (info.make)(&Value::Null)).collect();
+        let stats = Stats { min_answered: 3, ..Stats::default() }
+            .expecting(REQUIRES.iter().copied())
+            .observing(&["write"], |one| one.f == "read" && !one.output[0].is_null());
+        with_general(checkers, stats)
     }
 }

@@ -7,7 +7,7 @@
 mod plan;
 mod variants;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats, models};
+use ordalia_checker::{Checker, Stats, models};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
@@ -15,7 +15,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
-use crate::shared::settings::{paced, reads_value, request_key};
+use crate::shared::settings::{reads_value, request_key, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write", "cas"];
@@ -40,7 +40,7 @@ impl Register {
 
 impl Workload for Register {
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, generators::ops(self.plan()))
+        self.settings.paced(generators::ops(self.plan()))
     }
 
     /// Reads every key that the load used, forwards and backwards, so that the two reads of a key usually come from
@@ -77,16 +77,9 @@ impl Workload for Register {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::Register::with_cas(Value::Null).checker(),
-            Box::new(
-                Stats::default()
-                    .expecting(REQUIRES.iter().copied())
-                    .observing(&["write", "cas"], reads_value),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats =
+            Stats::default().expecting(REQUIRES.iter().copied()).observing(&["write", "cas"], reads_value);
+        with_general(vec![models::Register::with_cas(Value::Null).checker()], stats)
     }
 }
 

@@ -1,14 +1,14 @@
 //! `register` for targets that need something else: `plain-register` has no cas, and the keys of Maelstrom's `lin-kv` are
 //! numbers.
 
-use ordalia_checker::{Availability, Checker, Recovery, models};
+use ordalia_checker::{Checker, models};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
 use ordalia_history::Value;
 use ordalia_node::Body;
 use serde_json::json;
 
 use super::{REQUIRES, Register};
-use crate::shared::settings::{key_text, lenient_stats, reads_value};
+use crate::shared::settings::{key_text, lenient_stats, reads_value, with_general};
 
 /// A variant of the workload `register`.
 #[derive(Clone, Copy, Debug)]
@@ -60,6 +60,6 @@ impl Workload for Variant {
         let stats =
             lenient_stats().expecting(kinds.iter().copied()).observing(&["write", "cas"], reads_value);
         let linearizable = models::Register::with_cas(Value::Null).checker();
-        vec![linearizable, Box::new(stats), Box::new(Availability::default()), Box::new(Recovery::default())]
+        with_general(vec![linearizable], stats)
     }
 }

@@ -17,7 +17,7 @@ use at_each_node::AtEachNode;
 use causal_order::CausalOrder;
 use final_sum::FinalSum;
 use ordalia_checker::properties::SetFull;
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::{Body, NodeId};
@@ -26,16 +26,13 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::shared::keys::rng;
-use crate::shared::settings::{has_elements, paced};
+use crate::shared::settings::{has_elements, retried, with_general};
 
 /// Operations per second, unless a rate is given. It is low because each read returns all messages so far.
 const USUAL_RATE: f64 = 50.0;
 
 /// How long the nodes have at the end to exchange their messages.
 const CONVERGE_NS: u64 = 5_000_000_000;
-/// The delay before a failed final read is repeated.
-const RETRY_NS: u64 = 100_000_000;
-
 /// The checker of `causal`.
 pub(crate) static CAUSAL_ORDER: &[CheckerInfo] = &[CheckerInfo {
     name: "causal-order",
@@ -150,7 +147,7 @@ impl Workload for Replicated {
             Data::PnCounter => update(rng.random_range(-5..5)),
             _ => update(number),
         });
-        let mixed = paced(&self.settings, generators::ops(mixed));
+        let mixed = self.settings.paced(generators::ops(mixed));
         if !data.is_broadcast() {
             return mixed;
         }
@@ -160,8 +157,10 @@ impl Workload for Replicated {
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let retried = |_| generators::until_ok(generators::delay(RETRY_NS, generators::repeat(read())));
-        Box::new(generators::then(generators::sleep(CONVERGE_NS), generators::each_thread(retried)))
+        Box::new(generators::then(
+            generators::sleep(CONVERGE_NS),
+            generators::each_thread(|_| retried(read())),
+        ))
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {
@@ -203,20 +202,16 @@ impl Workload for Replicated {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let mut checkers: Vec<Box<dyn Checker>> = match self.data {
+        let checkers: Vec<Box<dyn Checker>> = match self.data {
             Data::Broadcast | Data::GSet => vec![Box::new(AtEachNode(SetFull::default()))],
             Data::Causal => vec![Box::new(AtEachNode(SetFull::default())), Box::new(CausalOrder)],
             Data::GCounter | Data::PnCounter => vec![Box::new(FinalSum)],
         };
         // The final reads decide, so a few reads are enough.
-        checkers.push(Box::new(
-            Stats::default()
-                .expecting([self.data.update(), "read"])
-                .observing(&["broadcast", "add"], shows_update)
-                .sparing(["topology", "read"]),
-        ));
-        checkers.push(Box::new(Availability::default()));
-        checkers.push(Box::new(Recovery::default()));
-        checkers
+        let stats = Stats::default()
+            .expecting([self.data.update(), "read"])
+            .observing(&["broadcast", "add"], shows_update)
+            .sparing(["topology", "read"]);
+        with_general(checkers, stats)
     }
 }

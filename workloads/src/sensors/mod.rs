@@ -10,14 +10,14 @@ pub(crate) mod rounds;
 
 use std::time::Duration;
 
-use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_checker::{Checker, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::Value;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use plan::Plan;
 
-use crate::shared::settings::key_text;
+use crate::shared::settings::{key_text, retried, with_general};
 
 /// The minimum mean time between operations, whatever the rate: the sensors need time to apply the configuration.
 const LEAST_GAP_NS: u64 = 1_000_000_000;
@@ -39,26 +39,16 @@ const LEAST_ROUNDS: usize = 3;
 /// How often the counter is read at the end.
 const READS: usize = 3;
 
-/// The delay before a failed final operation is repeated.
-const RETRY_NS: u64 = 100_000_000;
-
 /// Separates the random numbers of the pace from those of the operations.
 const PACE_SEED: u64 = 0x7061_6365;
 
 /// The generators and checkers of the workload `sensors`.
 #[derive(Clone, Copy, Debug)]
-pub struct Sensors {
-    settings: WorkloadSettings,
-}
+pub struct Sensors(pub WorkloadSettings);
 
 impl Sensors {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-
     fn gap_ns(&self) -> u64 {
-        let wanted = self.settings.rate.filter(|rate| *rate > 0.0).map_or(0, |rate| (1e9 / rate) as u64);
+        let wanted = self.0.rate.filter(|rate| *rate > 0.0).map_or(0, |rate| (1e9 / rate) as u64);
         wanted.max(LEAST_GAP_NS)
     }
 }
@@ -66,10 +56,10 @@ impl Sensors {
 impl Workload for Sensors {
     /// Only one thread configures, so it knows the address for all later operations.
     fn load(&self) -> Box<dyn Generator> {
-        if self.settings.is_idle() {
+        if self.0.is_idle() {
             return Box::new(generators::idle());
         }
-        let seed = self.settings.seed;
+        let seed = self.0.seed;
         let client = generators::per_client(move |_| Plan::new(seed));
         let client = generators::on_threads(|thread| thread == 0, client);
         Box::new(generators::stagger(self.gap_ns(), seed ^ PACE_SEED, client))
@@ -122,24 +112,19 @@ impl Workload for Sensors {
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let stats = Stats { min_answered: 1, min_ok: 1, ..Stats::default() };
-        vec![
-            Box::new(checkers::BarrierSafety),
-            Box::new(checkers::OneLeader),
-            Box::new(checkers::Means),
-            Box::new(checkers::PassesCounted::default()),
-            Box::new(checkers::Configuration { bound: ARRIVAL }),
-            Box::new(checkers::SessionsKept::default()),
-            Box::new(checkers::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
-            Box::new(stats.expecting(["configure", "counter_read"]).sparing(["configuration_read"])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(
+            vec![
+                Box::new(checkers::BarrierSafety),
+                Box::new(checkers::OneLeader),
+                Box::new(checkers::Means),
+                Box::new(checkers::PassesCounted::default()),
+                Box::new(checkers::Configuration { bound: ARRIVAL }),
+                Box::new(checkers::SessionsKept::default()),
+                Box::new(checkers::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
+            ],
+            stats.expecting(["configure", "counter_read"]).sparing(["configuration_read"]),
+        )
     }
-}
-
-/// Repeats an operation until it is ok.
-fn retried(op: Op) -> impl Generator {
-    generators::until_ok(generators::delay(RETRY_NS, generators::repeat(op)))
 }
 
 #[cfg(test)]

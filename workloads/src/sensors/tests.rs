@@ -12,7 +12,7 @@ use super::plan::{ADDRESS, PERIOD};
 use super::*;
 
 fn sensors() -> Sensors {
-    Sensors::new(&WorkloadSettings {
+    Sensors(WorkloadSettings {
         seed: 1,
         threads: 3,
         nodes: 5,

@@ -8,7 +8,8 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use ordalia_generator::{Thread, WorkloadSettings};
+use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_generator::{Generator, Op, Thread, WorkloadSettings};
 use ordalia_history::Value;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -44,7 +45,7 @@ impl Keys {
     }
 
     /// Chooses one of the objects in use at a thread's nth operation.
-    pub(crate) fn draw(&self, nth: u64, rng: &mut ChaCha8Rng) -> u64 {
+    fn draw(&self, nth: u64, rng: &mut ChaCha8Rng) -> u64 {
         let generation = nth / self.stay;
         self.newest.fetch_max(generation, Ordering::Relaxed);
         generation * self.active + rng.random_range(0..self.active)
@@ -60,11 +61,61 @@ impl Keys {
         let Range { end, .. } = self.used();
         end.saturating_sub(2 * self.active)..end
     }
+
+    /// Invokes `f` on each of the last objects, and then once more in reverse order.
+    pub(crate) fn final_reads(&self, f: &'static str) -> Box<dyn Generator> {
+        let last = self.last();
+        Box::new(generators::ops(last.clone().chain(last.rev()).map(move |number| keyed(f, number))))
+    }
+
+    /// A client for each thread, which works on these objects.
+    pub(crate) fn clients<C, F>(self, seed: u64, client: F) -> impl Generator
+    where
+        C: ClientGenerator + 'static,
+        F: Fn(Draws) -> C + Send + 'static,
+    {
+        generators::per_client(move |thread| {
+            client(Draws { rng: rng(seed, thread), keys: self.clone(), thread, done: 0 })
+        })
+    }
+}
+
+/// The random choices of one thread.
+pub(crate) struct Draws {
+    pub rng: ChaCha8Rng,
+    keys: Keys,
+    thread: Thread,
+    /// The number of operations so far.
+    pub done: u64,
+}
+
+impl Draws {
+    /// Chooses one of the objects that are in use now.
+    pub(crate) fn object(&mut self) -> u64 {
+        self.keys.draw(self.done, &mut self.rng)
+    }
+
+    /// Counts an operation, and chooses its object and a number below 100.
+    pub(crate) fn operation(&mut self) -> (u64, u32) {
+        let drawn = (self.object(), self.rng.random_range(0..100));
+        self.done += 1;
+        drawn
+    }
+
+    /// A value that no other operation writes.
+    pub(crate) fn fresh(&self) -> Value {
+        format!("{}.{}", self.thread, self.done).into()
+    }
 }
 
 /// The name of an object, as an operation's key.
 pub(crate) fn key(number: u64) -> Value {
     Value::String(format!("k{number}"))
+}
+
+/// An operation without arguments on an object.
+pub(crate) fn keyed(f: &'static str, number: u64) -> Op {
+    Op { f, key: Some(key(number)), value: Value::Null }
 }
 
 /// The random number generator of a thread.

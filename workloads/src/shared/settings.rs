@@ -2,15 +2,10 @@
 
 use std::time::Duration;
 
-use ordalia_checker::Stats;
-use ordalia_generator::{Generator, Op, WorkloadSettings};
+use ordalia_checker::{Availability, Checker, Recovery, Stats};
+use ordalia_generator::{Generator, Op, generators};
 use ordalia_history::{Event, Operation, Value};
 use ordalia_node::{ErrorCode, Key};
-
-/// The load at the rate of the settings.
-pub(crate) fn paced(settings: &WorkloadSettings, load: impl Generator + 'static) -> Box<dyn Generator> {
-    settings.paced(load)
-}
 
 /// The operation's key as text.
 pub(crate) fn key_text(op: &Op) -> String {
@@ -55,4 +50,20 @@ pub(crate) fn has_elements(value: &Value) -> bool {
 /// correct.
 pub(crate) fn lenient_stats() -> Stats {
     Stats { min_answered: 2, min_ok: 1, ..Stats::default() }
+}
+
+/// The checkers of a workload: its own, its statistics, and those of availability and recovery, which all workloads have.
+pub(crate) fn with_general(mut own: Vec<Box<dyn Checker>>, stats: Stats) -> Vec<Box<dyn Checker>> {
+    own.push(Box::new(stats));
+    own.push(Box::new(Availability::default()));
+    own.push(Box::new(Recovery::default()));
+    own
+}
+
+/// The pause between two attempts of an operation of the final phase.
+pub(crate) const RETRY_NS: u64 = 100_000_000;
+
+/// Repeats an operation until it succeeds.
+pub(crate) fn retried(op: Op) -> impl Generator {
+    generators::until_ok(generators::delay(RETRY_NS, generators::repeat(op)))
 }

@@ -1,6 +1,6 @@
 //! `bank`: transfers between accounts, which begin at 0 and may go below it. Every read must sum to 0.
 
-use ordalia_checker::{Availability, Checker, Recovery, properties};
+use ordalia_checker::{Checker, properties};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{read, results};
 use crate::shared::keys::rng;
-use crate::shared::settings::{lenient_stats, paced};
+use crate::shared::settings::{lenient_stats, with_general};
 
 const READ: Op = Op { f: "read", key: None, value: Value::Null };
 
@@ -38,7 +38,7 @@ impl Workload for Bank {
             let value = json!({"from": from, "to": (from + rng.random_range(1..accounts)) % accounts, "amount": rng.random_range(1..=5)});
             if rng.random_bool(0.4) { READ } else { Op { f: "transfer", key: None, value } }
         };
-        paced(&self.0, generators::ops(std::iter::repeat_with(next)))
+        self.0.paced(generators::ops(std::iter::repeat_with(next)))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
@@ -67,11 +67,6 @@ impl Workload for Bank {
             properties::Bank { total: Some(0), allow_negative: true },
             lenient_stats().expecting(["read", "transfer"]).observing(&["transfer"], shows_transfer),
         );
-        vec![
-            Box::new(bank),
-            Box::new(stats),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(vec![Box::new(bank)], stats)
     }
 }

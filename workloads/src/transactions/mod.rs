@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 pub(crate) use bank::Bank;
 use ordalia_checker::transactions::{Isolation, Level};
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats, WRITING_TXN};
+use ordalia_checker::{Checker, CheckerInfo, Stats, WRITING_TXN};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Operation, Value};
 use ordalia_node::Body;
@@ -15,7 +15,7 @@ use ordalia_vocabulary::txn::{ISOLATION, LEVEL, MicroOp, Txn, TxnOk};
 use plan::{Plan, read};
 use serde_json::json;
 
-use crate::shared::settings::paced;
+use crate::shared::settings::with_general;
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = Txn::TYPES;
@@ -72,7 +72,7 @@ fn reads_from_another(txn: &Operation) -> bool {
 impl Workload for Transactions {
     fn load(&self) -> Box<dyn Generator> {
         let mut plan = Plan::new(self.0, &self.1);
-        paced(&self.1, generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
+        self.1.paced(generators::ops(std::iter::repeat_with(move || operation(&plan.transaction()))))
     }
 
     /// Reads every key, so that the last writes have an order too.
@@ -102,11 +102,6 @@ impl Workload for Transactions {
             .find_map(|name| options.get(*name)?.parse().ok())
             .unwrap_or(Level::STRICT);
         let stats = Stats::default().expecting(["txn"]).observing(&[WRITING_TXN], reads_from_another);
-        vec![
-            Box::new(Isolation(level)),
-            Box::new(stats),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(vec![Box::new(Isolation(level))], stats)
     }
 }

@@ -11,18 +11,17 @@ mod leadership;
 use std::time::Duration;
 
 use ordalia_checker::models::{self, LeaseLock};
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery};
-use ordalia_generator::generators::{self, ClientGenerator};
+use ordalia_checker::{Checker, CheckerInfo};
+use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::Body;
 use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
 use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{Keys, key, owner, rng};
-use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, paced, request_key};
+use crate::shared::keys::{Draws, Keys, key, owner};
+use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, with_general};
 
 /// The checker of elections.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -53,10 +52,7 @@ impl Election {
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    /// The number of operations so far.
-    done: u64,
+    draws: Draws,
     /// The election that the client won, if it still leads as far as it knows, and the epoch.
     leads: Option<(Value, Value)>,
 }
@@ -78,9 +74,9 @@ impl ClientGenerator for Client {
         if let Some(last) = last {
             self.observe(last);
         }
-        self.done += 1;
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let choice = self.rng.random_range(0..100);
+        self.draws.done += 1;
+        let number = self.draws.object();
+        let choice = self.draws.rng.random_range(0..100);
         let (f, key, value) = match &self.leads {
             Some((election, epoch)) if choice < RESIGNING => ("resign", election.clone(), epoch.clone()),
             Some((election, _)) => ("leader", election.clone(), Value::Null),
@@ -97,21 +93,13 @@ impl Workload for Election {
     }
 
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client = move |thread| Client {
-            rng: rng(settings.seed, thread),
-            keys: keys.clone(),
-            done: 0,
-            leads: None,
-        };
-        paced(&settings, generators::per_client(client))
+        let client = |draws| Client { draws, leads: None };
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, client))
     }
 
     /// Reads the leaders of the elections used last.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let last = self.keys.last();
-        let ask = |number| Op { f: "leader", key: Some(key(number)), value: Value::Null };
-        Box::new(generators::ops(last.clone().chain(last.rev()).map(ask)))
+        self.keys.final_reads("leader")
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {
@@ -137,17 +125,16 @@ impl Workload for Election {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            models::Leader.checker(),
-            Box::new(LeaseLock::new("campaign", "resign").named("epochs")),
-            Box::new(leadership::Leadership),
-            Box::new(
-                lenient_stats().expecting(["campaign", "resign", "leader"]).observing(&["campaign"], |one| {
-                    one.f == "resign" || one.f == "leader" && !one.output.is_null()
-                }),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = lenient_stats()
+            .expecting(["campaign", "resign", "leader"])
+            .observing(&["campaign"], |one| one.f == "resign" || one.f == "leader" && !one.output.is_null());
+        with_general(
+            vec![
+                models::Leader.checker(),
+                Box::new(LeaseLock::new("campaign", "resign").named("epochs")),
+                Box::new(leadership::Leadership),
+            ],
+            stats,
+        )
     }
 }

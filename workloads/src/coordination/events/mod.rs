@@ -7,18 +7,16 @@ mod checker;
 
 use std::collections::BTreeSet;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::generators::{self, ClientGenerator};
-use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
+use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, CreateMode, WatchMode};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{Keys, rng};
-use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, paced};
+use crate::shared::keys::{Draws, Keys};
+use crate::shared::settings::{SESSION_TIMEOUT_MS, has_elements, key_text, with_general};
 
 /// The checker of watches on nodes that are created again.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -50,25 +48,13 @@ impl Events {
     }
 
     fn clients(&self, keys: Keys) -> impl Generator + use<> {
-        let seed = self.settings.seed;
-        let client = move |thread| Client {
-            rng: rng(seed, thread),
-            keys: keys.clone(),
-            thread,
-            done: 0,
-            session: None,
-        };
-        generators::per_client(client)
+        keys.clients(self.settings.seed, |draws| Client { draws, session: None })
     }
 }
 
 /// Generates the operations of one thread.
 struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    thread: Thread,
-    /// The number of operations so far.
-    done: u64,
+    draws: Draws,
     session: Option<Session>,
 }
 
@@ -121,14 +107,13 @@ impl ClientGenerator for Client {
         if let Some(last) = last {
             self.observe(last);
         }
-        let path = format!("/e-k{}", self.keys.draw(self.done, &mut self.rng));
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.draws.operation();
+        let path = format!("/e-k{number}");
         let Some(session) = &mut self.session else {
             return Some(Op { f: "open", key: None, value: Value::Null });
         };
         session.left = session.left.saturating_sub(1);
-        let value = json!(format!("{}.{}", self.thread, self.done));
+        let value = self.draws.fresh();
         let (f, value) = match choice {
             _ if session.left == 0 => ("close", json!([session.number])),
             _ if !session.watched.contains(&path) => ("watch", json!([session.number])),
@@ -146,7 +131,7 @@ impl ClientGenerator for Client {
 
 impl Workload for Events {
     fn load(&self) -> Box<dyn Generator> {
-        paced(&self.settings, self.clients(self.keys.begin()))
+        self.settings.paced(self.clients(self.keys.begin()))
     }
 
     /// Runs the operations of the load with new sessions, so that some events are certainly checked.
@@ -199,11 +184,9 @@ impl Workload for Events {
         let stats = Stats::default()
             .expecting(["poll", "create", "write", "remove"])
             .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
-        vec![
-            Box::new(checker::Events),
-            Box::new(stats.sparing(["open", "close", "watch", "unwatch", "next"])),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        with_general(
+            vec![Box::new(checker::Events)],
+            stats.sparing(["open", "close", "watch", "unwatch", "next"]),
+        )
     }
 }

@@ -8,7 +8,7 @@ mod checker;
 mod ephemeral;
 mod membership;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, Value};
@@ -19,8 +19,8 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::sensors::checkers::SessionsKept;
-use crate::shared::keys::{key, owner, rng};
-use crate::shared::settings::{has_elements, paced, request_key};
+use crate::shared::keys::{key, keyed, owner, rng};
+use crate::shared::settings::{has_elements, request_key, with_general};
 
 /// The checker of ephemeral nodes.
 pub(crate) static EPHEMERAL_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -110,15 +110,14 @@ impl Workload for Presence {
     fn load(&self) -> Box<dyn Generator> {
         let Self { settings, names } = *self;
         let client = move |thread| Client { rng: rng(settings.seed, thread), names, name: 0, left: 0 };
-        paced(&settings, generators::per_client(client))
+        settings.paced(generators::per_client(client))
     }
 
     /// Reads the groups until no member may be left.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let list = self.names.list;
         let round = move || -> Vec<Box<dyn Generator>> {
-            let lists =
-                (0..GROUPS).map(move |group| Op { f: list, key: Some(key(group)), value: Value::Null });
+            let lists = (0..GROUPS).map(move |group| keyed(list, group));
             vec![Box::new(generators::ops(lists)), Box::new(generators::sleep(PAUSE_NS))]
         };
         Box::new(generators::phases((0..FINAL_READS).flat_map(|_| round()).collect()))
@@ -162,16 +161,9 @@ impl Workload for Presence {
             Some(_) => Box::new(membership::Membership::default()),
         };
         let expected = [enter, list].into_iter().chain(leave.map(|(leave, _)| leave));
-        vec![
-            property,
-            Box::new(SessionsKept::default()),
-            Box::new(
-                Stats::default()
-                    .expecting(expected)
-                    .observing(&["hold", "join", "leave"], |one| has_elements(&one.output)),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(expected)
+            .observing(&["hold", "join", "leave"], |one| has_elements(&one.output));
+        with_general(vec![property, Box::new(SessionsKept::default())], stats)
     }
 }

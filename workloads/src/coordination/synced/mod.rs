@@ -8,7 +8,7 @@
 
 mod checker;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
@@ -19,8 +19,8 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-use crate::shared::keys::{key, rng};
-use crate::shared::settings::{key_text, paced, reads_value};
+use crate::shared::keys::{key, keyed, rng};
+use crate::shared::settings::{key_text, reads_value, with_general};
 
 /// The checker of reads after a sync.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -41,16 +41,7 @@ const FINAL_READS: u64 = 2;
 
 /// The generators and checkers of the workload `synced`.
 #[derive(Clone, Copy, Debug)]
-pub struct Synced {
-    settings: WorkloadSettings,
-}
-
-impl Synced {
-    /// Creates the workload with these settings.
-    pub fn new(settings: &WorkloadSettings) -> Self {
-        Self { settings: *settings }
-    }
-}
+pub struct Synced(pub WorkloadSettings);
 
 /// Generates the operations of one thread.
 struct Client {
@@ -64,10 +55,6 @@ fn sync() -> Op {
     Op { f: "sync", key: None, value: Value::Null }
 }
 
-fn read(number: u64) -> Op {
-    Op { f: "read", key: Some(key(number)), value: Value::Null }
-}
-
 /// Whether the last operation was a successful sync. A read follows it.
 fn is_synced(last: &Event) -> bool {
     last.f == "sync" && last.kind == EventType::Ok
@@ -79,7 +66,7 @@ impl ClientGenerator for Client {
         let number = self.rng.random_range(0..KEYS);
         let choice = self.rng.random_range(0..100);
         Some(match last {
-            Some(last) if is_synced(last) => read(number),
+            Some(last) if is_synced(last) => keyed("read", number),
             _ if choice < WRITES => {
                 let value = json!(format!("{}.{}", self.thread, self.done));
                 Op { f: "write", key: Some(key(number)), value }
@@ -92,14 +79,14 @@ impl ClientGenerator for Client {
 
 impl Workload for Synced {
     fn load(&self) -> Box<dyn Generator> {
-        let settings = self.settings;
+        let settings = self.0;
         let client = move |thread| Client { rng: rng(settings.seed, thread), thread, done: 0 };
-        paced(&settings, generators::per_client(client))
+        settings.paced(generators::per_client(client))
     }
 
     /// Reads every key once more, each after a sync.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let ops = (0..KEYS * FINAL_READS).flat_map(|number| [sync(), read(number % KEYS)]);
+        let ops = (0..KEYS * FINAL_READS).flat_map(|number| [sync(), keyed("read", number % KEYS)]);
         Box::new(generators::on_threads(|thread| thread == 0, generators::ops(ops)))
     }
 
@@ -132,16 +119,10 @@ impl Workload for Synced {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(checker::Synced),
-            Box::new(
-                Stats::default()
-                    .expecting(["write", "sync", "read"])
-                    .observing(&["write"], reads_value)
-                    .sparing(["transfer"]),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["write", "sync", "read"])
+            .observing(&["write"], reads_value)
+            .sparing(["transfer"]);
+        with_general(vec![Box::new(checker::Synced)], stats)
     }
 }

@@ -6,20 +6,18 @@
 
 mod checker;
 
-use ordalia_checker::{Availability, Checker, CheckerInfo, Recovery, Stats};
+use ordalia_checker::{Checker, CheckerInfo, Stats};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
-use ordalia_history::{Event, Value};
+use ordalia_history::Event;
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
-use rand::RngExt;
-use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::sensors::checkers::SessionsKept;
-use crate::shared::keys::{Keys, key, owner, rng};
-use crate::shared::settings::{has_elements, key_text, paced, request_key};
+use crate::shared::keys::{Draws, Keys, key, keyed, owner};
+use crate::shared::settings::{has_elements, key_text, request_key, with_general};
 
 /// The checker of persistent watches.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
@@ -51,29 +49,17 @@ impl Watch {
 }
 
 /// Generates the operations of one thread.
-struct Client {
-    rng: ChaCha8Rng,
-    keys: Keys,
-    thread: usize,
-    /// The number of operations so far.
-    done: u64,
-}
+struct Client(Draws);
 
 impl ClientGenerator for Client {
     fn next(&mut self, _: Option<&Event>) -> Option<Op> {
-        let number = self.keys.draw(self.done, &mut self.rng);
-        let choice = self.rng.random_range(0..100);
-        self.done += 1;
+        let (number, choice) = self.0.operation();
         if choice >= WRITES {
-            return Some(read_log(number));
+            return Some(keyed("watch_log", number));
         }
-        let value = json!(format!("{}.{}", self.thread, self.done));
+        let value = self.0.fresh();
         Some(Op { f: "write", key: Some(key(number)), value })
     }
-}
-
-fn read_log(number: u64) -> Op {
-    Op { f: "watch_log", key: Some(key(number)), value: Value::Null }
 }
 
 /// The write of a thread after all have read their logs, to one of the last nodes.
@@ -84,17 +70,17 @@ fn last_write(last: std::ops::Range<u64>, thread: Thread) -> Op {
 
 impl Workload for Watch {
     fn load(&self) -> Box<dyn Generator> {
-        let (settings, keys) = (self.settings, self.keys.begin());
-        let client =
-            move |thread| Client { rng: rng(settings.seed, thread), keys: keys.clone(), thread, done: 0 };
-        paced(&settings, generators::per_client(client))
+        self.settings.paced(self.keys.begin().clients(self.settings.seed, Client))
     }
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let last = self.keys.last();
         Box::new(generators::each_thread(move |thread| {
             let round = |last: std::ops::Range<u64>| -> Vec<Box<dyn Generator>> {
-                vec![Box::new(generators::ops(last.map(read_log))), Box::new(generators::sleep(PAUSE_NS))]
+                vec![
+                    Box::new(generators::ops(last.map(|number| keyed("watch_log", number)))),
+                    Box::new(generators::sleep(PAUSE_NS)),
+                ]
             };
             let mut phases: Vec<Box<dyn Generator>> = vec![Box::new(generators::sleep(PAUSE_NS))];
             phases.extend(round(last.clone()));
@@ -130,16 +116,9 @@ impl Workload for Watch {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        vec![
-            Box::new(checker::Watch::default()),
-            Box::new(SessionsKept::default()),
-            Box::new(
-                Stats::default()
-                    .expecting(["write", "watch_log"])
-                    .observing(&["write"], |one| has_elements(&one.output["versions"])),
-            ),
-            Box::new(Availability::default()),
-            Box::new(Recovery::default()),
-        ]
+        let stats = Stats::default()
+            .expecting(["write", "watch_log"])
+            .observing(&["write"], |one| has_elements(&one.output["versions"]));
+        with_general(vec![Box::new(checker::Watch::default()), Box::new(SessionsKept::default())], stats)
     }
 }
