@@ -13,20 +13,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
-use ordalia_checker::{Findings, Judgement, Message, View, message, wording};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
 
 use crate::shared::operations::{ended, number, quiet, seconds, text};
 
-/// The names of the operations, and the time limits.
+/// How long an owner may be listed after the end of its session.
+const BOUND: Duration = Duration::from_secs(5);
+
+/// The session timeout.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The name of the checker, and the names of the operations.
 pub(super) struct Presence {
+    pub(super) name: &'static str,
     pub(super) enter: &'static str,
     pub(super) leave: Option<&'static str>,
     pub(super) list: &'static str,
-    /// How long an owner may be listed after the end of its session.
-    pub(super) bound: Duration,
-    /// The session timeout.
-    pub(super) timeout: Duration,
 }
 
 /// The owner of an operation: a member of its value, or the value itself.
@@ -132,8 +135,16 @@ struct Observation<'a> {
     done: u64,
 }
 
-impl Presence {
-    pub(super) fn judge(&self, seen: &View<'_>) -> Judgement {
+impl Checker for Presence {
+    fn name(&self) -> &str {
+        self.name
+    }
+
+    fn scope(&self) -> Scope {
+        Scope::Everyone
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::of(&["missing", "lingering", "made-up"]);
         let faults = fault_windows(seen.events);
         let sessions = Sessions::of(&seen.operations, self.enter, &faults);
@@ -165,7 +176,9 @@ impl Presence {
         findings.detail("judged", judged);
         findings.conclude()
     }
+}
 
+impl Presence {
     /// The successful lists of a key, in order of invocation.
     fn observations<'a>(&self, of: &OfKey<'a>, findings: &mut Findings) -> Vec<Observation<'a>> {
         let mut observations = Vec::new();
@@ -239,7 +252,7 @@ impl Presence {
         }
         went.sort_unstable();
         came.sort_unstable();
-        let bound = nanos(self.bound);
+        let bound = nanos(BOUND);
         let mut judged = 0usize;
         for observation in observations {
             let begin = observation.list.invoked_ns;
@@ -294,10 +307,10 @@ impl Presence {
             let left = left.map(|(_, done, by)| (*done, Why::Left(by)));
             let change = changes.get(changes.partition_point(|(time, _)| *time <= entered));
             let over = change.map(|(time, is_over)| {
-                let bound = time.saturating_add(nanos(self.bound));
+                let bound = time.saturating_add(nanos(BOUND));
                 match is_over {
                     true => (bound, Why::Over(*time)),
-                    false => (bound.saturating_add(nanos(self.timeout)), Why::Renewed(*time)),
+                    false => (bound.saturating_add(nanos(TIMEOUT)), Why::Renewed(*time)),
                 }
             });
             [left, over].into_iter().flatten().min_by_key(|(by, _)| *by)

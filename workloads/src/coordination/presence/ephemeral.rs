@@ -17,39 +17,8 @@
 //! A hold of unknown outcome may take effect at any time, so its owner may appear at any later time. We assume that
 //! lists are linearizable; a service with local reads violates this property.
 
-use std::time::Duration;
-
-use ordalia_checker::{Budget, Checker, Judgement, Scope, View};
-
 use super::checker::Presence;
 
 /// Checks ephemeral nodes.
-#[derive(Clone, Copy, Debug)]
-pub struct Ephemeral {
-    /// How long a node may exist after the end of its session.
-    pub bound: Duration,
-    /// The session timeout.
-    pub timeout: Duration,
-}
-
-impl Default for Ephemeral {
-    /// Five seconds, and a session timeout of two seconds.
-    fn default() -> Self {
-        Self { bound: Duration::from_secs(5), timeout: Duration::from_secs(2) }
-    }
-}
-
-impl Checker for Ephemeral {
-    fn name(&self) -> &str {
-        "ephemeral"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Everyone
-    }
-
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let (bound, timeout) = (self.bound, self.timeout);
-        Presence { enter: "hold", leave: None, list: "holders", bound, timeout }.judge(seen)
-    }
-}
+pub(super) const CHECKER: Presence =
+    Presence { name: "ephemeral", enter: "hold", leave: None, list: "holders" };

@@ -9,39 +9,8 @@
 //!
 //! A member that may have left need not be listed, and a member whose join has an unknown outcome may be listed.
 
-use std::time::Duration;
-
-use ordalia_checker::{Budget, Checker, Judgement, Scope, View};
-
 use super::checker::Presence;
 
 /// Checks groups.
-#[derive(Clone, Copy, Debug)]
-pub struct Membership {
-    /// How long a member may be listed after the end of its session.
-    pub bound: Duration,
-    /// The session timeout.
-    pub timeout: Duration,
-}
-
-impl Default for Membership {
-    /// Five seconds, and a session timeout of two seconds.
-    fn default() -> Self {
-        Self { bound: Duration::from_secs(5), timeout: Duration::from_secs(2) }
-    }
-}
-
-impl Checker for Membership {
-    fn name(&self) -> &str {
-        "membership"
-    }
-
-    fn scope(&self) -> Scope {
-        Scope::Everyone
-    }
-
-    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let (bound, timeout) = (self.bound, self.timeout);
-        Presence { enter: "join", leave: Some("leave"), list: "members", bound, timeout }.judge(seen)
-    }
-}
+pub(super) const CHECKER: Presence =
+    Presence { name: "membership", enter: "join", leave: Some("leave"), list: "members" };

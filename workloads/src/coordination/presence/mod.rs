@@ -26,14 +26,14 @@ use crate::shared::settings::{has_elements, request_key, with_general};
 pub(crate) static EPHEMERAL_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "ephemeral",
     about: "an ephemeral node exists while its session is open, and is removed soon after it ends",
-    make: |_| Box::new(ephemeral::Ephemeral::default()),
+    make: |_| Box::new(ephemeral::CHECKER),
 }];
 
 /// The checker of groups.
 pub(crate) static MEMBERSHIP_CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     name: "membership",
     about: "a group lists the members that joined and did not leave, while their sessions are open",
-    make: |_| Box::new(membership::Membership::default()),
+    make: |_| Box::new(membership::CHECKER),
 }];
 
 /// The number of groups.
@@ -157,8 +157,8 @@ impl Workload for Presence {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let OperationNames { enter, list, leave } = self.names;
         let property: Box<dyn Checker> = match leave {
-            None => Box::new(ephemeral::Ephemeral::default()),
-            Some(_) => Box::new(membership::Membership::default()),
+            None => Box::new(ephemeral::CHECKER),
+            Some(_) => Box::new(membership::CHECKER),
         };
         let expected = [enter, list].into_iter().chain(leave.map(|(leave, _)| leave));
         let stats = Stats::default()
