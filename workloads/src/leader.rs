@@ -135,9 +135,7 @@ impl Checker for SameLeader {
 
 /// Whether the node answered, even if it knows no leader.
 fn runs(read: &Operation) -> bool {
-    let is_refused =
-        read.error.as_ref().is_some_and(|error| error.kind == ErrorCode::TemporarilyUnavailable.name());
-    read.outcome == Outcome::Ok || is_refused
+    read.outcome == Outcome::Ok || read.has_error(ErrorCode::TemporarilyUnavailable.name())
 }
 
 #[cfg(test)]

@@ -12,7 +12,6 @@ use ordalia_history::{Event, EventType, FaultWindow, Operation, Outcome, Value, 
 use ordalia_node::Body;
 
 use crate::register::Register;
-use crate::shared::outages::overlaps;
 use crate::shared::settings::{reads_value, with_general};
 
 /// The types of request that a target must support.
@@ -121,7 +120,7 @@ impl<'a> Fates<'a> {
 fn first_fault(write: &Operation, read_ns: u64, faults: &[FaultWindow]) -> Option<usize> {
     faults
         .iter()
-        .position(|fault| fault.end_ns != Some(fault.start_ns) && overlaps(fault, write.invoked_ns, read_ns))
+        .position(|fault| fault.end_ns != Some(fault.start_ns) && fault.overlaps(write.invoked_ns, read_ns))
 }
 
 /// Describes lost writes that went to one node and have the same [`first_fault`]. `read` misses the first of them.

@@ -42,18 +42,7 @@ fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
                 )
             }
         };
-        Event {
-            index,
-            time: index * 1000,
-            process: Process::Client(process as u64),
-            kind,
-            f: "txn".into(),
-            key: None,
-            value,
-            error: None,
-            node: None,
-            intended: None,
-        }
+        Event::new(index, index * 1000, Process::Client(process as u64), kind, "txn".into(), value)
     })
 }
 

@@ -5,7 +5,7 @@ use std::hash::Hash;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use ordalia_history::{Event, EventType, Operation, Process, Value};
+use ordalia_history::{Event, EventType, Operation, Process, Value, nanos};
 
 use crate::linearizable::{Model, Parsed, Unsupported, Values};
 use crate::{Budget, Checker, History, Judgement, Linearizable, Verdict};
@@ -80,18 +80,14 @@ impl<S: Sequential> Recorder<S> {
         let process = log.idle.pop().unwrap_or(log.processes);
         log.processes = log.processes.max(process + 1);
         let invocation = log.events.len();
-        let event = Event {
-            index: invocation as u64,
-            time: self.now_ns(),
-            process: Process::Client(process),
-            kind: EventType::Invoke,
-            f: name.into(),
-            key: None,
-            value: Value::Null,
-            error: None,
-            node: None,
-            intended: None,
-        };
+        let event = Event::new(
+            invocation as u64,
+            self.now_ns(),
+            Process::Client(process),
+            EventType::Invoke,
+            name.into(),
+            Value::Null,
+        );
         log.events.push(event);
         log.calls.push(Some((op, None)));
         Pending { recorder: self, invocation, process }
@@ -128,7 +124,7 @@ impl<S: Sequential> Recorder<S> {
 
     /// It is read under the lock, so that the times are in the order of the events.
     fn now_ns(&self) -> u64 {
-        u64::try_from(self.started.elapsed().as_nanos()).unwrap_or(u64::MAX)
+        nanos(self.started.elapsed())
     }
 }
 

@@ -1,6 +1,7 @@
 //! The events of a history.
 
 use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
@@ -119,6 +120,18 @@ pub struct Event {
     /// load. Latency from this time shows what coordinated omission hides.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub intended: Option<u64>,
+}
+
+impl Event {
+    /// An event without a key, an error, a node and an intended time.
+    pub fn new(index: u64, time: u64, process: Process, kind: EventType, f: Name, value: Value) -> Self {
+        Self { index, time, process, kind, f, key: None, value, error: None, node: None, intended: None }
+    }
+}
+
+/// A span of time in nanoseconds, the unit of the times of a history. A span of more than 584 years gives the largest number.
+pub fn nanos(span: Duration) -> u64 {
+    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -64,6 +64,11 @@ impl FaultWindow {
     pub fn kills_at_start(&self) -> bool {
         self.has(FaultEffect::KeepsDown) || self.has(FaultEffect::StopsCluster)
     }
+
+    /// Whether the fault was active at some time from the first to the second, both included.
+    pub fn overlaps(&self, from_ns: u64, to_ns: u64) -> bool {
+        self.start_ns <= to_ns && self.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
+    }
 }
 
 /// The value of a nemesis event, without nodes and effects.

@@ -40,7 +40,7 @@ pub mod verdict;
 mod zstd;
 
 pub use detect::detect;
-pub use event::{Event, EventType, OpError};
+pub use event::{Event, EventType, OpError, nanos};
 pub use fault_effect::FaultEffect;
 pub use faults::{FaultPhase, FaultWindow, fault_event_value, fault_windows};
 pub use format::Format;

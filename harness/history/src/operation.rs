@@ -60,6 +60,18 @@ impl Operation {
     pub fn latency_ns(&self) -> Option<u64> {
         self.completed_ns.map(|end| end.saturating_sub(self.invoked_ns))
     }
+
+    /// Whether the operation ended with an error of this kind.
+    pub fn has_error(&self, kind: &str) -> bool {
+        self.error.as_ref().is_some_and(|error| error.kind == kind)
+    }
+
+    /// The steps of a transaction, each of the form `[verb, key, value]`: with their results if it is ok, and otherwise as
+    /// they were invoked.
+    pub(crate) fn steps(&self) -> &[Value] {
+        let steps = if self.outcome == Outcome::Ok { &self.output } else { &self.input };
+        steps.as_array().map_or(&[], Vec::as_slice)
+    }
 }
 
 /// Why a list of events is not a history.

@@ -54,7 +54,7 @@ impl FaultRecord {
         }
         let (time, process, kind, f) =
             (self.time, Process::Nemesis, EventType::Info, self.kind.as_str().into());
-        Event { index: 0, time, process, kind, f, key: None, value, error: None, node: None, intended: None }
+        Event::new(0, time, process, kind, f, value)
     }
 
     /// The faults of these records with their nodes, effects and times, as a history shows them.

@@ -155,8 +155,7 @@ fn translate(one: &Operation) -> Vec<Operation> {
         "remove" => vec![with("delete", Value::Null)],
         "replace" => vec![with("put", value)],
         "create" => {
-            let exists =
-                one.error.as_ref().is_some_and(|error| error.kind == ErrorCode::KeyAlreadyExists.name());
+            let exists = one.has_error(ErrorCode::KeyAlreadyExists.name());
             let error = if exists { precondition_failed() } else { one.error.clone() };
             vec![Operation { error, ..with("cas", json!([null, value])) }]
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value};
 
-use crate::shared::outages::{Outages, overlaps};
+use crate::shared::outages::Outages;
 
 /// Messages and writes that a fault has delayed are still under way for this time after its end.
 const LINGER_NS: u64 = 2_000_000_000;
@@ -68,7 +68,7 @@ impl<'a> Query<'a> {
     pub fn is_affected(&self, fault: &FaultWindow, from_ns: u64) -> bool {
         let lingers = fault.has(FaultEffect::Lingers);
         fault.effects != [FaultEffect::MovesClock]
-            && overlaps(fault, from_ns.saturating_sub(if lingers { LINGER_NS } else { 0 }), self.completed_ns)
+            && fault.overlaps(from_ns.saturating_sub(if lingers { LINGER_NS } else { 0 }), self.completed_ns)
     }
 
     /// The start of the time that can explain a suspicion. A node that stands still keeps what it believes, so time

@@ -7,7 +7,6 @@ use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
 use ordalia_history::{Operation, Outcome, fault_windows};
 
 use super::REPAIR_NS;
-use crate::shared::outages::overlaps;
 
 pub(super) struct NoLostKey;
 
@@ -21,7 +20,7 @@ impl Checker for NoLostKey {
         let is_calm = |one: &Operation| {
             let (from_ns, to_ns) =
                 (one.invoked_ns.saturating_sub(REPAIR_NS), one.completed_ns.unwrap_or(u64::MAX));
-            !faults.iter().any(|fault| overlaps(fault, from_ns, to_ns))
+            !faults.iter().any(|fault| fault.overlaps(from_ns, to_ns))
         };
         let (mut findings, mut judged) = (Findings::of(&["lost", "made-up"]), 0);
         for of in by_key(&seen.operations) {

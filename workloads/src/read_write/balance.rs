@@ -6,7 +6,7 @@ use ordalia_checker::{Measured, Metric, Unit};
 use ordalia_history::Operation;
 
 use crate::shared::averages::mean;
-use crate::shared::outages::{Outages, overlaps};
+use crate::shared::outages::Outages;
 
 /// The time after a crash or a restart by which the balancer has noticed it.
 const NOTICED_NS: u64 = 500_000_000;
@@ -25,7 +25,7 @@ pub(super) fn metrics(run: &Measured<'_>) -> Vec<Metric> {
         if !outages
             .all
             .iter()
-            .any(|fault| overlaps(fault, read.invoked_ns.saturating_sub(NOTICED_NS), read.invoked_ns))
+            .any(|fault| fault.overlaps(read.invoked_ns.saturating_sub(NOTICED_NS), read.invoked_ns))
         {
             usual.insert(&read.key, replica);
             let period = outages.all.partition_point(|fault| fault.start_ns <= read.invoked_ns);

@@ -31,7 +31,7 @@ pub(crate) fn begun(operation: &Operation) -> Message {
 
 /// Whether no fault was active between two times.
 pub(crate) fn quiet(faults: &[FaultWindow], from_ns: u64, until_ns: u64) -> bool {
-    !faults.iter().any(|fault| fault.start_ns <= until_ns && fault.end_ns.is_none_or(|end| end >= from_ns))
+    !faults.iter().any(|fault| fault.overlaps(from_ns, until_ns))
 }
 
 /// The end of the first span of this length without a fault, from a time on; `None` if a fault never ends.

@@ -28,23 +28,16 @@ impl Outages {
         self.crashes
             .get(node)?
             .iter()
-            .find(|fault| fault.has(FaultEffect::KeepsDown) && overlaps(fault, at_ns, at_ns))
+            .find(|fault| fault.has(FaultEffect::KeepsDown) && fault.overlaps(at_ns, at_ns))
     }
 
     /// Whether a node may have been down at some time between these two.
     pub fn may_be_down(&self, node: &str, from_ns: u64, to_ns: u64) -> bool {
-        self.crashes
-            .get(node)
-            .is_some_and(|faults| faults.iter().any(|fault| overlaps(fault, from_ns, to_ns)))
+        self.crashes.get(node).is_some_and(|faults| faults.iter().any(|fault| fault.overlaps(from_ns, to_ns)))
     }
 
     /// The number of nodes that may be down at this time.
     pub fn down(&self, at_ns: u64) -> usize {
         self.crashes.keys().filter(|node| self.may_be_down(node, at_ns, at_ns)).count()
     }
-}
-
-/// Whether a fault was active at some time between these two.
-pub(crate) fn overlaps(fault: &FaultWindow, from_ns: u64, to_ns: u64) -> bool {
-    fault.start_ns <= to_ns && fault.end_ns.is_none_or(|end_ns| end_ns >= from_ns)
 }

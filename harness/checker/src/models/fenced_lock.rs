@@ -111,7 +111,7 @@ impl FencedLock {
         values: &mut Values,
     ) -> Result<Parsed<FencedLockOp>, Unsupported> {
         let process = process(operation, values);
-        let not_held = operation.error.as_ref().is_some_and(|error| error.kind == "not-held");
+        let not_held = operation.has_error("not-held");
         if operation.outcome == Outcome::Fail {
             return Ok(if not_held {
                 Parsed::Required(FencedLockOp::NotHeld(process))

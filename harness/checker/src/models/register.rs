@@ -91,7 +91,7 @@ impl Register {
 /// What a failed cas shows: that the register did not hold `from`, if the error says so; otherwise nothing. A
 /// missing key reads as nil, so it does not contradict a `from` of nil.
 fn refused(operation: &Operation, from: ValueId, to: ValueId) -> Parsed<RegisterOp> {
-    let absent = operation.error.as_ref().is_some_and(|error| error.kind == "key-does-not-exist");
+    let absent = operation.has_error("key-does-not-exist");
     if !is_contradicted(operation) || (absent && from == ValueId::NIL) {
         return Parsed::Ignored;
     }

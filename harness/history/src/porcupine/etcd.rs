@@ -95,8 +95,7 @@ fn event(entry: &[u8], position: u64, line: u64, names: &mut Names) -> Result<Ev
         return Err(refused("the operation :read, :write or :cas"));
     }
     let (index, time, f) = (position, position, names.name(&f));
-    let event =
-        Event { index, time, process, kind, f, key: None, value, error: None, node: None, intended: None };
+    let event = Event::new(index, time, process, kind, f, value);
     Ok(if process == Process::Nemesis { event } else { with_outcome(event) })
 }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::verdict::{Budget, Checker, Judgement, Verdict, View};
-use crate::{FaultWindow, Operation, Outcome, fault_windows};
+use crate::{FaultWindow, Operation, Outcome, fault_windows, nanos};
 
 /// Measures the fraction of operations that were ok, and the gaps in which clients waited and none was
 /// answered. A refusal because of the object's state is an answer.
@@ -59,7 +59,7 @@ impl Checker for Availability {
         }
         let faults = fault_windows(seen.events);
         let gaps = gaps(operations, &faults, self.min_gap);
-        let min_gap_ns = nanoseconds(self.min_gap);
+        let min_gap_ns = nanos(self.min_gap);
         let length = Gap::length_ns;
         let calm = gaps.iter().filter(|gap| gap.during_faults.is_empty());
         judgement.detail("ok_fraction", fraction(ok, operations.len()));
@@ -90,14 +90,10 @@ enum Change {
     Invoked,
 }
 
-fn nanoseconds(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
-}
-
 /// The time spans of at least `min_gap` in which some client waited and none was answered, each with the
 /// faults that were active.
 pub fn gaps(operations: &[Operation], faults: &[FaultWindow], min_gap: Duration) -> Vec<Gap> {
-    let mut gaps = unanswered(operations, nanoseconds(min_gap));
+    let mut gaps = unanswered(operations, nanos(min_gap));
     for gap in &mut gaps {
         let overlapping = faults.iter().filter(|fault| overlaps(fault, gap));
         gap.during_faults = overlapping.map(|fault| fault.fault).collect();

@@ -64,18 +64,14 @@ impl Core {
             "an illustration: these operations alone have no legal order; the writers of all observed values are included"
         };
         let indices: Vec<u64> = events.iter().map(|event| event.index).collect();
-        Event {
-            index: 0,
-            time: events.first().map_or(0, |event| event.time),
-            process: Process::Nemesis,
-            kind: EventType::Info,
-            f: "sub-history".into(),
-            key: None,
-            value: json!({"what": what, "proof": self.sound, "original_indices": indices}),
-            error: None,
-            node: None,
-            intended: None,
-        }
+        Event::new(
+            0,
+            events.first().map_or(0, |event| event.time),
+            Process::Nemesis,
+            EventType::Info,
+            "sub-history".into(),
+            json!({"what": what, "proof": self.sound, "original_indices": indices}),
+        )
     }
 }
 

@@ -95,15 +95,13 @@ fn keys<'a>(
     let (mut keys, mut commits) = (HashMap::<_, Key>::new(), Vec::new());
     for one in operations.iter().filter(|one| one.is_client()) {
         let is_ok = one.outcome == Outcome::Ok;
-        let is_active = |fault: &FaultWindow| {
-            fault.start_ns <= one.completed_ns.unwrap_or(u64::MAX)
-                && fault.end_ns.is_none_or(|end| end >= one.invoked_ns)
-        };
+        let is_active =
+            |fault: &FaultWindow| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX));
         let is_calm_failure = !is_ok && !faults.iter().any(is_active);
         let mut writes = false;
         if one.f == "txn" {
             let mut own: Vec<&Value> = Vec::new();
-            for step in (if is_ok { &one.output } else { &one.input }).as_array().into_iter().flatten() {
+            for step in one.steps() {
                 let (name, is_own) = (&step[1], own.contains(&&step[1]));
                 if step[0] != "r" && !is_own {
                     own.push(name);

@@ -64,9 +64,7 @@ impl<'a> Accesses<'a> {
     /// Adds the last write of each key, and the reads that cannot show a write of the same transaction.
     fn add_transaction(&mut self, operation: &'a Operation) {
         let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
-        for step in
-            (if is_ok { &operation.output } else { &operation.input }).as_array().into_iter().flatten()
-        {
+        for step in operation.steps() {
             let access = Access { operation, key: &step[1], value: &step[2] };
             if step[0] != "r" {
                 own.retain(|write| write.key != access.key);

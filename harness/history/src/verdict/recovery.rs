@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use crate::verdict::text::duration;
 use crate::verdict::{Budget, Checker, Judgement, Verdict, View, operation_kind};
-use crate::{FaultWindow, Operation, Outcome, fault_windows};
+use crate::{FaultWindow, Operation, Outcome, fault_windows, nanos};
 
 /// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
 const FAILING_ROW: usize = 5;
@@ -105,7 +105,7 @@ impl Recovery {
             );
             judgement.broken("not-recovered", reason);
         } else {
-            let bound = duration(u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX));
+            let bound = duration(nanos(self.bound));
             let reason = format!(
                 "no operation was answered after {fault} was healed, but clients tried for only {tried}; expected {bound}"
             );

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
-use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use crate::shared::operations::{ended, number, quiet, seconds, text};
 
@@ -355,8 +355,4 @@ fn stays<'a>(who: &'a str, own: &Moves<'a>, sessions: &Sessions<'_>) -> Vec<Stay
         }
     }
     stays
-}
-
-fn nanos(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }

@@ -71,7 +71,7 @@ fn fits(sync: &Operation, read: &Operation, faults: &[FaultWindow]) -> bool {
     let loses_state = |fault: &&FaultWindow| fault.has(FaultEffect::EndsProcess);
     let during = |fault: &FaultWindow| {
         let end = read.completed_ns.unwrap_or(u64::MAX);
-        fault.start_ns <= end && fault.end_ns.is_none_or(|healed| healed >= sync.invoked_ns)
+        fault.overlaps(sync.invoked_ns, end)
     };
     sync.f == "sync"
         && sync.outcome == Outcome::Ok

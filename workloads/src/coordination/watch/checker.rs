@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{OfKey, by_key, describe, listed, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message, wording};
-use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use crate::shared::operations::{ended, quiet, seconds, text};
 
@@ -193,7 +193,7 @@ impl Watch {
         faults: &[FaultWindow],
         findings: &mut Findings,
     ) -> usize {
-        let bound = u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX);
+        let bound = nanos(self.bound);
         let begin = log.operation.invoked_ns;
         let due = begin.saturating_sub(bound);
         if !quiet(faults, due, begin) {

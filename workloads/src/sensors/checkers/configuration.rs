@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{at, expected, found, node, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Scope, View, message};
-use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows};
+use ordalia_history::{FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
 
 use super::node_events::{NodeEvents, in_round, sensor};
 use crate::shared::operations::{begun, end_ns, ended, field, number, quiet_until, seconds, text};
@@ -90,7 +90,7 @@ impl<'a> Configurations<'a> {
 
     fn note(&mut self, one: &'a Operation, who: Option<&'a str>, outcome: Outcome) {
         let Some((name, who)) = text(one, "name").zip(who) else { return };
-        let malformed = one.error.as_ref().is_some_and(|error| error.kind == "malformed");
+        let malformed = one.has_error("malformed");
         match outcome {
             Outcome::Ok => self.in_force.entry((name, who)).or_default().push(one),
             Outcome::Fail if malformed => {
@@ -153,7 +153,7 @@ impl Checker for Configuration {
 
 impl Configuration {
     fn bound_ns(&self) -> u64 {
-        u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX)
+        nanos(self.bound)
     }
 
     /// Checks one configure at all running sensors, and returns their number.

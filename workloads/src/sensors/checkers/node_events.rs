@@ -150,7 +150,7 @@ fn restarts(operations: &[Operation]) -> BTreeMap<&str, Vec<u64>> {
     let mut is_over: BTreeMap<&str, bool> = BTreeMap::new();
     for operation in operations {
         let Some(who) = sensor(operation) else { continue };
-        let crashed = operation.error.as_ref().is_some_and(|error| error.kind == "crashed");
+        let crashed = operation.has_error("crashed");
         let ended = match (operation.f.as_str(), text(operation, "state")) {
             ("session", Some("opened")) => {
                 (is_over.insert(who, false) != Some(true)).then_some(operation.invoked_ns)

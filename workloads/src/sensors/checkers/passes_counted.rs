@@ -97,7 +97,7 @@ impl Checker for PassesCounted {
 
 /// Whether an increment was refused because an earlier one had counted the pass.
 fn is_known(increment: &Operation) -> bool {
-    increment.error.as_ref().is_some_and(|error| error.kind == "key-already-exists")
+    increment.has_error("key-already-exists")
 }
 
 fn passes<'a>(node_events: &NodeEvents<'a>, findings: &mut Findings) -> Passes<'a> {

@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{at, listed, node};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
-use ordalia_history::{Operation, Outcome, fault_windows};
+use ordalia_history::{Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, Step};
 use crate::shared::operations::{end_ns, number, seconds};
@@ -104,7 +104,7 @@ impl Progress {
         (healed, end): (u64, u64),
         findings: &mut Findings,
     ) {
-        let bound = u64::try_from(self.bound.as_nanos()).unwrap_or(u64::MAX);
+        let bound = nanos(self.bound);
         let before = reached.iter().rev().find(|(time, _)| *time <= healed).map(|(_, round)| *round);
         let (mut since, mut last, mut worst) = (healed, before, 0);
         let ends =

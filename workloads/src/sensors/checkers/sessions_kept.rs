@@ -18,7 +18,7 @@
 use std::time::Duration;
 
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
-use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, in_round, sensor};
 use crate::shared::operations::{begun, end_ns, number, quiet, quiet_until, seconds, text};
@@ -53,7 +53,7 @@ impl Checker for SessionsKept {
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["lost", "early"]);
         let faults = fault_windows(seen.events);
-        let timeout = u64::try_from(self.timeout.as_nanos()).unwrap_or(u64::MAX);
+        let timeout = nanos(self.timeout);
         let sessions =
             || seen.operations.iter().filter(|one| one.f == "session" && one.outcome == Outcome::Ok);
         let state = |one: &Operation, name: &str| text(one, "state") == Some(name);

@@ -93,7 +93,7 @@ impl Reader {
 
     /// How an event ended. If the history ends before the event, that is not a crash.
     fn ending(&self, operation: &Operation) -> Ending {
-        let crashed = operation.error.as_ref().is_some_and(|error| error.kind == "crashed");
+        let crashed = operation.has_error("crashed");
         match operation.outcome {
             Outcome::Ok => Ending::Done,
             Outcome::Fail => Ending::Failed,

@@ -118,8 +118,7 @@ impl Kv {
 
 /// Whether the operation failed because the key was missing.
 fn found_nothing(operation: &Operation) -> bool {
-    operation.outcome == Outcome::Fail
-        && operation.error.as_ref().is_some_and(|error| error.kind == "key-does-not-exist")
+    operation.outcome == Outcome::Fail && operation.has_error("key-does-not-exist")
 }
 
 impl Model for Kv {

@@ -9,8 +9,7 @@ use crate::record::{Fits, MALFORMED_ANSWER};
 
 /// Judges the malformed answers of a history; `None` if it has none.
 pub(super) fn judge_malformed(history: &History) -> Option<Judgement> {
-    let is_malformed =
-        |op: &&Operation| op.error.as_ref().is_some_and(|error| error.kind == MALFORMED_ANSWER);
+    let is_malformed = |op: &&Operation| op.has_error(MALFORMED_ANSWER);
     let malformed: Vec<&Operation> = history.operations.iter().filter(is_malformed).collect();
     let first = *malformed.first()?;
     let fits = fits(history);

@@ -203,5 +203,5 @@ impl<'a> Evidence<'a> {
 }
 
 fn has_client_ended(op: &Operation) -> bool {
-    op.error.as_ref().is_some_and(|error| error.kind == CLIENT_ENDED)
+    op.has_error(CLIENT_ENDED)
 }
