@@ -35,7 +35,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 }];
 
 /// The generators and checkers of the workload `durability`.
-#[derive(Clone, Copy, Debug)]
 pub struct Durability(pub WorkloadSettings);
 
 fn keys(thread: Thread) -> [Value; 2] {

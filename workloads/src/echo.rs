@@ -25,7 +25,6 @@ enum Answer {
 }
 
 /// The generators and checkers of the workload `echo`.
-#[derive(Clone, Copy, Debug)]
 pub struct Echoes(pub WorkloadSettings);
 
 fn operation(number: u64) -> Op {

@@ -40,7 +40,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 }];
 
 /// The generators and checkers of the workload `leader`.
-#[derive(Clone, Copy, Debug)]
 pub struct Leader(pub WorkloadSettings);
 
 fn ask(value: Value) -> Op {

@@ -20,7 +20,6 @@ use crate::shared::settings::{MIN_TIMEOUT, is_gone, lenient_stats, request_key, 
 pub(crate) const REQUIRES: &[&str] = LockRequest::TYPES;
 
 /// The generators and checkers of the workload `lock`.
-#[derive(Clone, Debug)]
 pub struct Lock {
     settings: WorkloadSettings,
     keys: Keys,

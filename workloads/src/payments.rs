@@ -40,7 +40,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 ];
 
 /// The generators and checkers of the workload `payments`.
-#[derive(Clone, Copy, Debug)]
 pub struct Payments(pub WorkloadSettings);
 
 fn ledger() -> Op {

@@ -29,7 +29,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 }];
 
 /// The generators and checkers of the workload `set`.
-#[derive(Clone, Copy, Debug)]
 pub struct Set(pub WorkloadSettings);
 
 fn operation(f: &'static str, number: u64, value: Value) -> Op {

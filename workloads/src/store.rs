@@ -28,7 +28,6 @@ pub(crate) const STORE_REQUIRES: &[&str] = &["read", "write", "cas", "delete"];
 pub(crate) const TRANSFER_REQUIRES: &[&str] = KvRequest::TYPES;
 
 /// The generators and checkers of the workloads `store` and `transfer`.
-#[derive(Clone, Debug)]
 pub struct Store {
     settings: WorkloadSettings,
     keys: Keys,

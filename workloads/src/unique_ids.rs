@@ -11,7 +11,6 @@ use crate::shared::settings::{lenient_stats, with_general};
 const GENERATE: Op = Op { f: "generate", key: None, value: Value::Null };
 
 /// The generators and checkers of the workload `unique-ids`.
-#[derive(Clone, Copy, Debug)]
 pub struct UniqueIds(pub WorkloadSettings);
 
 impl Workload for UniqueIds {

@@ -32,7 +32,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
 }];
 
 /// The generators and checkers of the workload `word-count`.
-#[derive(Clone, Copy, Debug)]
 pub struct WordCount(pub WorkloadSettings);
 
 impl WordCount {

@@ -14,7 +14,6 @@ use crate::shared::settings::{request_key, with_general};
 const READS: u32 = 30;
 
 /// The generators and checkers of the workload `counter`.
-#[derive(Clone, Debug)]
 pub struct Counter {
     settings: WorkloadSettings,
     keys: Keys,

@@ -17,7 +17,6 @@ const ENQUEUES: u32 = 48;
 const EMPTY: &str = "empty";
 
 /// The generators and checkers of the workload `queue`.
-#[derive(Clone, Debug)]
 pub struct Queue {
     settings: WorkloadSettings,
     keys: Keys,

@@ -17,7 +17,6 @@ use crate::shared::settings::{has_elements, key_text, with_general};
 use crate::shared::translated::Translated;
 
 /// The generators and checkers of the workload `sequence`.
-#[derive(Clone, Debug)]
 pub struct Sequence {
     settings: WorkloadSettings,
     keys: Keys,

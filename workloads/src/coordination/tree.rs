@@ -28,7 +28,6 @@ const PATHS: &[&str] = &["/a", "/ab", "/b", "/a/x", "/a/y", "/a/x/z", "/b/x", "/
 const ODD_PATHS: &[&str] = &["/", "/a/", "a", "/none/x"];
 
 /// The generators and checkers of the workload `tree`.
-#[derive(Clone, Copy, Debug)]
 pub struct Tree(pub WorkloadSettings);
 
 /// Generates the operations of one thread. The value of an operation is its request, and then its answer.

@@ -22,7 +22,6 @@ const READS: u32 = 40;
 const WRITES: u32 = 30;
 
 /// The generators and checkers of the workload `versions`.
-#[derive(Clone, Debug)]
 pub struct Versions {
     settings: WorkloadSettings,
     keys: Keys,

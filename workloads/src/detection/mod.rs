@@ -41,7 +41,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 ];
 
 /// The generators and checkers of the workload `detection`.
-#[derive(Clone, Copy, Debug)]
 pub struct Detection(pub WorkloadSettings);
 
 fn queries() -> impl Generator {

@@ -65,7 +65,6 @@ enum Answer {
 }
 
 /// The generators and checkers of the workload `kafka`.
-#[derive(Clone, Copy, Debug)]
 pub struct Kafka(pub WorkloadSettings);
 
 /// The highest offset of each key in the result of a poll.

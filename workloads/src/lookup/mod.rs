@@ -39,7 +39,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 ];
 
 /// The generators and checkers of the workload `lookup`.
-#[derive(Clone, Copy, Debug)]
 pub struct Lookup(pub WorkloadSettings);
 
 impl Workload for Lookup {

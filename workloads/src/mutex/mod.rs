@@ -33,7 +33,6 @@ const LOCKS: u64 = 2;
 const MOST_LOCKS: u64 = 8;
 
 /// The workload. Its requests are those of [`Lock`].
-#[derive(Clone, Debug)]
 pub struct Mutex {
     settings: WorkloadSettings,
     takes_two: bool,

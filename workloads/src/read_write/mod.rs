@@ -44,7 +44,6 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[
 ];
 
 /// The workload. Its operations are those of [`Register`], with a read for each cas.
-#[derive(Clone, Copy, Debug)]
 pub struct ReadWrite(pub Register);
 
 impl Workload for ReadWrite {

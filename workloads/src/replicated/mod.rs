@@ -84,7 +84,6 @@ impl Data {
 }
 
 /// The generators and checkers of the workloads for replicated data, one for each kind of [`Data`].
-#[derive(Clone, Copy, Debug)]
 pub struct Replicated {
     data: Data,
     settings: WorkloadSettings,

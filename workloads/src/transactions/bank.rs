@@ -15,7 +15,6 @@ use crate::shared::settings::{lenient_stats, with_general};
 const READ: Op = Op { f: "read", key: None, value: Value::Null };
 
 /// The generators and checkers of the workload `bank`.
-#[derive(Clone, Copy, Debug)]
 pub(crate) struct Bank(pub WorkloadSettings);
 
 impl Bank {

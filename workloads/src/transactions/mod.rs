@@ -40,7 +40,6 @@ pub(crate) enum Pattern {
 }
 
 /// The workload of transactions with this pattern.
-#[derive(Clone, Copy, Debug)]
 pub(crate) struct Transactions(pub Pattern, pub WorkloadSettings);
 
 fn operation(steps: &[MicroOp]) -> Op {

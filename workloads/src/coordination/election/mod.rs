@@ -36,7 +36,6 @@ const ASKING: u32 = 75;
 const RESIGNING: u32 = 40;
 
 /// The generators and checkers of the workload `election`.
-#[derive(Clone, Debug)]
 pub struct Election {
     settings: WorkloadSettings,
     keys: Keys,

@@ -35,7 +35,6 @@ const FINAL_OPERATIONS: u64 = 40;
 const WAIT_MS: u64 = 50;
 
 /// The generators and checkers of the workload `events`.
-#[derive(Clone, Debug)]
 pub struct Events {
     settings: WorkloadSettings,
     keys: Keys,

@@ -48,7 +48,6 @@ const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
 /// The generators and checkers of the workloads `ephemeral` and `membership`.
-#[derive(Clone, Copy, Debug)]
 pub struct Presence {
     settings: WorkloadSettings,
     names: OperationNames,

@@ -40,7 +40,6 @@ const TRANSFERS: u32 = 1;
 const FINAL_READS: u64 = 2;
 
 /// The generators and checkers of the workload `synced`.
-#[derive(Clone, Copy, Debug)]
 pub struct Synced(pub WorkloadSettings);
 
 /// Generates the operations of one thread.

@@ -35,7 +35,6 @@ const FINAL_READS: u64 = 8;
 const PAUSE_NS: u64 = 1_000_000_000;
 
 /// The generators and checkers of the workload `watch`.
-#[derive(Clone, Debug)]
 pub struct Watch {
     settings: WorkloadSettings,
     keys: Keys,
