@@ -4,7 +4,7 @@ use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 
 use crate::draw::Draw;
-use crate::{Fault, Injection, Link, Role, Roles, Targets};
+use crate::{Fault, Injection, Role, Roles};
 
 /// The common properties of all faults of one kind.
 pub(crate) struct KindInfo {
@@ -118,27 +118,9 @@ pub(crate) trait Definition {
         Ok(())
     }
 
-    /// The targeted nodes. `None` if it affects links.
-    fn targets(&self) -> Option<&Targets> {
-        None
-    }
-
-    /// The targeted nodes, to change them. `None` if it affects links.
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        None
-    }
-
-    /// The links that it names.
-    fn links(&self) -> &[Link] {
-        &[]
-    }
-
-    /// The role that must be resolved before it can begin.
+    /// The role that must be resolved before it can begin, if it affects links.
     fn role(&self) -> Option<Role> {
-        match self.targets() {
-            Some(Targets::Role(role)) => Some(*role),
-            _ => None,
-        }
+        None
     }
 
     /// Whether its nodes stay down permanently.

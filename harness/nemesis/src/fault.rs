@@ -2,7 +2,7 @@
 
 use ordalia_node::NodeId;
 
-use crate::{Fault, Injection, Link, Role, Roles, Targets};
+use crate::{Fault, Injection, Role, Roles, Targets};
 
 impl Fault {
     /// The operation to inject, in a cluster of these nodes with these roles. `None` if no node is known to have the
@@ -19,12 +19,10 @@ impl Fault {
 
     /// The role that must be resolved before the fault can begin.
     pub fn role(&self) -> Option<Role> {
-        self.definition().role()
-    }
-
-    /// The targeted nodes. `None` if it affects links.
-    pub fn targets(&self) -> Option<&Targets> {
-        self.definition().targets()
+        match self.targets() {
+            Some(Targets::Role(role)) => Some(*role),
+            _ => self.definition().role(),
+        }
     }
 
     /// One fault with the effects of both. `None` if there is none.
@@ -37,11 +35,6 @@ impl Fault {
     pub(crate) fn steps_to_end(&self, injection: &Injection) -> u32 {
         let nodes = injection.nodes().filter(|_| self.definition().ends_in_turn());
         nodes.map_or(1, |nodes| u32::try_from(nodes.len()).unwrap_or(u32::MAX).max(1))
-    }
-
-    /// All named links.
-    pub(crate) fn links(&self) -> &[Link] {
-        self.definition().links()
     }
 
     /// Whether its nodes stay down permanently.

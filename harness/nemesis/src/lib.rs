@@ -54,7 +54,7 @@ pub use link_state::{LinkState, compose};
 pub use machine::{Alarm, Handle, Input, Nemesis, Next, Polling, Step};
 pub use outcome::Outcome;
 pub use parts::{CutMode, Injection, Link, LinkChange, Role, Roles, Targets};
-pub use presets::{Preset, PresetInfo, presets};
+pub use presets::Preset;
 pub use profile::{Profile, ProfileError};
 pub use record::FaultRecord;
 pub use schedule::{Schedule, TimedFault};

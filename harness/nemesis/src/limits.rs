@@ -70,7 +70,7 @@ fn nodes_hit<'a>(faults: impl Iterator<Item = &'a TimedFault>) -> usize {
 fn spare_one(fault: &mut TimedFault) -> bool {
     // The time chooses the node, so that it is not always the last one.
     let choice = fault.at_ms as usize;
-    let Some(Targets::Nodes(nodes)) = fault.fault.definition_mut().targets_mut() else { return false };
+    let Some(Targets::Nodes(nodes)) = fault.fault.targets_mut() else { return false };
     let has_several = nodes.len() > 1;
     if has_several {
         nodes.remove(choice % nodes.len());

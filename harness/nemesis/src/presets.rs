@@ -12,41 +12,18 @@ use crate::{CutMode, Delay, FaultKind, Kill, Partition, PartitionShape, Targets,
 /// The minimum election timeout for which the sequences are written, in milliseconds.
 pub(crate) const ELECTION_MS: u64 = 300;
 
-/// A sequence of faults that provokes a rare interleaving. It is repeated during the load.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Preset {
-    /// Voters crash and restart during elections.
-    VoteStorm,
-    /// One leader after the other fails while only a minority has its last entries.
-    Figure8,
-}
-
-/// The description of a preset.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct PresetInfo {
-    /// The name on the command line.
-    pub name: &'static str,
-    /// What the preset does and which defects it finds, in one line.
-    pub about: &'static str,
-}
-
-/// All presets.
-pub fn presets() -> Vec<PresetInfo> {
-    Preset::ALL.iter().map(|preset| PresetInfo { name: preset.name(), about: preset.about() }).collect()
+ordalia_node::named! {
+    /// A sequence of faults that provokes a rare interleaving. It is repeated during the load.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+    pub enum Preset {
+        /// Voters crash and restart during elections.
+        VoteStorm = "vote-storm",
+        /// One leader after the other fails while only a minority has its last entries.
+        Figure8 = "figure-8",
+    }
 }
 
 impl Preset {
-    /// All presets, in the order in which they are shown.
-    pub const ALL: [Preset; 2] = [Preset::VoteStorm, Preset::Figure8];
-
-    /// The name on the command line.
-    pub fn name(self) -> &'static str {
-        match self {
-            Preset::VoteStorm => "vote-storm",
-            Preset::Figure8 => "figure-8",
-        }
-    }
-
     /// What the preset does and which defects it finds, in one line.
     pub fn about(self) -> &'static str {
         match self {
@@ -205,6 +182,5 @@ mod tests {
     #[test]
     fn fewer_than_three_nodes_have_no_storm() {
         assert!(preset("vote-storm,figure-8", 2).is_empty());
-        assert_eq!(presets().len(), Preset::ALL.len());
     }
 }

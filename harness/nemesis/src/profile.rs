@@ -175,7 +175,7 @@ impl Profile {
             self.in_bursts = true;
             return true;
         }
-        if let Some(preset) = Preset::ALL.into_iter().find(|preset| preset.name() == name) {
+        if let Some(preset) = Preset::named(name) {
             self.presets.insert(preset);
             return true;
         }

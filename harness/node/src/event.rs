@@ -45,28 +45,18 @@ impl NodeEvent {
     }
 }
 
-/// The type of a [`NodeEvent`].
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum NodeEventKind {
-    /// The operation begins.
-    Invoke,
-    /// The operation took effect.
-    Ok,
-    /// The operation certainly did not take effect.
-    Fail,
-    /// It is unknown whether the operation took effect.
-    Info,
-}
-
-impl NodeEventKind {
-    /// The name of this type in a history: `invoke`, `ok`, `fail` or `info`.
-    pub const fn name(self) -> &'static str {
-        match self {
-            NodeEventKind::Invoke => "invoke",
-            NodeEventKind::Ok => "ok",
-            NodeEventKind::Fail => "fail",
-            NodeEventKind::Info => "info",
-        }
+crate::named! {
+    /// The type of a [`NodeEvent`].
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum NodeEventKind {
+        /// The operation begins.
+        Invoke = "invoke",
+        /// The operation took effect.
+        Ok = "ok",
+        /// The operation certainly did not take effect.
+        Fail = "fail",
+        /// It is unknown whether the operation took effect.
+        Info = "info",
     }
 }

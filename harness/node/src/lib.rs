@@ -34,6 +34,7 @@ mod info;
 mod invariant;
 mod key;
 mod message_types;
+mod named;
 mod node;
 pub mod process;
 mod status;

@@ -101,7 +101,7 @@ pub fn parse(config: &NodeConfig) -> Result<Settings, StartError> {
         Ok(usize::try_from(option.read_number(options, 1..)?).unwrap_or(usize::MAX))
     };
     Ok(Settings {
-        reads: READS.read_name(options, &[Reads::ReadIndex, Reads::Lease, Reads::Local], Reads::name)?,
+        reads: READS.read_name(options, &Reads::ALL, Reads::name)?,
         election_timeout: Duration::from_millis(ELECTION_TIMEOUT.read_number(options, 10..=3_600_000)?),
         snapshot_every,
         retained: CATCH_UP.read_number(options, 0..)?.min(snapshot_every),

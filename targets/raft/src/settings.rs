@@ -4,26 +4,17 @@ use std::time::Duration;
 
 use crate::bugs::Bugs;
 
-/// How reads are served.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reads {
-    /// The leader serves reads after a round of heartbeats has confirmed that it still leads (thesis §6.4).
-    ReadIndex,
-    /// The leader serves reads at once, while its lease is valid (thesis §6.4.1).
-    Lease,
-    /// Any node serves reads from its applied state, which is not linearizable. Queries that need the leader are still
-    /// served as with `ReadIndex`.
-    Local,
-}
-
-impl Reads {
-    /// The name of the read mode on the command line.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Reads::ReadIndex => "read-index",
-            Reads::Lease => "lease",
-            Reads::Local => "local",
-        }
+ordalia_node::named! {
+    /// How reads are served.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum Reads {
+        /// The leader serves reads after a round of heartbeats has confirmed that it still leads (thesis §6.4).
+        ReadIndex = "read-index",
+        /// The leader serves reads at once, while its lease is valid (thesis §6.4.1).
+        Lease = "lease",
+        /// Any node serves reads from its applied state, which is not linearizable. Queries that need the leader are
+        /// still served as with `ReadIndex`.
+        Local = "local",
     }
 }
 

@@ -8,7 +8,7 @@ use ordalia::Failure;
 use ordalia::catalog::ENSEMBLE;
 use ordalia::requests::request_types;
 use ordalia_checker::linearizable::MODELS;
-use ordalia_nemesis::{FaultKind, presets};
+use ordalia_nemesis::{FaultKind, Preset};
 use ordalia_node::{BugInfo, InvariantInfo};
 
 use crate::args::{ClaimsArgs, ListArgs, Listing};
@@ -171,7 +171,7 @@ fn faults() -> Vec<(String, String)> {
         ("triggers", TRIGGERS),
         ("bursts", BURSTS),
     ];
-    let sets = sets.into_iter().chain(presets().into_iter().map(|preset| (preset.name, preset.about)));
+    let sets = sets.into_iter().chain(Preset::ALL.map(|preset| (preset.name(), preset.about())));
     all.into_iter()
         .chain(head("Sets and patterns"))
         .chain(sets.map(|(name, about)| (format!("  {name}"), about.to_owned())))

@@ -129,7 +129,7 @@ impl<'a> Episodes<'a> {
         let mut fault = self.fault(kind, row);
         let at_leader = trigger.has_leader && self.draw.rng.one_in(3);
         let role = if at_leader && self.draw.has_leader { Role::Leader } else { Role::Trigger };
-        if let Some(targets) = fault.definition_mut().targets_mut() {
+        if let Some(targets) = fault.targets_mut() {
             *targets = Targets::Role(role);
         }
         if delay_ms < for_ms {

@@ -76,10 +76,6 @@ impl Definition for Bandwidth {
         }
     }
 
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
-
     fn simpler(&self) -> Vec<Fault> {
         let steady = Self { jam_ms: 0, ..self.clone() };
         if self.jam_ms > 0 { vec![steady.into()] } else { Vec::new() }

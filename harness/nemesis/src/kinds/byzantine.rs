@@ -63,12 +63,4 @@ impl Definition for Byzantine {
     fn label(&self, resolved: Option<&Injection>) -> String {
         format!("byzantine {}: {:?}", targets_label(&self.targets, resolved), self.strategy).to_lowercase()
     }
-
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
 }

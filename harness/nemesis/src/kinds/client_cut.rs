@@ -45,12 +45,4 @@ impl Definition for ClientCut {
     fn label(&self, resolved: Option<&Injection>) -> String {
         format!("cut clients from {}", targets_label(&self.targets, resolved))
     }
-
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
 }

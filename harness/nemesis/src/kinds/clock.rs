@@ -89,12 +89,4 @@ impl Definition for Clock {
             "expected jump_ms up to {MAX_JUMP_MS} and drift_ppm from {MIN_DRIFT_PPM} to {MAX_DRIFT_PPM}, and not both 0; found jump_ms {jump_ms} and drift_ppm {drift_ppm}"
         ))
     }
-
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
 }

@@ -47,14 +47,6 @@ impl Definition for Crash {
         format!("crash {} before effect {next}", targets_label(&self.targets, resolved))
     }
 
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
-
     fn simpler(&self) -> Vec<Fault> {
         let earlier = Self { after: self.after / 2, ..self.clone() };
         if self.after > 0 { vec![earlier.into()] } else { Vec::new() }

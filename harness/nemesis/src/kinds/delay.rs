@@ -65,10 +65,6 @@ impl Definition for Delay {
         }
     }
 
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
-
     fn scale(&mut self, scaled: &dyn Fn(u64) -> u64) {
         self.delay_ms = scaled(self.delay_ms);
         self.jitter_ms = scaled(self.jitter_ms);

@@ -116,14 +116,6 @@ impl Definition for Disk {
         }
     }
 
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
-
     fn is_lasting(&self) -> bool {
         self.fault == DiskFault::Flip
     }

@@ -42,8 +42,4 @@ impl Definition for Duplicate {
     fn check(&self) -> Result<(), String> {
         crate::check::probability(self.probability)
     }
-
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
 }

@@ -57,10 +57,6 @@ impl Definition for Hold {
         }
     }
 
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
-
     fn simpler(&self) -> Vec<Fault> {
         let halves = halves(&self.links).into_iter();
         halves.map(|links| Fault::from(Self { links, ..self.clone() })).collect()

@@ -49,14 +49,6 @@ impl Definition for Kill {
         format!("kill {}", targets_label(&self.targets, resolved))
     }
 
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
-
     fn joined(&self, other: &Fault) -> Option<Fault> {
         let Fault::Kill(other) = other else { return None };
         Some(Kill { targets: self.targets.joined(&other.targets)? }.into())

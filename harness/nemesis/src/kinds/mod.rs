@@ -22,10 +22,12 @@ pub use partition::PartitionShape;
 use serde::{Deserialize, Serialize};
 
 use crate::definition::{Definition, KindInfo};
+use crate::{Link, Targets};
 
-/// Defines [`FaultKind`] and [`Fault`] for all kinds, in the order in which they are shown and drawn.
+/// Defines [`FaultKind`] and [`Fault`] for all kinds, in the order in which they are shown and drawn. Each kind names
+/// its field with the nodes that it hits, or with the links that it changes.
 macro_rules! kinds {
-    ($($module:ident::$name:ident),+ $(,)?) => {
+    ($($module:ident::$name:ident $(hits $targets:ident)? $(changes $links:ident)?,)+) => {
         $(pub use $module::$name;)+
 
         /// The kinds of fault.
@@ -63,6 +65,20 @@ macro_rules! kinds {
                 match self { $(Fault::$name(_) => FaultKind::$name,)+ }
             }
 
+            /// The targeted nodes. `None` if it affects links.
+            pub fn targets(&self) -> Option<&Targets> {
+                match self { $($(Fault::$name(fault) => Some(&fault.$targets),)?)+ _ => None }
+            }
+
+            pub(crate) fn targets_mut(&mut self) -> Option<&mut Targets> {
+                match self { $($(Fault::$name(fault) => Some(&mut fault.$targets),)?)+ _ => None }
+            }
+
+            /// All named links.
+            pub(crate) fn links(&self) -> &[Link] {
+                match self { $($(Fault::$name(fault) => &fault.$links,)?)+ _ => &[] }
+            }
+
             pub(crate) fn definition(&self) -> &dyn Definition {
                 match self { $(Fault::$name(fault) => fault,)+ }
             }
@@ -75,20 +91,20 @@ macro_rules! kinds {
 }
 
 kinds! {
-    kill::Kill,
-    pause::Pause,
-    partition::Partition,
-    delay::Delay,
-    loss::Loss,
-    duplicate::Duplicate,
-    reorder::Reorder,
-    bandwidth::Bandwidth,
-    hold::Hold,
-    replay::Replay,
-    crash::Crash,
-    clock::Clock,
-    disk::Disk,
-    restart_all::RestartAll,
-    byzantine::Byzantine,
-    client_cut::ClientCut,
+    kill::Kill hits targets,
+    pause::Pause hits targets,
+    partition::Partition changes links,
+    delay::Delay changes links,
+    loss::Loss changes links,
+    duplicate::Duplicate changes links,
+    reorder::Reorder changes links,
+    bandwidth::Bandwidth changes links,
+    hold::Hold changes links,
+    replay::Replay changes links,
+    crash::Crash hits targets,
+    clock::Clock hits targets,
+    disk::Disk hits targets,
+    restart_all::RestartAll hits targets,
+    byzantine::Byzantine hits targets,
+    client_cut::ClientCut hits targets,
 }

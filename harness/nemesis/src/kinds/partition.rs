@@ -4,8 +4,6 @@
 //! election timeout, the others commit entries that it does not know. With one-way cuts and rings of majorities, the
 //! nodes disagree on which nodes are alive.
 
-use std::fmt;
-
 use ordalia_history::FaultEffect;
 use ordalia_node::{Hazard, NodeId};
 use serde::{Deserialize, Serialize};
@@ -34,28 +32,30 @@ pub struct Partition {
     pub hub: Option<NodeId>,
 }
 
-/// The shape of a partition. `links` lists the links that are cut.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum PartitionShape {
-    /// Two halves, or a minority and a majority that are almost equal.
-    Halves,
-    /// One node against all others.
-    One,
-    /// A bare majority cut off from the rest.
-    Majority,
-    /// A random minority cut off from the rest.
-    Minority,
-    /// Every node reaches a majority, and no two nodes reach the same one.
-    MajoritiesRing,
-    /// Two halves, and one node that reaches both.
-    Bridge,
-    /// Links cut in one direction only.
-    OneWay,
-    /// One node reaches all others, which do not reach each other. So only that node can be elected.
-    Star,
-    /// The leader against all others. Resolved when the fault begins.
-    Leader,
+ordalia_node::named! {
+    /// The shape of a partition. `links` lists the links that are cut.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "kebab-case")]
+    pub enum PartitionShape {
+        /// Two halves, or a minority and a majority that are almost equal.
+        Halves = "halves",
+        /// One node against all others.
+        One = "one",
+        /// A bare majority cut off from the rest.
+        Majority = "majority",
+        /// A random minority cut off from the rest.
+        Minority = "minority",
+        /// Every node reaches a majority, and no two nodes reach the same one.
+        MajoritiesRing = "majorities-ring",
+        /// Two halves, and one node that reaches both.
+        Bridge = "bridge",
+        /// Links cut in one direction only.
+        OneWay = "one-way",
+        /// One node reaches all others, which do not reach each other. So only that node can be elected.
+        Star = "star",
+        /// The leader against all others. Resolved when the fault begins.
+        Leader = "leader",
+    }
 }
 
 /// The minimum number of nodes of each shape. With two nodes only the link between them can be cut.
@@ -94,9 +94,8 @@ pub(crate) const INFO: KindInfo = KindInfo {
         swept("unanswered", 2, 300, 2000).on(TimedFault::MESSAGE),
     ],
     draw: |variant, draw| {
-        let named = PartitionShape::ALL.into_iter().find(|shape| shape.name() == variant);
         // `unanswered` differs only in its trigger.
-        let shape = named.unwrap_or(PartitionShape::OneWay);
+        let shape = PartitionShape::named(variant).unwrap_or(PartitionShape::OneWay);
         let min_nodes =
             VARIANTS.iter().find(|known| known.name == variant).map_or(2, |known| known.min_nodes);
         let within = draw.divided(min_nodes);
@@ -143,10 +142,6 @@ impl Definition for Partition {
         }
     }
 
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
-
     fn role(&self) -> Option<Role> {
         self.waits_for_leader().then_some(Role::Leader)
     }
@@ -160,34 +155,6 @@ impl Definition for Partition {
 }
 
 impl PartitionShape {
-    /// All shapes, in the order in which they are shown.
-    pub const ALL: [PartitionShape; 9] = [
-        PartitionShape::Halves,
-        PartitionShape::One,
-        PartitionShape::Majority,
-        PartitionShape::Minority,
-        PartitionShape::MajoritiesRing,
-        PartitionShape::Bridge,
-        PartitionShape::OneWay,
-        PartitionShape::Star,
-        PartitionShape::Leader,
-    ];
-
-    /// The name on the command line and in schedules.
-    pub fn name(self) -> &'static str {
-        match self {
-            PartitionShape::Halves => "halves",
-            PartitionShape::One => "one",
-            PartitionShape::Majority => "majority",
-            PartitionShape::Minority => "minority",
-            PartitionShape::MajoritiesRing => "majorities-ring",
-            PartitionShape::Bridge => "bridge",
-            PartitionShape::OneWay => "one-way",
-            PartitionShape::Star => "star",
-            PartitionShape::Leader => "leader",
-        }
-    }
-
     /// The links to cut for this shape among these nodes, which must be enough for it. None for
     /// [`PartitionShape::Leader`], which is resolved when the fault begins.
     pub(crate) fn cut(self, nodes: &[NodeId], rng: &mut Rng) -> Vec<Link> {
@@ -205,12 +172,6 @@ impl PartitionShape {
             PartitionShape::Star => all_links(&order[1..]),
             PartitionShape::Leader => Vec::new(),
         }
-    }
-}
-
-impl fmt::Display for PartitionShape {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.name())
     }
 }
 

@@ -51,14 +51,6 @@ impl Definition for Pause {
         format!("pause {}", targets_label(&self.targets, resolved))
     }
 
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
-
     fn joined(&self, other: &Fault) -> Option<Fault> {
         let Fault::Pause(other) = other else { return None };
         Some(Pause { targets: self.targets.joined(&other.targets)? }.into())

@@ -42,8 +42,4 @@ impl Definition for Reorder {
     fn check(&self) -> Result<(), String> {
         crate::check::probability(self.probability)
     }
-
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
 }

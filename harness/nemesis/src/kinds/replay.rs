@@ -47,10 +47,6 @@ impl Definition for Replay {
         crate::check::probability(self.probability)
     }
 
-    fn links(&self) -> &[Link] {
-        &self.links
-    }
-
     fn simpler(&self) -> Vec<Fault> {
         let halves = halves(&self.links).into_iter();
         halves.map(|links| Fault::from(Self { links, ..self.clone() })).collect()

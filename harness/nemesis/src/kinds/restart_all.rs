@@ -40,14 +40,6 @@ impl Definition for RestartAll {
         format!("kill all, start {} in turn", targets_label(&self.targets, resolved))
     }
 
-    fn targets(&self) -> Option<&Targets> {
-        Some(&self.targets)
-    }
-
-    fn targets_mut(&mut self) -> Option<&mut Targets> {
-        Some(&mut self.targets)
-    }
-
     fn ends_in_turn(&self) -> bool {
         true
     }

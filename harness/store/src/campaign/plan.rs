@@ -10,19 +10,21 @@ use crate::plan::Mode;
 /// The estimated time of a real test beyond its load: start, heal, final phase.
 const REAL_EXTRA: Duration = Duration::from_secs(10);
 
-/// Whether a campaign ends early after a failure.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum StopEarly {
-    /// The campaign runs all of its jobs.
-    #[default]
-    Never,
-    /// Each cell ends at its first invalid run, and the others go on.
-    Cell,
-    /// The campaign ends at the first run that is not valid.
-    Unknown,
-    /// The campaign ends at the first run that is invalid.
-    Invalid,
+ordalia_node::named! {
+    /// Whether a campaign ends early after a failure.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "lowercase")]
+    pub enum StopEarly {
+        /// The campaign runs all of its jobs.
+        #[default]
+        Never = "never",
+        /// Each cell ends at its first invalid run, and the others go on.
+        Cell = "cell",
+        /// The campaign ends at the first run that is not valid.
+        Unknown = "unknown",
+        /// The campaign ends at the first run that is invalid.
+        Invalid = "invalid",
+    }
 }
 
 /// A parsed and validated matrix.

@@ -7,25 +7,21 @@ use ordalia_vocabulary::recipes::RecipeAnswer;
 use crate::client::{Session, SessionEvent};
 use crate::recipes::{Election, ElectionOutcome, Lock, LockOutcome, Membership, MembershipOutcome};
 
-/// The kind of a resource.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Kind {
-    Lock,
-    Leadership,
-    Hold,
-    Member,
+ordalia_node::named! {
+    /// The kind of a resource, with the name of the node under which those of its kind are.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub(super) enum Kind {
+        Lock = "locks",
+        Leadership = "elections",
+        Hold = "holders",
+        Member = "members",
+    }
 }
 
 impl Kind {
     /// The parent node for a key.
     pub fn directory(self, key: &Key) -> String {
-        let parent = match self {
-            Self::Lock => "locks",
-            Self::Leadership => "elections",
-            Self::Hold => "holders",
-            Self::Member => "members",
-        };
-        format!("/{parent}/{key}")
+        format!("/{self}/{key}")
     }
 }
 

@@ -1,7 +1,5 @@
 //! One step of a node, as the rules see it.
 
-use std::fmt;
-
 use ordalia_node::{Effect, NodeId, Time};
 
 use super::cause::Cause;
@@ -9,23 +7,14 @@ use crate::message::{AppendResult, Message};
 use crate::role::Role;
 use crate::{Raft, StateMachine, Timer};
 
-/// A role without its state.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum RoleKind {
-    Follower,
-    PreCandidate,
-    Candidate,
-    Leader,
-}
-
-impl fmt::Display for RoleKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Follower => "a follower",
-            Self::PreCandidate => "a pre-candidate",
-            Self::Candidate => "a candidate",
-            Self::Leader => "the leader",
-        })
+ordalia_node::named! {
+    /// A role without its state.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(super) enum RoleKind {
+        Follower = "a follower",
+        PreCandidate = "a pre-candidate",
+        Candidate = "a candidate",
+        Leader = "the leader",
     }
 }
 

@@ -11,40 +11,39 @@ use ordalia_history::{Format, Reading, Setting, Value};
 use super::properties::{BANK, with_linearizable};
 use crate::args::{CheckArgs, ImportArgs};
 
-/// A flag that only some checkers use.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Flag {
-    Model,
-    Initial,
-    Total,
-    Key,
-    Algorithm,
-    Level,
-    TimeLimit,
-    Memory,
-    Html,
-    Certificate,
-    Minimal,
+ordalia_node::named! {
+    /// A flag that only some checkers use.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    enum Flag {
+        Model = "--model",
+        Initial = "--initial",
+        Total = "--total",
+        Key = "--key",
+        Algorithm = "--algorithm",
+        Level = "--level",
+        TimeLimit = "--time-limit",
+        Memory = "--memory",
+        Html = "--html",
+        Certificate = "--certificate",
+        Minimal = "--minimal",
+    }
 }
 
 impl Flag {
-    /// The name of the flag, and what it needs to have an effect.
-    fn describe(self) -> (&'static str, &'static str) {
-        const WITH_PROOFS: &str = "the checker linearizable or isolation, and another model than barrier";
+    /// What the flag needs to have an effect.
+    fn needs(self) -> &'static str {
         match self {
-            Self::Model => ("--model", "the checker linearizable, or transactions of that model"),
-            Self::Initial => {
-                ("--initial", "objects that can begin with that value (for a bank, use --total)")
+            Self::Model => "the checker linearizable, or transactions of that model",
+            Self::Initial => "objects that can begin with that value (for a bank, use --total)",
+            Self::Total => "the checker bank",
+            Self::Key => "operations on single objects",
+            Self::Algorithm => "the checker linearizable",
+            Self::Level => "the checker isolation",
+            Self::TimeLimit | Self::Memory => "a checker that searches",
+            Self::Html => "the checker linearizable or isolation",
+            Self::Certificate | Self::Minimal => {
+                "the checker linearizable or isolation, and another model than barrier"
             }
-            Self::Total => ("--total", "the checker bank"),
-            Self::Key => ("--key", "operations on single objects"),
-            Self::Algorithm => ("--algorithm", "the checker linearizable"),
-            Self::Level => ("--level", "the checker isolation"),
-            Self::TimeLimit => ("--time-limit", "a checker that searches"),
-            Self::Memory => ("--memory", "a checker that searches"),
-            Self::Html => ("--html", "the checker linearizable or isolation"),
-            Self::Certificate => ("--certificate", WITH_PROOFS),
-            Self::Minimal => ("--minimal", WITH_PROOFS),
         }
     }
 }
@@ -94,8 +93,8 @@ impl Unclaimed {
 
     /// Fails if a flag was not claimed. `found` describes what is checked, for the message.
     fn refuse(self, found: &str) -> Result<(), Failure> {
-        let Some((name, needs)) = self.0.first().map(|flag| flag.describe()) else { return Ok(()) };
-        Err(Failure::usage(format!("{name} has no effect: it needs {needs}, found {found}")))
+        let Some(flag) = self.0.first() else { return Ok(()) };
+        Err(Failure::usage(format!("{flag} has no effect: it needs {}, found {found}", flag.needs())))
     }
 }
 

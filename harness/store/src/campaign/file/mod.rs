@@ -102,7 +102,7 @@ impl<'i> File<'_, 'i> {
             Some(key) => {
                 let source = self.reader.source;
                 let mut text = unknown("key", key.get_ref(), KEYS);
-                if Key::ALL.iter().any(|cell| cell.name() == key.get_ref().as_ref()) {
+                if Key::named(key.get_ref()).is_some() {
                     text = format!("the key {:?} belongs in [matrix] or [defaults]", key.get_ref());
                 }
                 Err(source.wrong(source.line(key.span().start), text))
@@ -236,7 +236,7 @@ impl<'i> File<'_, 'i> {
         }
         let known = Key::ALL.map(Key::name);
         let read = table.iter().map(|(name, value)| {
-            let key = Key::ALL.into_iter().find(|key| key.name() == name.get_ref().as_ref());
+            let key = Key::named(name.get_ref());
             let line = source.line(name.span().start);
             let what = format!("key of [{what}]");
             let key = key.ok_or_else(|| source.wrong(line, unknown(&what, name.get_ref(), known)))?;
@@ -251,12 +251,6 @@ impl std::str::FromStr for StopEarly {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        match text {
-            "never" => Ok(StopEarly::Never),
-            "cell" => Ok(StopEarly::Cell),
-            "unknown" => Ok(StopEarly::Unknown),
-            "invalid" => Ok(StopEarly::Invalid),
-            _ => Err(unknown("value of stop-early", text, ["never", "cell", "unknown", "invalid"])),
-        }
+        Self::named(text).ok_or_else(|| unknown("value of stop-early", text, Self::ALL.map(Self::name)))
     }
 }

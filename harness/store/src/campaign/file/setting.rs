@@ -16,66 +16,26 @@ use crate::record::read_text;
 /// The maximum number of seeds of a cell. A larger number is probably a mistake.
 const MAX_SEEDS: u64 = 1_000_000;
 
-/// A key of a cell. The order is that of the matrix: the last key changes fastest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Key {
-    Mode,
-    Target,
-    Options,
-    Workload,
-    Faults,
-    Nodes,
-    Concurrency,
-    Rate,
-    FaultInterval,
-    TimeLimit,
-    ClientTimeout,
-    Liveness,
-    Schedule,
-    BeyondAssumptions,
-    Draw,
-    Seeds,
-}
-
-impl Key {
-    pub const ALL: [Key; 16] = [
-        Key::Mode,
-        Key::Target,
-        Key::Options,
-        Key::Workload,
-        Key::Faults,
-        Key::Nodes,
-        Key::Concurrency,
-        Key::Rate,
-        Key::FaultInterval,
-        Key::TimeLimit,
-        Key::ClientTimeout,
-        Key::Liveness,
-        Key::Schedule,
-        Key::BeyondAssumptions,
-        Key::Draw,
-        Key::Seeds,
-    ];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Key::Mode => "mode",
-            Key::Target => "target",
-            Key::Options => "options",
-            Key::Workload => "workload",
-            Key::Faults => "faults",
-            Key::Nodes => "nodes",
-            Key::Concurrency => "concurrency",
-            Key::Rate => "rate",
-            Key::FaultInterval => "fault-interval",
-            Key::TimeLimit => "time-limit",
-            Key::ClientTimeout => "client-timeout",
-            Key::Liveness => "liveness",
-            Key::Schedule => "schedule",
-            Key::BeyondAssumptions => "beyond-assumptions",
-            Key::Draw => "draw",
-            Key::Seeds => "seeds",
-        }
+ordalia_node::named! {
+    /// A key of a cell. The order is that of the matrix: the last key changes fastest.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+    pub(super) enum Key {
+        Mode = "mode",
+        Target = "target",
+        Options = "options",
+        Workload = "workload",
+        Faults = "faults",
+        Nodes = "nodes",
+        Concurrency = "concurrency",
+        Rate = "rate",
+        FaultInterval = "fault-interval",
+        TimeLimit = "time-limit",
+        ClientTimeout = "client-timeout",
+        Liveness = "liveness",
+        Schedule = "schedule",
+        BeyondAssumptions = "beyond-assumptions",
+        Draw = "draw",
+        Seeds = "seeds",
     }
 }
 
@@ -230,10 +190,8 @@ impl Reader<'_> {
 
     fn mode(&self, value: &Value<'_>) -> Result<Mode, FileError> {
         let text = self.text(value, "mode", "\"sim\" or \"real\"")?;
-        let modes = [Mode::Sim, Mode::Real];
-        let names = modes.map(Mode::name);
-        let mode = modes.into_iter().find(|mode| mode.name() == text);
-        mode.ok_or_else(|| self.source.wrong(self.line(value), unknown("mode", &text, names)))
+        let names = Mode::ALL.map(Mode::name);
+        Mode::named(&text).ok_or_else(|| self.source.wrong(self.line(value), unknown("mode", &text, names)))
     }
 
     fn faults(&self, value: &Value<'_>) -> Result<String, FileError> {

@@ -6,31 +6,21 @@ use crate::metrics::Metrics;
 use crate::metrics::comparison::Unit;
 use crate::metrics::statistics::median;
 
-/// A metric that is compared with a baseline.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Metric {
-    /// The fraction of the operations that got a reply, 0 to 1.
-    Availability,
-    /// The median recovery time after the faults and heals of a run, in milliseconds.
-    RecoveryMs,
-    /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
-    P99Ms,
+ordalia_node::named! {
+    /// A metric that is compared with a baseline.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Metric {
+        /// The fraction of the operations that got a reply, 0 to 1.
+        Availability = "availability",
+        /// The median recovery time after the faults and heals of a run, in milliseconds.
+        RecoveryMs = "recovery",
+        /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
+        P99Ms = "p99 latency",
+    }
 }
 
 impl Metric {
-    /// All metrics.
-    pub const ALL: [Self; 3] = [Self::Availability, Self::RecoveryMs, Self::P99Ms];
-
-    /// The name in reports.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Availability => "availability",
-            Self::RecoveryMs => "recovery",
-            Self::P99Ms => "p99 latency",
-        }
-    }
-
     /// The value in a run. `None` if the run does not have it.
     pub fn of(self, metrics: &Metrics) -> Option<f64> {
         match self {
