@@ -5,10 +5,11 @@
 //! much of the text comes from nodes and files, which must not control the terminal.
 
 use std::io::{self, ErrorKind, IsTerminal, Write};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Mutex, OnceLock};
 use std::{fmt, mem};
 
 use ordalia_history::verdict::text::printable;
+pub use ordalia_runner::lock;
 use serde::Serialize;
 
 /// The first error of the standard output. Nothing is written after it.
@@ -47,11 +48,6 @@ pub fn held_notes(from: usize) -> Vec<String> {
 /// Prints the notes that were kept since [`hold_notes`], and stops keeping them.
 pub fn release_notes() {
     let _ = io::stderr().write_all(lock(&HELD).take().unwrap_or_default().concat().as_bytes());
-}
-
-/// Locks a mutex even if it is poisoned, because the display must go on after a panic of another thread.
-pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Whether progress is displayed live: on a terminal, and without `--plain`.

@@ -28,7 +28,7 @@ mod system;
 mod target;
 mod template;
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use ordalia_runner::lock;
 
 pub use clients::zookeeper;
 pub use sink::behind_redis;
@@ -36,11 +36,6 @@ pub use system::{from_text, load};
 
 /// The file that `ordalia new target` writes.
 pub const TEMPLATE: &str = include_str!("../template.toml");
-
-/// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// The beginning of a text from a program, in one line.
 fn excerpt(text: &str) -> String {

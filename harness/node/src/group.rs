@@ -35,13 +35,7 @@ impl Group {
 
     /// Creates a single group of all nodes, which take clients and have no leader.
     pub fn of_equals(nodes: u16) -> Vec<Self> {
-        vec![Self {
-            name: "nodes",
-            nodes: NodeId::all(nodes),
-            takes_clients: true,
-            followers_refuse: false,
-            elects: false,
-        }]
+        Self::of_all(nodes).into_iter().map(|group| Self { elects: false, ..group }).collect()
     }
 
     /// Creates two groups without clients and leaders: `first` has the first `size` nodes, and `second` has the others.

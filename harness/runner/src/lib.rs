@@ -46,6 +46,6 @@ pub use world::PANICKED;
 pub use world::live::Live;
 
 /// Locks a mutex, and ignores poisoning: the data is consistent after every statement.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -21,8 +21,6 @@ pub struct SimRun {
     pub links: Vec<LinkTotals>,
     /// The number of commits on the disk of each node.
     pub disks: Vec<DiskTotals>,
-    /// By how much the highest term grew during the load. `None` for nodes without terms.
-    pub elections: Option<u64>,
     /// The trace. Empty unless requested. Times count from the start of the simulation.
     pub trace: Vec<TraceEvent>,
     /// The abstract states that the run reached, in order of time. Empty unless requested.

@@ -64,6 +64,9 @@ impl Metrics {
 
 /// Measures, and prints a table.
 pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
+    if (args.sim || args.search) && args.rounds == 0 {
+        return Err(Failure::usage("expected at least one round"));
+    }
     if args.sim {
         return simulator::bench(catalog, args);
     }

@@ -71,7 +71,9 @@ fn print(rows: &[Row], json: bool) -> anyhow::Result<()> {
 /// One bug: the seeds that each round needed, their median, and how the first round found it.
 fn cells(row: &Row) -> [String; 6] {
     let found: Vec<&Found> = row.rounds.iter().flatten().collect();
-    let seeds: Vec<String> = row.rounds.iter().map(seeds_text).collect();
+    let text =
+        |found: &Option<Found>| found.as_ref().map_or("–".to_owned(), |found| found.seeds.to_string());
+    let seeds: Vec<String> = row.rounds.iter().map(text).collect();
     let by = found.first().map_or(String::new(), |found| {
         format!("{}: {} under {}", found.workload, found.checkers.join(", "), found.faults.join(", "))
     });
@@ -83,9 +85,4 @@ fn cells(row: &Row) -> [String; 6] {
         format!("{}/{}", found.len(), row.rounds.len()),
         by,
     ]
-}
-
-/// How many seeds a round needed.
-fn seeds_text(found: &Option<Found>) -> String {
-    found.as_ref().map_or("–".to_owned(), |found| found.seeds.to_string())
 }

@@ -109,8 +109,6 @@ impl Observer for Console {
         note!("starting the cluster; recording to {}", root.display());
     }
 
-    fn phase(&self, _: &str) {}
-
     fn progress(&self, now: &Progress) {
         let before = std::mem::replace(&mut *lock(&self.last), now.clone());
         crate::view::changes(&before, now)

@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_node::Assertions;
-use ordalia_runner::{Observer, Progress};
+use ordalia_runner::Observer;
 use ordalia_store::campaign::{Cell, Job, JobOutcome, JobResult, not_valid, storable};
 use ordalia_store::metrics::{Metrics, metrics_of};
 use ordalia_store::plan::{Mode, TestPlan, span};
@@ -43,9 +43,6 @@ impl Observer for DirectoryObserver<'_> {
     fn directory(&self, root: &Path) {
         (self.on_directory)(root);
     }
-    fn phase(&self, _: &str) {}
-    fn progress(&self, _: &Progress) {}
-    fn note(&self, _: &str) {}
 }
 
 /// The result of a test.

@@ -187,7 +187,6 @@ impl SimTest {
             status: &run.status,
             links: &run.links,
             disks: &run.disks,
-            elections: None,
         });
         Ok((verdict, metrics, run.info))
     }

@@ -55,12 +55,12 @@ struct Key {
 
 /// The time in which a fault was active.
 #[derive(Debug, Serialize)]
-struct Fault {
+pub(crate) struct Fault {
     colour: &'static str,
     label: String,
-    start: u64,
+    pub start: u64,
     /// The end of the fault; `None` if it was never healed.
-    end: Option<u64>,
+    pub end: Option<u64>,
 }
 
 /// One entry per operation, in order of invocation.
@@ -163,7 +163,7 @@ fn short(texts: &[String]) -> Vec<String> {
 }
 
 impl Fault {
-    fn of(window: &FaultWindow) -> Self {
+    pub(crate) fn of(window: &FaultWindow) -> Self {
         Fault {
             colour: crate::palette::fault(window).name,
             label: format::abridge(&window.label, 80),

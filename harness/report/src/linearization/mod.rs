@@ -11,6 +11,7 @@ mod page;
 mod rows;
 mod selection;
 
+pub(crate) use data::Fault;
 use ordalia_history::verdict::{Finding, Visualization, text};
 use ordalia_history::{FaultWindow, Numbering, Operation};
 

@@ -11,6 +11,7 @@ use super::diagram::{Arrow, Call, Delivery, Diagram, Event, Mark};
 use super::states::{Condition, Span, node_states};
 use super::window::Focus;
 use crate::format;
+use crate::linearization::Fault;
 use crate::load::Loaded;
 use crate::texts::Texts;
 
@@ -35,16 +36,6 @@ pub(super) struct Data {
     events: Events,
     arrows: Arrows,
     calls: Calls,
-}
-
-/// The time in which a fault was active.
-#[derive(Debug, Serialize)]
-struct Fault {
-    colour: &'static str,
-    label: String,
-    start: i64,
-    /// The end of the fault; `None` if it was never healed.
-    end: Option<i64>,
 }
 
 /// A kind of message.
@@ -186,13 +177,8 @@ fn is_call(call: &Call, loaded: &Loaded, operation: usize) -> bool {
 /// The faults that were active between `start` and `end`.
 fn faults(loaded: &Loaded, start: i64, end: i64) -> Vec<Fault> {
     let time = |ns: u64| i64::try_from(ns).unwrap_or(i64::MAX);
-    let faults = loaded.windows.iter().map(|window| Fault {
-        colour: crate::palette::fault(window).name,
-        label: format::abridge(&window.label, 80),
-        start: time(window.start_ns),
-        end: window.end_ns.map(time),
-    });
-    faults.filter(|fault| fault.start <= end && fault.end.is_none_or(|at| at >= start)).collect()
+    let is_shown = |fault: &Fault| time(fault.start) <= end && fault.end.is_none_or(|at| time(at) >= start);
+    loaded.windows.iter().map(Fault::of).filter(is_shown).collect()
 }
 
 impl Kind {

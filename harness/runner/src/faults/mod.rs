@@ -11,6 +11,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use ordalia_history::nanos;
 use ordalia_nemesis::{Alarm, Handle, Injection, Input, Nemesis, Next, Outcome, Polling, Schedule, Step};
 use ordalia_node::byzantine::Order;
 use processes::Processes;
@@ -154,8 +155,4 @@ impl<'a> Driver<'a> {
             Injection::Crash { .. } | Injection::Clock { .. } | Injection::Disk { .. } => Outcome::default(),
         }
     }
-}
-
-fn nanos(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }

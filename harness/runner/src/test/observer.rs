@@ -39,16 +39,16 @@ pub struct Progress {
 /// Receives the progress of a test.
 pub trait Observer: Send + Sync {
     /// The directory of the run was created.
-    fn directory(&self, root: &Path);
+    fn directory(&self, _root: &Path) {}
 
-    /// A phase begins. `name` describes it in a few words.
-    fn phase(&self, name: &str);
+    /// A phase begins. The name describes it in a few words.
+    fn phase(&self, _name: &str) {}
 
     /// Called several times per second during the load.
-    fn progress(&self, progress: &Progress);
+    fn progress(&self, _progress: &Progress) {}
 
     /// A message for the user.
-    fn note(&self, text: &str);
+    fn note(&self, _text: &str) {}
 
     /// The faults: when the load begins, and after each interactive change.
     fn schedule(&self, _schedule: &Schedule) {}
@@ -66,9 +66,4 @@ pub trait Observer: Send + Sync {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Silent;
 
-impl Observer for Silent {
-    fn directory(&self, _: &Path) {}
-    fn phase(&self, _: &str) {}
-    fn progress(&self, _: &Progress) {}
-    fn note(&self, _: &str) {}
-}
+impl Observer for Silent {}

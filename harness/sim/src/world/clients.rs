@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ordalia_generator::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
+use ordalia_history::nanos;
 use ordalia_history::{Event, OpError};
 use ordalia_node::{Body, NodeId, Refusal, Ticket, process};
 
@@ -205,7 +206,8 @@ impl<'a> World<'a> {
     /// The timeout of a request is over. In most cases the reply came long before.
     pub(super) fn time_out(&mut self, thread: Thread, number: u64) {
         if self.clients.call(thread, number).is_some() {
-            self.complete_call(thread, number, timeout_error(self.clients.timeout));
+            let text = format!("no answer within {:?}", self.clients.timeout);
+            self.complete_call(thread, number, Reply::Lost(OpError::with_text("timeout", text)));
         }
     }
 
@@ -247,13 +249,4 @@ pub(super) fn ticket(thread: Thread, call: u64) -> Ticket {
 
 fn split_ticket(ticket: Ticket) -> (Thread, u64) {
     ((ticket.0 & ((1 << THREAD_BITS) - 1)) as Thread, ticket.0 >> THREAD_BITS)
-}
-
-fn timeout_error(timeout: Duration) -> Reply {
-    let text = format!("no answer within {timeout:?}");
-    Reply::Lost(OpError::with_text("timeout", text))
-}
-
-pub(super) fn nanos(span: Duration) -> u64 {
-    u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia_history::Event;
+use ordalia_history::nanos;
 use ordalia_node::process::Input;
 use ordalia_node::{ExternalService, HttpCallError, NodeEvent, NodeId, Topology, Value};
 use ordalia_store::record::{Actor, Slots};
 
-use super::clients::nanos;
 use super::{World, WorldEvent};
 use crate::SimSettings;
 use crate::rng::{Purpose, Rng};

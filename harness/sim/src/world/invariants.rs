@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use ordalia_history::nanos;
 use ordalia_history::verdict::{Finding, message, wording};
 use ordalia_node::process::{Effects, Process, Program};
 use ordalia_node::{Cluster, Env, Invariant, NodeId, Violation};
 use ordalia_store::record::ASSERTIONS;
 
 use super::World;
-use super::clients::nanos;
 use super::process::{SimNode, State};
 use crate::SimSettings;
 use crate::panics::guarded;

@@ -105,7 +105,6 @@ pub(crate) struct World<'a> {
     faults: Vec<FaultRecord>,
     status: Vec<StatusSample>,
     deaths: Vec<NodeDeath>,
-    elections: Option<u64>,
     tracer: Tracer,
     /// The states that the run has reached, if they are wanted.
     coverage: Option<Coverage>,
@@ -166,7 +165,6 @@ impl<'a> World<'a> {
             faults: Vec::new(),
             status: Vec::new(),
             deaths: Vec::new(),
-            elections: None,
             tracer: Tracer::new(watch.trace && !settings.is_large()),
             coverage: watch.coverage.then(|| Coverage::new(settings.nodes)),
             digest: Digest::default(),

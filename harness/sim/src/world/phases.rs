@@ -1,12 +1,12 @@
 //! Runs one test, with the same phases as a test with real processes.
 
 use ordalia_generator::{Generator, Probe, SuspendedLoad, generators};
+use ordalia_history::nanos;
 use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
 use ordalia_node::NodeId;
 use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
 
 use super::World;
-use super::clients::nanos;
 use super::process::SimNode;
 use crate::{Effort, SimRun};
 
@@ -30,7 +30,6 @@ impl<'a> World<'a> {
         NodeId::all(self.settings.nodes).into_iter().for_each(|node| self.start(node));
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
         self.begin_load();
-        let term_before = self.highest_term();
         self.schedule_faults();
         self.schedule_branches();
         if self.watch.status {
@@ -44,7 +43,6 @@ impl<'a> World<'a> {
         self.end_phase(&mut info, "load", 0);
         let load = self.clients.interpreter.suspend(self.load_ns());
         info.messages = Some(self.sent);
-        self.elections = self.highest_term().zip(term_before).map(|(last, first)| last.saturating_sub(first));
         if self.invariants.violation().is_none() {
             self.heal_and_finish(&mut info);
         }
@@ -91,11 +89,6 @@ impl<'a> World<'a> {
         let within_ns = if is_ready { liveness_ns } else { 0 };
         let operations = generators::final_phase(self.workload, self.clients.invoked, within_ns);
         self.run_operations(Box::new(operations), liveness_ns.max(FINAL_LIMIT_NS), None);
-    }
-
-    /// The highest term of the running nodes.
-    fn highest_term(&self) -> Option<u64> {
-        self.nodes.iter().filter_map(|node| node.status()?.term).max()
     }
 
     /// Starts the clock of the load. Events before it have the time 0.
@@ -269,7 +262,6 @@ impl<'a> World<'a> {
         };
         SimRun {
             disks: self.nodes.iter().map(disk).collect(),
-            elections: self.elections,
             info,
             events: std::mem::take(&mut self.history),
             faults: std::mem::take(&mut self.faults),

@@ -4,12 +4,13 @@
 use std::time::Duration;
 
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, generators};
+use ordalia_history::nanos;
 use ordalia_history::verdict::Checker;
 use ordalia_node::process::{Input, Payload, program};
 use ordalia_node::{Body, HttpCallError, Node, NodeId, Recovered, Status, Ticket};
 
 use super::World;
-use super::clients::{nanos, ticket};
+use super::clients::ticket;
 use super::process::State;
 use crate::rng::{Purpose, Rng};
 use crate::trace::Happened;

@@ -8,14 +8,6 @@ use thiserror::Error;
 /// Why a campaign could not continue.
 #[derive(Debug, Error)]
 pub enum CampaignError {
-    /// A file could not be read or written.
-    #[error("{}: {source}", path.display())]
-    Io {
-        /// The path of the file or directory that caused the error.
-        path: PathBuf,
-        /// The error of the operating system.
-        source: io::Error,
-    },
     /// Another process is running the campaign.
     #[error("{}: another process is running this campaign; use --fresh to start a new one", path.display())]
     UnderWay {

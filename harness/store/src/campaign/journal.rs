@@ -12,7 +12,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 
 use crate::campaign::{CampaignError, JobResult};
-use crate::record::{ConfinedPath, each_json_line};
+use crate::record::{ConfinedPath, RecordError, each_json_line};
 
 /// A line of the journal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -101,12 +101,12 @@ impl Journal {
     /// Fails if another process has the journal open, if it cannot be read, or if a line is invalid.
     pub fn open(journal: &ConfinedPath) -> Result<(Self, Past), CampaignError> {
         let path = journal.path();
-        let io_error = |source| CampaignError::Io { path: path.to_owned(), source };
+        let io_error = RecordError::at(journal);
         let file = journal.open_to_append().map_err(io_error)?;
         match file.try_lock() {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => return Err(CampaignError::UnderWay { path: path.to_owned() }),
-            Err(TryLockError::Error(source)) => return Err(io_error(source)),
+            Err(TryLockError::Error(source)) => return Err(io_error(source).into()),
         }
         let whole = whole_lines(&file).map_err(io_error)?;
         file.set_len(whole).map_err(io_error)?;
@@ -133,7 +133,7 @@ impl Journal {
             self.file.write_all(&text)?;
             self.file.sync_data()
         });
-        written.map_err(|source| CampaignError::Io { path: self.path.clone(), source })
+        Ok(written.map_err(|source| RecordError::Io { path: self.path.clone(), source })?)
     }
 }
 

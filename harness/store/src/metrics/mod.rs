@@ -19,4 +19,4 @@ mod stored;
 pub use faults::{AfterFault, Mark};
 pub use latency::{Latency, Quantiles, quantiles};
 pub use run::{MIN_GAP, Metrics, RunRecord, metrics};
-pub use stored::{MeasureError, metrics_of};
+pub use stored::metrics_of;

@@ -30,8 +30,6 @@ pub struct RunRecord<'a> {
     pub links: &'a [LinkTotals],
     /// The totals of the run's disks. Empty if unknown.
     pub disks: &'a [DiskTotals],
-    /// The number of elections during the load, if it was counted directly. Otherwise it is derived from `status`.
-    pub elections: Option<u64>,
 }
 
 /// The metrics of one run. Unless stated otherwise, they are about the client operations of the load, without the
@@ -87,7 +85,11 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let answered = operations.iter().filter(|one| one.is_answered()).count();
     let outages = gaps(operations, run.faults, MIN_GAP);
     let lengths = || outages.iter().map(Gap::length_ns);
-    let per_op = PerOp::of(run);
+    // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
+    let of_clients: Vec<Operation> = run.operations.iter().filter(|one| one.is_client()).cloned().collect();
+    let all_ok = of_clients.iter().filter(|one| one.outcome == Outcome::Ok).count();
+    // A total of 0 means that it was not counted.
+    let per_op = |total: u64| (total > 0 && all_ok > 0).then(|| total as f64 / all_ok as f64);
     Metrics {
         ok,
         fail: count(Outcome::Fail),
@@ -98,39 +100,16 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         unavailable_ms: lengths().sum::<u64>() / 1_000_000,
         longest_outage_ms: lengths().max().unwrap_or(0) / 1_000_000,
         availability: answered as f64 / operations.len().max(1) as f64,
-        after: after(run.faults, &Answers::new(&answerable(run)), &outages, load.length_ns),
+        after: after(run.faults, &Answers::new(&of_clients), &outages, load.length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {
             Some(traffic) => traffic.of_servers_per_op(),
-            None => per_op.of_all(run.links.iter().map(|link| link.messages).sum()),
+            None => per_op(run.links.iter().map(|link| link.messages).sum()),
         },
-        bytes_per_op: per_op.of_all(run.links.iter().map(|link| link.bytes).sum()),
-        fsyncs_per_op: per_op.of_all(run.disks.iter().map(|disk| disk.fsyncs).sum()),
+        bytes_per_op: per_op(run.links.iter().map(|link| link.bytes).sum()),
+        fsyncs_per_op: per_op(run.disks.iter().map(|disk| disk.fsyncs).sum()),
         fsyncs_at_least: run.disks.iter().any(|disk| disk.at_least),
-        elections: run.elections.or_else(|| elections(run.info, run.status)),
-    }
-}
-
-/// The client operations of the whole run. The last faults are healed after the load, and the final phase shows the
-/// recovery.
-fn answerable(run: &RunRecord<'_>) -> Vec<Operation> {
-    run.operations.iter().filter(|one| one.is_client()).cloned().collect()
-}
-
-/// Divides totals of a whole run by its ok operations.
-struct PerOp {
-    ok: u64,
-}
-
-impl PerOp {
-    fn of(run: &RunRecord<'_>) -> Self {
-        let ok = |one: &&Operation| one.is_client() && one.outcome == Outcome::Ok;
-        Self { ok: run.operations.iter().filter(ok).count() as u64 }
-    }
-
-    /// A total of 0 means that it was not counted.
-    fn of_all(&self, total: u64) -> Option<f64> {
-        (total > 0 && self.ok > 0).then(|| total as f64 / self.ok as f64)
+        elections: elections(run.info, run.status),
     }
 }
 

@@ -210,14 +210,6 @@ pub fn write_json(path: &ConfinedPath, value: &impl Serialize) -> Result<(), Rec
     })
 }
 
-/// Writes a file atomically.
-///
-/// # Errors
-/// Fails if the file cannot be written.
-pub(crate) fn write_bytes(path: &ConfinedPath, content: &[u8]) -> Result<(), RecordError> {
-    write_whole(path, |writer| writer.write_all(content))
-}
-
 /// Writes a history, one event a line, atomically.
 ///
 /// # Errors
@@ -227,7 +219,7 @@ pub fn write_history(path: &ConfinedPath, events: &[Event]) -> Result<(), Record
 }
 
 /// Writes a file under a temporary name, syncs it, and renames it.
-fn write_whole(
+pub(crate) fn write_whole(
     path: &ConfinedPath,
     write: impl FnOnce(&mut BufWriter<&File>) -> io::Result<()>,
 ) -> Result<(), RecordError> {

@@ -14,13 +14,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use ordalia_node::{
-    BugInfo, Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError,
-    Status, Ticket, Value,
+    Claim, Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+    Ticket, Value,
 };
 use serde::{Deserialize, Serialize};
 
 /// The interval at which unacknowledged messages are sent again.
 const RETRY: Duration = Duration::from_millis(200);
+
+ordalia_node::bugs! {
+    NoRetry = "no-retry", "each message is sent to a neighbour only once";
+    EarlyAnswer = "early-answer", "messages are acknowledged before they are durable";
+}
 
 /// A client's request.
 #[derive(Clone, Debug, Deserialize)]
@@ -93,8 +98,7 @@ pub struct Broadcast {
     /// The messages that each neighbour has not acknowledged.
     unacknowledged: BTreeMap<NodeId, BTreeSet<String>>,
     is_timer_set: bool,
-    no_retry: bool,
-    early_answer: bool,
+    bugs: Bugs,
 }
 
 impl Node for Broadcast {
@@ -109,14 +113,7 @@ impl Node for Broadcast {
         about: "Maelstrom's broadcast: gossip along a topology, until every neighbour has acknowledged it",
         supports: &["topology", "broadcast", "read"],
         options: &[],
-        bugs: &[
-            BugInfo { name: "no-retry", about: "each message is sent to a neighbour only once", with: &[] },
-            BugInfo {
-                name: "early-answer",
-                about: "messages are acknowledged before they are durable",
-                with: &[],
-            },
-        ],
+        bugs: INFO,
     };
     const CLAIMS: &[Claim] = &[Claim::new("set-full", "every acknowledged message reaches all nodes")];
     const WORKLOADS: &[&str] = &["broadcast"];
@@ -132,8 +129,7 @@ impl Node for Broadcast {
             messages: BTreeMap::new(),
             unacknowledged: config.peers().map(|peer| (peer, BTreeSet::new())).collect(),
             is_timer_set: false,
-            no_retry: config.has_bug("no-retry"),
-            early_answer: config.has_bug("early-answer"),
+            bugs: Bugs::among(&config.bugs),
         };
         for record in disk.records {
             match record {
@@ -176,9 +172,7 @@ impl Node for Broadcast {
 
     fn status(&self) -> Status {
         let waiting: usize = self.unacknowledged.values().map(BTreeSet::len).sum();
-        let fields = [("messages", self.messages.len()), ("unacknowledged", waiting)];
-        let fields = fields.into_iter().map(|(name, count)| (name.to_owned(), count.into())).collect();
-        Status { role: "node".to_owned(), fields, ..Status::default() }
+        Status::of("node").with("messages", self.messages.len()).with("unacknowledged", waiting)
     }
 }
 
@@ -215,7 +209,7 @@ impl Broadcast {
         }
         self.messages.insert(text.clone(), message.clone());
         let record = Record::Learned(message.clone());
-        if self.early_answer {
+        if self.bugs.has(Bug::EarlyAnswer) {
             out.write_behind(record)
         } else {
             out.persist(record)
@@ -243,7 +237,7 @@ impl Broadcast {
 
     fn set_timer(&mut self, out: &mut Effects<Self>) {
         let is_waiting = self.unacknowledged.values().any(|messages| !messages.is_empty());
-        if is_waiting && !self.is_timer_set && !self.no_retry {
+        if is_waiting && !self.is_timer_set && !self.bugs.has(Bug::NoRetry) {
             self.is_timer_set = true;
             out.set_timer(Retry, RETRY);
         }

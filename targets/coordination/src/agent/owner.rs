@@ -11,6 +11,7 @@ use super::reading::{self, Reading};
 use super::resource::{Kind, Outcome, Resource};
 use crate::client::{CallId, Session, SessionEvent};
 use crate::recipes::{Counter, CounterOutcome, Dequeue, DequeueOutcome, Enqueue, EnqueueOutcome};
+use crate::tree::refuse;
 
 /// The time after which a request fails.
 pub(super) const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -89,10 +90,6 @@ pub(super) struct Owner {
     logs: BTreeMap<Key, VersionLog>,
     additions: BTreeMap<Key, Addition>,
     tasks: Vec<PendingTask>,
-}
-
-fn refuse<T>(code: ErrorCode, text: &str) -> Result<T, Refusal> {
-    Err(Refusal::new(code, text))
 }
 
 impl Owner {

@@ -102,11 +102,6 @@ impl Session {
         matches!(self.state, State::Open(_)) && !self.is_suspended
     }
 
-    /// Whether the session is suspended.
-    pub fn is_suspended(&self) -> bool {
-        self.is_suspended
-    }
-
     /// The time since the last answered heartbeat was sent, by the node's clock. The ensemble does not end the session
     /// before this reaches the time-out.
     pub fn silence(&self) -> Duration {

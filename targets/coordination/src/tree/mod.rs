@@ -61,7 +61,7 @@ impl PartialEq for Tree {
     }
 }
 
-fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, Refusal> {
+pub(crate) fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, Refusal> {
     Err(Refusal::new(code, text))
 }
 

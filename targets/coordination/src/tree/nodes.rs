@@ -7,6 +7,7 @@ use ordalia_node::{ErrorCode, Refusal, Value};
 use ordalia_vocabulary::coordination::{Change, CreateMode, SessionNumber, Stat, Zxid};
 
 use super::path;
+use super::refuse;
 
 /// A node of the tree.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,10 +66,6 @@ impl Default for Nodes {
     fn default() -> Self {
         Self { map: BTreeMap::from([("/".to_owned(), Node::new(Value::Null, 0, None))]) }
     }
-}
-
-fn refuse<T>(code: ErrorCode, text: impl Into<String>) -> Result<T, Refusal> {
-    Err(Refusal::new(code, text))
 }
 
 fn absent<T>(path: &str) -> Result<T, Refusal> {

@@ -46,9 +46,6 @@ struct Total {
 
 /// Measures, and prints a table.
 pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
-    if args.rounds == 0 {
-        return Err(Failure::usage("expected at least one round"));
-    }
     let plan = TestPlan {
         mode: Mode::Sim,
         time_limit: args.time_limit,

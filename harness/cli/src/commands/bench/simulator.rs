@@ -40,9 +40,6 @@ struct Metrics {
 
 /// Measures, and prints a table.
 pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
-    if args.rounds == 0 {
-        return Err(Failure::usage("expected at least one round"));
-    }
     let all_cores = processors();
     let mut kinds = Vec::new();
     for faults in [false, true] {

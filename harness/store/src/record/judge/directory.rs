@@ -4,6 +4,7 @@
 //! judging a run again gives the same verdict.
 
 use std::collections::BTreeMap;
+use std::io::Write;
 
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, TestVerdict};
 use ordalia_history::{PairError, ReadError};
@@ -12,13 +13,13 @@ use thiserror::Error;
 
 use super::conclude;
 use super::recorded::Recorded;
-use crate::record::directory::write_bytes;
+use crate::record::directory::write_whole;
 use crate::record::{
     FaultRecord, RecordError, RunDirectory, RunInfo, merge_node_events, read_history, read_json,
     read_json_lines, write_json,
 };
 
-/// Why a stored run could not be judged.
+/// Why a stored run could not be judged or measured.
 #[derive(Debug, Error)]
 pub enum JudgeError {
     /// A file of the run could not be read or written.
@@ -30,7 +31,7 @@ pub enum JudgeError {
     /// The history is not well formed.
     #[error("{location}: {source}")]
     Pairing {
-        /// The path of the history, and the line of the event.
+        /// The path of the history, and the line of the event if it is known.
         location: String,
         /// The event that cannot be paired, and why.
         source: PairError,
@@ -81,7 +82,7 @@ fn keep(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), Record
         *kept = file.content.or(kept.take());
     }
     by_name.into_iter().try_for_each(|(name, content)| match content {
-        Some(content) => write_bytes(&directory.file(name), &content),
+        Some(content) => write_whole(&directory.file(name), |writer| writer.write_all(&content)),
         None => directory.file(name).remove().map_err(RecordError::at(&directory.file(name))),
     })
 }
