@@ -295,6 +295,6 @@ impl Member {
             fs::create_dir_all(&self.place.data)?;
             copy_log(&self.open_log()?, &mut File::create(&self.place.log)?)?;
         }
-        Ok(())
+        self.access.hide_in(&self.place.log)
     }
 }

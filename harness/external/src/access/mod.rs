@@ -7,7 +7,8 @@ mod login;
 mod tls;
 
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
@@ -97,13 +98,31 @@ impl Access {
                 || status == 403 && self.first_forbidden.get_or_init(Instant::now).elapsed() > self.patience)
     }
 
+    /// The password, and the token or the encoded password of the header.
+    fn secrets(&self) -> impl Iterator<Item = &str> {
+        let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
+        header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty())
+    }
+
     /// Removes the secrets from an error message. Some servers quote the request that they refuse.
     pub fn hide(&self, text: String) -> String {
-        let header = self.authorization.as_ref().and_then(|value| Some(value.split_once(' ')?.1));
-        header
-            .into_iter()
-            .chain(self.password.as_deref())
-            .fold(text, |text, secret| text.replace(secret, "***"))
+        self.secrets().fold(text, |text, secret| text.replace(secret, "***"))
+    }
+
+    /// Overwrites the secrets in a log with stars. Its length stays the same, because a run records offsets in it.
+    pub fn hide_in(&self, log: &Path) -> io::Result<()> {
+        const STEP: u64 = 1 << 20;
+        for secret in self.secrets().map(str::as_bytes) {
+            let file = fs::File::options().read(true).write(true).open(log)?;
+            let mut chunk = vec![0; STEP as usize + secret.len()];
+            for start in (0..file.metadata()?.len()).step_by(STEP as usize) {
+                let length = file.read_at(&mut chunk, start)?;
+                for at in memchr::memmem::find_iter(&chunk[..length], secret) {
+                    file.write_all_at(&vec![b'*'; secret.len()], start + at as u64)?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Opens a connection, with TLS if the file asks for it.

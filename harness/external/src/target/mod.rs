@@ -275,6 +275,13 @@ impl Probes for External {
 }
 
 impl Inspector for External {
+    fn hide_secrets(&self, node: NodeId, line: String) -> String {
+        match self.deployment.get().and_then(|deployment| deployment.members.get(&node)) {
+            Some(member) => member.access.hide(line),
+            None => line,
+        }
+    }
+
     fn client_kind(&self, node: NodeId) -> ClientKind {
         match self.file.client.protocol {
             Protocol::Http | Protocol::Redis => ClientKind::Described,

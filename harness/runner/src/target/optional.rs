@@ -95,6 +95,11 @@ pub trait Inspector: Sync {
         ClientKind::BuiltIn
     }
 
+    /// A line of a node's log without the passwords of its clients, so that it can be shown and stored.
+    fn hide_secrets(&self, _node: NodeId, line: String) -> String {
+        line
+    }
+
     /// Why the run cannot go on: a node breaks its protocol, or does not fit its description.
     fn protocol_error(&self) -> Option<String> {
         None

@@ -149,7 +149,12 @@ impl<'t> World<'t> {
 
     /// The last lines of a node's log, oldest first. If the log cannot be read, one line says so.
     pub(crate) async fn log_tail(&self, node: NodeId) -> Vec<String> {
-        self.placement.log_tail(node, &self.launches[&node].log_file).await
+        self.without_secrets(node, self.placement.log_tail(node, &self.launches[&node].log_file).await)
+    }
+
+    /// Lines of a node's log as they may be shown.
+    pub(crate) fn without_secrets(&self, node: NodeId, lines: Vec<String>) -> Vec<String> {
+        lines.into_iter().map(|line| self.target.inspector().hide_secrets(node, line)).collect()
     }
 
     /// Waits until the probes of the whole cluster pass. If they are answered and never pass, the description is wrong.

@@ -207,6 +207,8 @@ fn redis_with_a_password() {
     system.tells_right_from_wrong();
     system.refuses_a_stranger();
     system.expect(RUN, RIGHT, ("user = \"alice\"\npassword", "#"), 254, "NOAUTH");
+    // The server does not start, and quotes the line with the password in its log.
+    system.expect(RUN, RIGHT, ("--user default off", "--requirepass $SECRET stray"), 255, "***");
 }
 
 #[needs("openssl etcd curl")]
