@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, HashSet};
 use ordalia_history::verdict::objects_read;
 use ordalia_history::{Event, EventType, Process, Value};
 
+use ordalia_node::ErrorCode;
+
 use crate::{Context, Generator, Next, Op, Thread, Workload};
 
 /// The minimum time between the starts of two rounds, in case the cluster refuses requests at once.
@@ -12,6 +14,10 @@ const ROUND_INTERVAL_NS: u64 = 500_000_000;
 
 /// How often the reads that failed are repeated, if others were answered.
 const MOST_REPETITIONS: u32 = 5;
+
+/// How many repetitions follow those without a pause, as long as nodes refuse. Each refusal sends a client on to the next
+/// node, but during a pause it returns to its own. So only these reach the one node that serves in a large cluster.
+const MOST_REDIRECTIONS: u32 = 25;
 
 /// The final operations of a workload. `invoked` is the number of operations of the load. If none of the final
 /// operations is answered, they are repeated until the time limit. With a limit of 0 they are invoked once.
@@ -51,6 +57,8 @@ struct Reads {
     failed: Vec<(Vec<Value>, Op)>,
     answered: HashSet<Vec<Value>>,
     repetitions: u32,
+    /// Whether the last read that failed was refused by its node.
+    is_refused: bool,
 }
 
 impl Reads {
@@ -66,7 +74,11 @@ impl Reads {
         if event.is_answer() && (op.f != "txn" || event.kind == EventType::Ok) {
             self.failed.retain(|(other, _)| *other != keys);
             self.answered.insert(keys);
-        } else if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
+            return;
+        }
+        self.is_refused =
+            event.error.as_ref().is_some_and(|error| error.kind == ErrorCode::TemporarilyUnavailable.name());
+        if !self.answered.contains(&keys) && self.failed.iter().all(|(other, _)| *other != keys) {
             self.failed.push((keys, op));
         }
     }
@@ -74,7 +86,8 @@ impl Reads {
     /// Whether no read is left to repeat, and none that is in progress can become one.
     fn are_settled(&self) -> bool {
         let is_answered = |(keys, _): &(Vec<Value>, Op)| self.answered.contains(keys);
-        self.repetitions == MOST_REPETITIONS || self.failed.is_empty() && self.open.values().all(is_answered)
+        let most = MOST_REPETITIONS + if self.is_refused { MOST_REDIRECTIONS } else { 0 };
+        self.repetitions >= most || self.failed.is_empty() && self.open.values().all(is_answered)
     }
 
     fn repeat(&mut self) -> Box<dyn Generator> {
@@ -104,7 +117,7 @@ impl Generator for FinalPhase<'_> {
                 return Next::Pending { until: None };
             }
             let again_ns = self.begun_ns.saturating_add(ROUND_INTERVAL_NS);
-            if context.time < again_ns {
+            if context.time < again_ns && self.reads.repetitions < MOST_REPETITIONS {
                 return Next::Pending { until: Some(again_ns) };
             }
             self.begun_ns = context.time;
@@ -185,7 +198,7 @@ mod tests {
 
     #[test]
     fn a_read_that_failed_is_repeated_a_few_times() {
-        let played = |failures: usize| {
+        let played = |failures: usize, error: &'static str| {
             let read = |key: u64| Op { f: "read", key: Some(key.into()), value: key.into() };
             let workload = Finals(0);
             let round = Box::new(ops([read(0), read(1)]));
@@ -203,12 +216,14 @@ mod tests {
             };
             let outcome = |ended: usize, op: &Op| match op.value == 0 || ended > failures {
                 true => Completion::ok(op.value.clone()),
-                false => Completion::fail(Value::Null, OpError::new("timeout")),
+                false => Completion::fail(Value::Null, OpError::new(error)),
             };
             values(&play_with(phase, 1, 999, 10, outcome))
         };
-        assert_eq!(played(2), [0, 1, 1, 1]);
-        assert_eq!(played(99), [0, 1, 1, 1, 1, 1, 1]);
+        assert_eq!(played(2, "timeout"), [0, 1, 1, 1]);
+        assert_eq!(played(99, "timeout"), [0, 1, 1, 1, 1, 1, 1]);
+        assert_eq!(played(8, "temporarily-unavailable").len(), 10, "the ninth node serves");
+        assert_eq!(played(99, "temporarily-unavailable").len(), 32);
     }
 
     #[test]

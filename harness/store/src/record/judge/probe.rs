@@ -109,7 +109,7 @@ impl<'a> Shortfall<'a> {
             return judgement.broken("node-not-recovered", text);
         }
         text.push(match self.refuses {
-            true => ". If only a leader is meant to serve, the target must declare that: --followers refuse, or followers_refuse = true in its file",
+            true => ". If only a leader is meant to serve, the target must declare that: --followers refuse, followers_refuse = true in its file, or Group::followers_refuse in Node::groups",
             false => ". If a node is not meant to serve, the target must declare that it takes no clients",
         });
         judgement.unknown("node-not-serving", text);
