@@ -30,6 +30,16 @@ impl TargetArgs {
         TestPlan { target, bugs, options, ..test.plan(mode) }
     }
 
+    /// Checks that the command line names no other target than that of the stored run that it repeats.
+    ///
+    /// # Errors
+    /// Fails if it names one that is not the default.
+    pub fn check_is(&self, stored: &str, default: &str) -> Result<(), Failure> {
+        let why =
+            || format!("--repeat takes one run, and uses its target {stored}; leave out {}", self.target);
+        if self.target == stored || self.target == default { Ok(()) } else { Err(Failure::usage(why())) }
+    }
+
     /// Checks that a plan sets nothing but its target, for `--repeat`.
     ///
     /// # Errors

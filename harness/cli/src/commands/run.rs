@@ -22,6 +22,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         Some(directory) => {
             args.target.check_alone(&TestPlan { executable: None, ..args.plan() })?;
             let plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
+            args.target.check_is(&plan.target, catalog.default_target())?;
             consent::ask_unless_made_here(catalog, directory, &plan, args.yes)?;
             plan
         }

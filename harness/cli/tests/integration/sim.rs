@@ -46,6 +46,14 @@ fn the_same_seed_gives_the_same_run() {
         "the repeated run is different"
     );
     assert!(run.join("report/index.html").is_file());
+    for command in ["run", "sim"] {
+        let other = ordalia_with(&[command, "paxos", repeat[0], repeat[1]]);
+        assert!(
+            status(&other) == 254 && stderr_of(&other).contains("leave out paxos"),
+            "{}",
+            stderr_of(&other)
+        );
+    }
 }
 
 #[test]

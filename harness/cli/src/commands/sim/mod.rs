@@ -30,7 +30,9 @@ pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
     };
     if let Some(stored) = &args.repeat {
         args.target.check_alone(&args.plan())?;
-        return one(SimTest::read(catalog, stored)?);
+        let test = SimTest::read(catalog, stored)?;
+        args.target.check_is(&test.settings.target.name, catalog.default_target())?;
+        return one(test);
     }
     let tests = SimTests::with_all_workloads(catalog, &args.plan())?;
     if let Some(seed) = args.seed {
