@@ -1,7 +1,7 @@
 //! The checker of linearizability: splits a history by key, and checks the keys in parallel.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use ordalia_history::Operation;
 use ordalia_history::verdict::{
@@ -13,7 +13,7 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::algorithm::{Algorithm, Finding};
 use super::model::Model;
-use super::partition::{KeyTask, partition};
+use super::partition::{KeyTask, partition, sorted_by};
 use super::portfolio::Auto;
 use super::tracker::{BudgetTracker, Limit};
 use super::verify::verify;
@@ -43,17 +43,11 @@ impl<M: Model> Linearizable<M> {
 
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
     fn decide(&self, keys: &[KeyTask<M>], tracker: &BudgetTracker) -> Vec<(Finding<M::State>, &'static str)> {
-        let mut largest_first: Vec<usize> = (0..keys.len()).collect();
-        largest_first.sort_by_key(|at| std::cmp::Reverse(keys[*at].task.calls.len()));
         let search = |at: usize| self.algorithm.decide(&self.model, &keys[at].task, tracker);
-        let numbered = |at: usize| (at, search(at));
-        let keys_by_size = largest_first.into_iter();
-        let mut findings: Vec<(usize, _)> = match &*THREADS {
-            Some(threads) => threads.install(|| keys_by_size.par_bridge().map(numbered).collect()),
-            None => keys_by_size.map(numbered).collect(),
-        };
-        findings.sort_by_key(|(at, _)| *at);
-        let mut findings: Vec<_> = findings.into_iter().map(|(_, finding)| finding).collect();
+        let slots: Vec<_> = keys.iter().map(|_| OnceLock::new()).collect();
+        let sizes = keys.iter().map(|key| key.task.calls.len()).collect::<Vec<_>>();
+        largest_first(&sizes, &|at| _ = slots[at].set(search(at)));
+        let mut findings: Vec<_> = slots.into_iter().filter_map(OnceLock::into_inner).collect();
         // The keys are checked in parallel and share the memory. A key that ran out of memory is checked
         // again alone, so that the result does not depend on a race.
         for (at, finding) in findings.iter_mut().enumerate().filter(|_| keys.len() > 1) {
@@ -138,6 +132,15 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
 
     fn verify(&self, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
         verify(&self.model, history, certificate)
+    }
+}
+
+/// Calls `work` in parallel with each position of `sizes`. It is not generic, so that rayon is compiled once for all models.
+fn largest_first(sizes: &[usize], work: &(dyn Fn(usize) + Sync)) {
+    let positions = sorted_by((0..sizes.len()).collect(), &|at| u64::MAX - sizes[at] as u64).into_iter();
+    match &*THREADS {
+        Some(threads) => threads.install(|| positions.par_bridge().for_each(work)),
+        None => positions.for_each(work),
     }
 }
 

@@ -4,7 +4,7 @@ use ordalia_history::{Operation, Value};
 use serde_json::json;
 
 use super::explain::FailureContext;
-use super::partition::KeyTask;
+use super::partition::{KeyTask, sorted_by};
 use super::{Failure, Finding, Model, Reached};
 use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};
@@ -48,9 +48,8 @@ fn failing<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>]) -> Vec
         Finding::NotLinearizable(counterexample) => Some(keys[*at].task.calls[counterexample.stuck].complete),
         _ => None,
     };
-    let mut failing: Vec<usize> = (0..findings.len()).filter(|at| shows(at).is_some()).collect();
-    failing.sort_by_key(shows);
-    failing
+    let failing = (0..findings.len()).filter(|at| shows(at).is_some()).collect();
+    sorted_by(failing, &|at| shows(&at).flatten().unwrap_or(0))
 }
 
 /// The most failures that are explained.

@@ -1,8 +1,7 @@
 //! Splits a history by key. Linearizability is local, so each object can be checked alone (Herlihy and Wing,
 //! *Linearizability*, 1990; Horn and Kroening's P-compositionality, 2015).
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use ordalia_history::{Operation, Value};
 
 use super::{Call, Model, Parsed, Task, Unsupported, Values};
@@ -25,7 +24,7 @@ pub(super) fn partition<M: Model>(
     model: &M,
     operations: &[Operation],
 ) -> Result<Vec<KeyTask<M>>, Unsupported> {
-    let mut at_key: HashMap<Option<&Value>, usize> = HashMap::new();
+    let mut at_key: HashMap<Option<&Value>, usize> = HashMap::default();
     let mut tasks: Vec<KeyTask<M>> = Vec::new();
     // Operations of nodes are not operations on the object.
     for (source, operation) in clients(operations) {
@@ -39,6 +38,12 @@ pub(super) fn partition<M: Model>(
         task.sort();
     }
     Ok(tasks)
+}
+
+/// Sorts positions by a key, and keeps the order of equal ones. A sort in generic code would be compiled for each model.
+pub(super) fn sorted_by(mut positions: Vec<usize>, key: &dyn Fn(usize) -> u64) -> Vec<usize> {
+    positions.sort_by_key(|at| key(*at));
+    positions
 }
 
 impl<M: Model> KeyTask<M> {
@@ -69,8 +74,7 @@ impl<M: Model> KeyTask<M> {
         if self.task.calls.is_sorted_by_key(|call| call.invoke) {
             return;
         }
-        let mut order: Vec<usize> = (0..self.sources.len()).collect();
-        order.sort_by_key(|at| self.task.calls[*at].invoke);
+        let order = sorted_by((0..self.sources.len()).collect(), &|at| self.task.calls[at].invoke);
         self.task.calls = order.iter().map(|at| self.task.calls[*at].clone()).collect();
         self.sources = order.iter().map(|at| self.sources[*at]).collect();
     }

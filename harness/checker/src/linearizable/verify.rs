@@ -169,7 +169,7 @@ fn violated<M: Model>(model: &M, history: &History, violation: &Violation) -> Re
         ));
     }
     apart(&stays, &goes)?;
-    if orderable(model, init, &mut uses)? {
+    if orderable(model, init, &uses)? {
         return refuted(format!("the {} operations can be ordered", uses.len()));
     }
     Ok(Proved::Invalid { operations: uses.len() })
@@ -275,8 +275,7 @@ fn forgotten<M: Model>(
 
 /// Whether the operations have a legal order. At each completion, it tries every way in which that operation
 /// can have taken effect by then.
-fn orderable<M: Model>(model: &M, init: M::State, uses: &mut [Used<M::Op>]) -> Result<bool, Refusal> {
-    uses.sort_by_key(|one| one.invoke);
+fn orderable<M: Model>(model: &M, init: M::State, uses: &[Used<M::Op>]) -> Result<bool, Refusal> {
     let invoked = uses.iter().enumerate().map(|(at, one)| (one.invoke, at, false));
     let completed = uses.iter().enumerate().filter_map(|(at, one)| Some((one.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();

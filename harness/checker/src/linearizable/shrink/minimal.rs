@@ -6,12 +6,12 @@
 /// The shortest failing prefix ends with an index that is needed; it is found by doubling and bisection. The
 /// next needed index is searched below it. So k indices cost about 2k log count tests, most of them of short
 /// prefixes. If a test returns an error, the smallest set that is known to fail is returned.
-pub(super) fn minimal<E>(count: usize, mut fails: impl FnMut(&[usize]) -> Result<bool, E>) -> Vec<usize> {
+pub(super) fn minimal<E>(count: usize, fails: &mut dyn FnMut(&[usize]) -> Result<bool, E>) -> Vec<usize> {
     let mut needed: Vec<usize> = Vec::new();
     // Invariant: `needed` and all indices below `bound` fail together.
     let mut bound = count;
     loop {
-        match least_prefix(&needed, bound, &mut fails) {
+        match least_prefix(&needed, bound, fails) {
             Ok(0) => return needed,
             Ok(length) => {
                 needed.push(length - 1);
@@ -30,7 +30,7 @@ pub(super) fn minimal<E>(count: usize, mut fails: impl FnMut(&[usize]) -> Result
 fn least_prefix<E>(
     needed: &[usize],
     bound: usize,
-    fails: &mut impl FnMut(&[usize]) -> Result<bool, E>,
+    fails: &mut dyn FnMut(&[usize]) -> Result<bool, E>,
 ) -> Result<usize, usize> {
     let mut test = |length: usize| {
         let part: Vec<usize> = needed.iter().copied().chain(0..length).collect();
@@ -59,7 +59,7 @@ mod tests {
     fn only_the_needed_indices_are_kept() {
         for wanted in [vec![], vec![0], vec![99], vec![3, 4, 90], vec![0, 50, 98, 99]] {
             let mut tests = 0;
-            let mut found = minimal(100, |part| {
+            let mut found = minimal(100, &mut |part| {
                 tests += 1;
                 Ok::<_, ()>(wanted.iter().all(|index| part.contains(index)))
             });
@@ -71,15 +71,15 @@ mod tests {
 
     #[test]
     fn the_first_of_several_failing_subsets_is_found() {
-        let found = minimal(100, |part| Ok::<_, ()>(part.contains(&7) || part.contains(&60)));
+        let found = minimal(100, &mut |part| Ok::<_, ()>(part.contains(&7) || part.contains(&60)));
         assert_eq!(found, [7]);
     }
 
     #[test]
     fn without_budget_all_possibly_needed_indices_are_kept() {
-        assert_eq!(minimal(4, |_| Err(())).len(), 4);
+        assert_eq!(minimal(4, &mut |_| Err(())).len(), 4);
         let mut left = 5;
-        let found = minimal(64, |part| {
+        let found = minimal(64, &mut |part| {
             left -= 1;
             if left == 0 { Err(()) } else { Ok(part.contains(&20)) }
         });

@@ -31,6 +31,7 @@ use ordalia_history::Operation;
 use pieces::{Piece, Pieces};
 use trial::Trial;
 
+use super::partition::sorted_by;
 use super::reachable::unreachable;
 use super::{BudgetTracker, Core, KeyExamination, Model, Shrunk};
 use crate::Budget;
@@ -108,14 +109,14 @@ fn cut<M: Model>(
 
 /// Leaves out the observations that are not needed. Those far from the failure are tried first.
 fn without_observations<M: Model>(trial: &Trial<'_, M>, kept: Vec<usize>, stuck: usize) -> Vec<usize> {
-    let (mut seen, mutators): (Vec<usize>, Vec<usize>) =
+    let (seen, mutators): (Vec<usize>, Vec<usize>) =
         kept.into_iter().partition(|at| trial.piece(*at).observation);
-    seen.sort_by_key(|at| trial.distance(*at, stuck));
+    let seen = sorted_by(seen, &|at| trial.distance(at, stuck));
     let assemble = |few: &[usize]| {
         let mut kept: Vec<usize> = few.iter().map(|at| seen[*at]).chain(mutators.iter().copied()).collect();
         kept.sort_unstable();
         kept
     };
-    let needed = minimal(seen.len(), |few| trial.fails(&assemble(few)));
+    let needed = minimal(seen.len(), &mut |few| trial.fails(&assemble(few)));
     assemble(&needed)
 }

@@ -2,6 +2,7 @@
 
 use ordalia_history::{Operation, Outcome, Value};
 
+use super::super::partition::sorted_by;
 use super::super::{Call, Dependency, Model, Parsed, Task, Unsupported, Values};
 use crate::clients;
 
@@ -36,7 +37,9 @@ impl<M: Model> Pieces<M> {
         let mut values = Values::default();
         let init = model.init(&mut values);
         let mut pieces = Vec::new();
-        for (source, operation) in clients(operations).filter(|(_, one)| one.key == *key) {
+        let of_key = clients(operations).filter(|(_, one)| one.key == *key).map(|(source, _)| source);
+        for source in sorted_by(of_key.collect(), &|source| operations[source].invoke_index) {
+            let operation = &operations[source];
             let (op, complete) = match model.parse(operation, &mut values)? {
                 Parsed::Ignored => continue,
                 Parsed::Optional(op) => (op, None),
@@ -54,7 +57,6 @@ impl<M: Model> Pieces<M> {
             let call = Call { op, invoke, complete };
             pieces.push(Piece { source, call, dependency, observation, open, forgotten: false });
         }
-        pieces.sort_by_key(|piece| piece.call.invoke);
         Ok(Self { init, pieces })
     }
 

@@ -24,10 +24,9 @@ impl<'a, M: Model> Trial<'a, M> {
         &self.pieces.pieces[at]
     }
 
-    /// The distance between two operations in events.
-    pub(super) fn distance(&self, at: usize, from: usize) -> (bool, u64) {
-        let begun = |at: usize| self.piece(at).call.invoke;
-        (at != from, begun(at).abs_diff(begun(from)))
+    /// The distance between the invocations of two operations, in events.
+    pub(super) fn distance(&self, at: usize, from: usize) -> u64 {
+        self.piece(at).call.invoke.abs_diff(self.piece(from).call.invoke)
     }
 
     /// Whether the given pieces, in order, certainly have no legal order.

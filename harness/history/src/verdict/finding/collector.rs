@@ -40,7 +40,7 @@ impl Findings {
 
     /// Adds a violation.
     pub fn broken<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
-        self.add(Verdict::Invalid, kind, || message().into());
+        self.add(Verdict::Invalid, kind, Box::new(|| message().into()));
     }
 
     /// Adds a violation and its locations: JSON objects of the checker's own form, which a section of the report can mark. An
@@ -63,10 +63,10 @@ impl Findings {
 
     /// Adds a reason why the verdict is unknown.
     pub fn unknown<M: Into<Message>>(&mut self, kind: &'static str, message: impl FnOnce() -> M) {
-        self.add(Verdict::Unknown, kind, || message().into());
+        self.add(Verdict::Unknown, kind, Box::new(|| message().into()));
     }
 
-    fn add(&mut self, verdict: Verdict, name: &'static str, message: impl FnOnce() -> Message) {
+    fn add(&mut self, verdict: Verdict, name: &'static str, message: Box<dyn FnOnce() -> Message + '_>) {
         debug_assert!(!name.contains(['_', ' ']), "expected a kind in kebab case, found {name}");
         let known = self.kinds.iter().position(|kind| kind.name == name);
         let at = known.unwrap_or(self.kinds.len());
