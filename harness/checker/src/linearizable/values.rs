@@ -1,7 +1,6 @@
 //! JSON values as small numbers.
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use ordalia_history::Value;
 
 /// The number of a JSON value in the history of one key: equal values have equal numbers.
@@ -33,7 +32,7 @@ pub struct Values {
 
 impl Default for Values {
     fn default() -> Self {
-        Self { numbers: HashMap::from([(Value::Null, ValueId::NIL)]), values: vec![Value::Null] }
+        Self { numbers: HashMap::from_iter([(Value::Null, ValueId::NIL)]), values: vec![Value::Null] }
     }
 }
 

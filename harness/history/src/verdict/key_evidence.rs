@@ -1,6 +1,6 @@
 //! One key that works is no evidence for the others. A store passes only if most of its keys took writes and showed them.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 use crate::verdict::wording::values;
 use crate::verdict::{Judgement, message};
@@ -92,7 +92,7 @@ fn keys<'a>(
     faults: &[FaultWindow],
     accesses: Accesses<'_>,
 ) -> (HashMap<&'a Value, Key>, Vec<u64>) {
-    let (mut keys, mut commits) = (HashMap::<_, Key>::new(), Vec::new());
+    let (mut keys, mut commits) = (HashMap::<_, Key>::default(), Vec::new());
     for one in operations.iter().filter(|one| one.is_client()) {
         let is_ok = one.outcome == Outcome::Ok;
         let is_active =

@@ -2,7 +2,9 @@
 //!
 //! Weak models allow any read to be stale, so a store that begins to drop its writes breaks none of them.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::BTreeMap;
+
+use foldhash::{HashMap, HashSet};
 
 use crate::verdict::wording::{at, describe, node};
 use crate::verdict::{Judgement, WRITING_TXN, message, operation_kind};
@@ -52,7 +54,7 @@ impl<'a> Accesses<'a> {
 
     /// The writes that began after another write of their key had committed.
     fn overwrites(&self) -> Vec<&Access<'a>> {
-        let mut first_ends = HashMap::new();
+        let mut first_ends = HashMap::default();
         let is_overwrite = |write: &&Access<'a>| {
             let first_end = first_ends.entry(write.key).or_insert(u64::MAX);
             *first_end = write.end().min(*first_end);
@@ -90,12 +92,12 @@ struct Observations<'a> {
 impl<'a> Observations<'a> {
     /// Uses only the reads of the operations that `counts` accepts.
     fn of(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
-        let mut ends = HashMap::new();
+        let mut ends = HashMap::default();
         for write in &accesses.writes {
             let end = ends.entry((write.key, write.value)).or_insert(0);
             *end = write.end().max(*end);
         }
-        let mut all = Self { seen: HashSet::new(), reads: HashMap::new() };
+        let mut all = Self { seen: HashSet::default(), reads: HashMap::default() };
         for Access { operation, key, value } in accesses.reads.iter().filter(|read| counts(read.operation)) {
             let shown = value.as_array().map_or(std::slice::from_ref(*value), Vec::as_slice);
             all.seen.extend(shown.iter().map(|element| (*key, element)));
@@ -144,7 +146,9 @@ pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgem
             by_node.entry(name).or_default().push(write);
         }
     }
-    let read_only = Observations::of(&accesses, |one| operation_kind(&one.f, &one.input) != WRITING_TXN);
+    let is_read_only = |one: &Operation| operation_kind(&one.f, &one.input) != WRITING_TXN;
+    let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
+    let read_only = has_other_reads.then(|| Observations::of(&accesses, is_read_only));
     let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
     cases.extend(by_node.into_iter().map(|(name, writes)| {
         (message!("no read showed any write that committed at {}", node(name)), &observations, writes)
@@ -154,7 +158,9 @@ pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgem
         &observations,
         accesses.overwrites(),
     ));
-    cases.push((message!("no read-only transaction showed any write"), &read_only, all));
+    cases.extend(
+        read_only.as_ref().map(|seen| (message!("no read-only transaction showed any write"), seen, all)),
+    );
     let tail = cases
         .into_iter()
         .find_map(|(what, observations, writes)| Some((what, observations.missed_tail(&writes)?)));
