@@ -185,11 +185,14 @@ fn evaluate(
     };
     let delivered = grown(|counters| counters.delivered_messages);
     let offered = grown(|counters| counters.offered_messages);
+    let is_unused = |(.., after): &(Link, LinkCounters, LinkCounters)| after.connections_accepted == 0;
     let (name, effective) = match change {
         // Messages that were delayed before the cut still arrive.
         LinkChange::Cut(_) if transport == Transport::Datagrams => {
             ("cut", (delivered == 0 || grown(|counters| counters.dropped_messages) > 0).then_some(true))
         }
+        // The nodes may have found a way around the proxies.
+        LinkChange::Cut(_) if transport == Transport::Streams && seen.iter().all(is_unused) => ("cut", None),
         LinkChange::Cut(_) => ("cut", Some(grown(|counters| counters.delivered_bytes) == 0)),
         LinkChange::Loss(_) => ("lost", affected(grown(|counters| counters.dropped_messages), offered)),
         LinkChange::Duplicate(_) => {
@@ -243,6 +246,14 @@ mod tests {
         let cut = LinkChange::Cut(CutMode::Drop);
         assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 7)).effective, Some(true));
         assert_eq!(evaluate(cut, Transport::Lines, &seen(7, 8)).effective, Some(false));
+    }
+
+    #[test]
+    fn a_cut_of_links_that_no_node_ever_used_is_no_evidence() {
+        let (cut, mut seen) = (LinkChange::Cut(CutMode::Drop), seen(0, 0));
+        assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, None);
+        seen[0].2.connections_accepted = 1;
+        assert_eq!(evaluate(cut, Transport::Streams, &seen).effective, Some(true));
     }
 
     #[test]
