@@ -38,6 +38,8 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| first(&mut holds.killed_by, fault)) {
                 return superseded(*node, "killed already by another fault");
             }
+            // The next process will run, so a later pause must stop it.
+            self.hold(*node, |holds| holds.paused_by.clear());
             let killed = self.world.placement.kill(*node).await;
             done(*node, killed.inspect(|_| self.world.stopped.begin(*node)))
         });
@@ -85,11 +87,10 @@ impl<'a> Processes<'a> {
             if !self.hold(*node, |holds| last(&mut holds.paused_by, fault)) {
                 return superseded(*node, "not held by this fault alone");
             }
-            let is_killed = self.hold(*node, |holds| !holds.killed_by.is_empty());
-            let answers = if is_killed { 0 } else { self.world.end_stop(*node).await };
+            let answers = self.world.end_stop(*node).await;
             match self.world.placement.resume(*node).await {
-                // A kill in the meantime has ended the pause too.
-                Err(PlacementError::NotRunning { .. }) => superseded(*node, "killed in the meantime"),
+                // The process has ended by itself.
+                Err(PlacementError::NotRunning { .. }) => superseded(*node, "is down"),
                 outcome => ended(*node, "paused", answers, done(*node, outcome)),
             }
         });
