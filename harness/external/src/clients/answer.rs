@@ -58,7 +58,7 @@ impl Answer {
         Self { text, is_error: true, ..Self::default() }
     }
 
-    fn is(&self, pattern: &Pattern) -> bool {
+    pub(super) fn is(&self, pattern: &Pattern) -> bool {
         match pattern {
             Pattern::Number(number) => self.number == Some(*number),
             Pattern::Text(part) => contains(&self.text, part),

@@ -141,6 +141,8 @@ impl Connection for Redis {
                 .await?;
             if answer.is_error {
                 match answer.text.split(' ').collect::<Vec<_>>()[..] {
+                    // The file knows its server better than the lists of Redis do.
+                    _ if call.file.errors.unknown.iter().any(|pattern| answer.is(pattern)) => {}
                     ["MOVED", _, address] => return Ok(Outcome::Redirect(address.to_owned())),
                     [code, ..] if DEFINITE.contains(&code) => {
                         return Ok(Outcome::Done(refused(
