@@ -138,7 +138,7 @@ impl Deployment {
             }
             _ => return,
         };
-        self.protocol_error.get_or_init(|| why);
+        self.protocol_error.get_or_init(|| member.access.hide(why));
     }
 
     /// Removes the data of the nodes from the directory of the run, if the clients have a secret. A server may have stored it

@@ -104,9 +104,16 @@ impl Access {
         header.into_iter().chain(self.password.as_deref()).filter(|secret| !secret.is_empty())
     }
 
-    /// Removes the secrets from an error message. Some servers quote the request that they refuse.
-    pub fn hide(&self, text: String) -> String {
-        self.secrets().fold(text, |text, secret| text.replace(secret, "***"))
+    /// Removes the secrets from an error message. Some servers quote the request that they refuse, or its beginning.
+    pub fn hide(&self, mut text: String) -> String {
+        const SHORTEST_PREFIX: usize = 12;
+        for secret in self.secrets() {
+            let ends = SHORTEST_PREFIX.min(secret.len())..=secret.len();
+            let found = ends.filter_map(|end| secret.get(..end)).take_while(|prefix| text.contains(prefix));
+            let prefixes: Vec<&str> = found.collect();
+            text = prefixes.iter().rev().fold(text, |text, prefix| text.replace(prefix, "***"));
+        }
+        text
     }
 
     /// Overwrites the secrets in a log with stars. Its length stays the same, because a run records offsets in it.
@@ -186,5 +193,7 @@ mod tests {
     fn secrets_are_removed_from_messages() {
         let access = Access { password: Some("hunter2".to_owned()), ..with_token(Duration::ZERO) };
         assert_eq!(access.hide("Bearer s3cret, hunter2".to_owned()), "Bearer ***, ***");
+        let long = Access { password: Some("0123456789abcdefgh".to_owned()), ..Access::default() };
+        assert_eq!(long.hide("found 0123456789abcd… at 0123".to_owned()), "found ***… at 0123");
     }
 }

@@ -138,7 +138,7 @@ impl Caller {
             deployment.note(call.member, request, &error);
             OpError::with_text(
                 ProtocolError::within(&error).map_or(kind, ProtocolError::kind),
-                error.to_string(),
+                call.member.access.hide(error.to_string()),
             )
         };
         let mut connection = match self.connection(call.member, within).await {
@@ -146,8 +146,11 @@ impl Caller {
             Err(error) => return Outcome::Done(Reply::NotSent(failed("connect-failed", error))),
         };
         let error = match timeout(within, connection.call(call)).await {
-            Ok(Ok(outcome)) => {
+            Ok(Ok(mut outcome)) => {
                 self.connections.insert(node, connection);
+                if let Outcome::Done(Reply::Refused(Refusal { text, .. })) = &mut outcome {
+                    *text = call.member.access.hide(std::mem::take(text));
+                }
                 return outcome;
             }
             Ok(Err(error)) => failed("connection-lost", error),
