@@ -107,7 +107,7 @@ impl Profile {
     ///
     /// A kind alone means all its variants: `kill`. A colon selects one variant, and several may be listed:
     /// `partition:halves,partition:one-way`, `kill:leader`, `pause:one`. `all` means all kinds. The list may also
-    /// contain the names of [`presets`](crate::presets), `triggers`: then some of the faults wait for a trigger of the
+    /// contain the names of presets, `triggers`: then some of the faults wait for a trigger of the
     /// target, and `bursts`: then they come in quick succession, with long calms between them.
     ///
     /// # Errors
