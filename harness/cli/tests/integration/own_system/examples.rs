@@ -65,7 +65,8 @@ fn the_go_server_loses_writes_and_its_twin_does_not() {
 #[needs("node")]
 #[test]
 fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
-    let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 200 -c 8 -t 2s --client-timeout 10s --seed 1";
+    // A cas expects the value of the write before it. At a higher rate, a busy machine has not finished that write, and no cas succeeds.
+    let command = "run ROOT/harness/examples/js-kv/js-kv.toml --faults none -r 40 -c 4 -t 5s --client-timeout 10s --seed 1";
     expect(command, 1, "linearizable (invalid)");
     expect(&format!("{command} --server fixed.js"), 0, "VALID");
 }
