@@ -11,7 +11,7 @@ async function serve({ op, key, from, to }) {
   const value = await fs.readFile(file).then(JSON.parse, () => null);
   if (op === "get") return { value };
   if (op === "cas" && value !== from) return { ok: false };
-  if (op === "cas") await sleep(30); // The longer a cas takes, the sooner a test sees other requests overtake it.
+  if (op === "cas") await sleep(100); // The longer a cas takes, the sooner a test sees other requests overtake it.
   const fresh = `${data}/${writes++}.new`;
   await fs.writeFile(fresh, JSON.stringify(to));
   await fs.rename(fresh, file);
