@@ -43,7 +43,12 @@ def handle(request):
                 offsets[key] = list(enumerate((yield from read(key))))[first:]
             return {"msgs": offsets}
         case {"type": "commit_offsets", "offsets": offsets}:
-            yield service, {"type": "write", "key": "committed", "value": offsets}
+            while True:
+                old = dict((yield from read("committed")))
+                new = old | {key: max(offset, old.get(key, 0)) for key, offset in offsets.items()}
+                cas = {"type": "cas", "key": "committed", "from": old, "to": new, "create_if_not_exists": True}
+                if (yield service, cas)["type"] == "cas_ok":
+                    break
         case {"type": "list_committed_offsets"}:
             return {"offsets": dict((yield from read("committed")))}
     return {}

@@ -43,7 +43,7 @@ fn weak_services_and_lost_messages_are_found() {
 fn committed_offsets_that_are_too_high_are_found() {
     let directory = results();
     let correct = fs::read_to_string(NODE.replace("ROOT", crate::support::ROOT)).unwrap();
-    let wrong = correct.replace(r#""value": offsets"#, r#""value": {k: v + 5 for k, v in offsets.items()}"#);
+    let wrong = correct.replace("max(offset,", "max(offset + 5,");
     fs::write(directory.path().join("high.py"), wrong).unwrap();
     let command = "run --bin 'python3 high.py' -w kafka -n 1 -t 2 -r 100 --seed 1";
     expect_in(directory.path(), command, 1, "committed-offsets (invalid)");
