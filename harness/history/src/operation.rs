@@ -232,7 +232,7 @@ impl Open {
 }
 
 /// The operation of an invocation. Its outcome is unknown until it completes.
-fn begin(process: Process, event: &Event) -> Operation {
+pub(crate) fn begin(process: Process, event: &Event) -> Operation {
     Operation {
         process,
         f: event.f.clone(),
@@ -251,7 +251,7 @@ fn begin(process: Process, event: &Event) -> Operation {
 }
 
 /// Adds a completion to its operation.
-fn complete(operation: &mut Operation, event: &Event) -> Result<(), PairError> {
+pub(crate) fn complete(operation: &mut Operation, event: &Event) -> Result<(), PairError> {
     if operation.f != event.f {
         return Err(PairError::OtherOperation {
             index: event.index,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{History, Judgement, Measured, Metric, Scope, Verdict, View};
+use crate::verdict::{History, Judgement, Measured, Metric, OnlineChecker, Scope, Verdict, View};
 
 /// A file in the directory of a run, for a person or for a section of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,6 +65,12 @@ pub trait Checker: Send + Sync {
     /// Checks a history within the budget.
     fn check(&self, history: &History, budget: &Budget) -> Judgement {
         self.judge(&history.view(self.scope()), budget).of_property(self.name())
+    }
+
+    /// A checker of the same property that follows a history while it grows; `None` if this one needs the whole history.
+    fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+        let _ = budget;
+        None
     }
 
     /// Whether a finding of this checker says only that the nodes missed a deadline. Such a finding is withdrawn if the

@@ -1,0 +1,99 @@
+//! Pairs the events of a history one at a time, and keeps only the operations that are open.
+
+use foldhash::HashMap;
+
+use crate::operation::{begin, complete};
+use crate::{Event, EventType, Operation, PairError, Process};
+
+/// What an event has done to the operations. A position counts the invocations before that of the operation, so it is the
+/// position in the result of [`pair`](crate::pair).
+#[derive(Debug, PartialEq)]
+pub enum Paired<'a> {
+    /// An operation has begun, at that position. Its outcome is unknown so far.
+    Invoked(usize, &'a Operation),
+    /// The operation at that position has its completion.
+    Completed(usize, Operation),
+    /// The event belongs to the nemesis, which has no operations.
+    Nemesis,
+}
+
+/// Does what [`pair`](crate::pair) does, for a history that is still growing or too long for the memory.
+#[derive(Debug, Default)]
+pub struct Pairing {
+    open: HashMap<Process, (usize, Operation)>,
+    invoked: usize,
+    previous_ns: u64,
+}
+
+impl Pairing {
+    /// Takes the next event.
+    ///
+    /// # Errors
+    /// Fails if the event does not follow from the events before it; see [`PairError`].
+    pub fn push(&mut self, event: &Event) -> Result<Paired<'_>, PairError> {
+        let Event { index, time, process, .. } = *event;
+        if time < self.previous_ns {
+            return Err(PairError::TimeBackwards { index, time, previous: self.previous_ns });
+        }
+        self.previous_ns = time;
+        if process == Process::Nemesis {
+            return Ok(Paired::Nemesis);
+        }
+        let f = || event.f.clone();
+        if event.kind != EventType::Invoke {
+            let nothing_open = || PairError::NothingOpen { index, process, f: f() };
+            let (at, mut operation) = self.open.remove(&process).ok_or_else(nothing_open)?;
+            complete(&mut operation, event)?;
+            return Ok(Paired::Completed(at, operation));
+        }
+        if let Some((_, open)) = self.open.get(&process) {
+            return Err(PairError::AlreadyOpen { index, process, f: f(), open: open.invoke_index });
+        }
+        let (at, operation) = self.open.entry(process).or_insert((self.invoked, begin(process, event)));
+        self.invoked += 1;
+        Ok(Paired::Invoked(*at, operation))
+    }
+
+    /// Ends the history. Returns the operations without a completion, each with its position, in order of invocation.
+    pub fn finish(self) -> Vec<(usize, Operation)> {
+        let mut open: Vec<_> = self.open.into_values().collect();
+        open.sort_unstable_by_key(|(at, _)| *at);
+        open
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+    use crate::{Value, pair};
+
+    fn one_at_a_time(events: &[Event]) -> Result<Vec<Operation>, PairError> {
+        let (mut pairing, mut operations) = (Pairing::default(), Vec::new());
+        for event in events {
+            if let Paired::Completed(at, operation) = pairing.push(event)? {
+                operations.push((at, operation));
+            }
+        }
+        operations.extend(pairing.finish());
+        operations.sort_by_key(|(at, _)| *at);
+        Ok(operations.into_iter().map(|(_, operation)| operation).collect())
+    }
+
+    proptest! {
+        #[test]
+        fn operations_and_errors_are_those_of_the_whole_history(steps in prop::collection::vec((0..4usize, 0..40u8), 0..20)) {
+            let processes = [Process::Client(0), Process::Client(u64::MAX), Process::Node(1), Process::Nemesis];
+            let mut is_open = [false; 4];
+            let event = |(index, (who, flaw)): (u64, (usize, u8))| {
+                is_open[who] ^= flaw != 0;
+                let kind = if is_open[who] { EventType::Invoke } else { EventType::Ok };
+                let (time, f) = (if flaw == 1 { 0 } else { index }, if flaw == 2 { "write" } else { "read" });
+                Event::new(index, time, processes[who], kind, f.into(), Value::from(index))
+            };
+            let events: Vec<Event> = (0..).zip(steps).map(event).collect();
+            prop_assert_eq!(one_at_a_time(&events), pair(&events));
+        }
+    }
+}
