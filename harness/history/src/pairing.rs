@@ -8,6 +8,7 @@ use crate::{Event, EventType, Operation, PairError, Process};
 /// What an event has done to the operations. A position counts the invocations before that of the operation, so it is the
 /// position in the result of [`pair`](crate::pair).
 #[derive(Debug, PartialEq)]
+#[expect(clippy::large_enum_variant, reason = "a box would cost an allocation for each operation")]
 pub enum Paired<'a> {
     /// An operation has begun, at that position. Its outcome is unknown so far.
     Invoked(usize, &'a Operation),
