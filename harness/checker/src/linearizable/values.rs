@@ -1,6 +1,8 @@
 //! JSON values as small numbers.
 
-use foldhash::HashMap;
+use std::hash::BuildHasher;
+
+use foldhash::fast::RandomState;
 use ordalia_history::Value;
 
 /// The number of a JSON value in the history of one key: equal values have equal numbers.
@@ -26,27 +28,63 @@ impl ValueId {
 /// The values in the history of one key, numbered so that a search neither compares nor hashes JSON.
 #[derive(Clone, Debug)]
 pub struct Values {
-    numbers: HashMap<Value, ValueId>,
     values: Vec<Value>,
+    /// A hash table of the numbers of all values but null, which marks a free slot. Its length is a power of two, and it is at
+    /// most half full. A map would hold each value a second time.
+    slots: Vec<ValueId>,
+    hasher: RandomState,
 }
 
 impl Default for Values {
     fn default() -> Self {
-        Self { numbers: HashMap::from_iter([(Value::Null, ValueId::NIL)]), values: vec![Value::Null] }
+        Self { values: vec![Value::Null], slots: vec![ValueId::NIL; 16], hasher: RandomState::default() }
     }
 }
 
 impl Values {
     /// The number of a value; a new value gets the next number.
     pub fn intern(&mut self, value: &Value) -> ValueId {
-        if let Some(known) = self.numbers.get(value) {
-            return *known;
+        if value.is_null() {
+            return ValueId::NIL;
+        }
+        let slot = self.slot(value, |known| self.value(known) == value);
+        if self.slots[slot] != ValueId::NIL {
+            return self.slots[slot];
         }
         // A history of 2³² distinct values does not fit into memory as JSON.
         let id = ValueId(u32::try_from(self.values.len()).unwrap_or(u32::MAX));
-        self.numbers.insert(value.clone(), id);
+        self.slots[slot] = id;
         self.values.push(value.clone());
+        if 2 * self.values.len() > self.slots.len() {
+            self.grow();
+        }
         id
+    }
+
+    /// The first slot for a value that is free, or whose number passes the test.
+    fn slot(&self, value: &Value, is_found: impl Fn(ValueId) -> bool) -> usize {
+        // Unique values are mostly counted up. With a run of them in neighbouring slots, few lookups miss the cache.
+        const RUN: u64 = 16;
+        let mut hash = match value.as_u64() {
+            Some(number) => self.hasher.hash_one(number / RUN).wrapping_add(number % RUN),
+            None => self.hasher.hash_one(value),
+        };
+        loop {
+            let slot = hash as usize & (self.slots.len() - 1);
+            if self.slots[slot] == ValueId::NIL || is_found(self.slots[slot]) {
+                return slot;
+            }
+            // The step leaves the run, and is odd so that it reaches every slot.
+            hash = hash.wrapping_add(RUN + 1);
+        }
+    }
+
+    fn grow(&mut self) {
+        self.slots = vec![ValueId::NIL; 2 * self.slots.len()];
+        for (number, value) in (0..).zip(&self.values).skip(1) {
+            let slot = self.slot(value, |_| false);
+            self.slots[slot] = ValueId(number);
+        }
     }
 
     /// The value with that number; null if there is none.
@@ -60,5 +98,25 @@ impl Values {
             Value::Null => "nil".to_owned(),
             value => ordalia_history::verdict::text::unpadded(&value.to_string()),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn values_keep_their_numbers_while_the_table_grows() {
+        let forms =
+            |n: u64| [json!(n), json!((n + 1) << 20), json!(n.to_string()), json!([n]), json!(n as f64)];
+        let (all, mut values) = (Vec::from_iter((0..500).flat_map(forms)), Values::default());
+        for _ in 0..2 {
+            for (number, value) in (1..).zip(&all) {
+                assert_eq!(values.intern(value), ValueId(number));
+            }
+        }
+        assert_eq!(values.intern(&Value::Null), ValueId::NIL);
     }
 }
