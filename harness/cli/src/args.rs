@@ -36,7 +36,7 @@ pub use list::{ClaimsArgs, ListArgs, Listing};
 pub use looking::{OpenArgs, ServeArgs};
 pub use mutants::MutantsArgs;
 pub use node::NodeArgs;
-pub use parse::{parse, parser};
+pub use parse::{parse, parse_without_targets, parser};
 pub use results::{
     DiffArgs, GcArgs, ListResultsArgs, ResultsArgs, ResultsCommand, RmArgs, ShowArgs, VerdictFilter,
 };

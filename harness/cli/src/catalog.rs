@@ -1,7 +1,7 @@
 //! The catalog of the program `ordalia`. Only this file names targets and workloads.
 
 use ordalia::Catalog;
-use ordalia::catalog::{Files, MixedEntry, StoreEntry};
+use ordalia::catalog::{Files, MixedEntry, StoreEntry, SystemEntry};
 use ordalia_algorithms::block_store::BlockStore;
 use ordalia_algorithms::byzantine_register::ByzantineRegister;
 use ordalia_algorithms::chain::Chain;
@@ -34,7 +34,14 @@ const SYSTEMS: [(&str, &str); 9] = [
     ("maelstrom", include_str!("../systems/maelstrom.toml")),
 ];
 
-/// All targets, workloads and report sections.
+/// The external systems that are built in.
+pub fn systems() -> Vec<SystemEntry> {
+    let system =
+        |(name, text)| ordalia_external::from_text(name, text).expect("the built-in files are tested");
+    SYSTEMS.map(system).into()
+}
+
+/// All workloads and report sections, and all targets but the [`systems`].
 pub fn catalog() -> Catalog {
     let targets = Catalog::default()
         .target::<RaftKv>()
@@ -68,9 +75,6 @@ pub fn catalog() -> Catalog {
         .target::<MapReduce>()
         .with_files(Files { load: ordalia_external::load, template: ordalia_external::TEMPLATE })
         .mixed(SENSORS_ON_ZOOKEEPER);
-    let system =
-        |(name, text)| ordalia_external::from_text(name, text).expect("the built-in files are tested");
-    let targets = SYSTEMS.into_iter().map(system).fold(targets, Catalog::system);
     let workloads = ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload);
     ordalia_workloads::SECTIONS.iter().copied().fold(workloads, Catalog::section)
 }

@@ -21,21 +21,37 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use ordalia::Catalog;
+use ordalia::catalog::SystemEntry;
 
 /// Executes the command line of this process, and returns the exit status of the program.
 #[must_use]
 pub fn main(catalog: Catalog) -> ExitCode {
+    main_with_systems(catalog, Vec::new)
+}
+
+/// Like [`main`], with further external systems for the catalog. They are made only if the command may need them: parsing some
+/// target files takes longer than checking a small history.
+#[must_use]
+pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
     let words: Vec<OsString> = std::env::args_os().collect();
     let program = words.first().and_then(|word| Path::new(word).file_name());
     let catalog = match program {
         Some(name) => catalog.named(name.to_string_lossy().into_owned()),
         None => catalog,
     };
+    if let Some(parsed) = args::parse_without_targets(&catalog, &words) {
+        return execute(&catalog, parsed);
+    }
+    let catalog = systems().into_iter().fold(catalog, Catalog::system);
     if let Err(failure) = catalog.check() {
         return exit::code(Err(failure));
     }
-    match args::parse(&catalog, words) {
-        Ok(command) => exit::code(commands::execute(&catalog, command)),
+    execute(&catalog, args::parse(&catalog, words))
+}
+
+fn execute(catalog: &Catalog, parsed: Result<args::Command, clap::Error>) -> ExitCode {
+    match parsed {
+        Ok(command) => exit::code(commands::execute(catalog, command)),
         Err(error) => exit::usage_or_help(&error),
     }
 }

@@ -10,5 +10,5 @@ use std::process::ExitCode;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    ordalia_cli::main(catalog::catalog())
+    ordalia_cli::main_with_systems(catalog::catalog(), catalog::systems)
 }

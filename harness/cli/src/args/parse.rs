@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 
 use clap::error::ErrorKind;
-use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches};
+use clap::{Arg, ArgMatches, Args, CommandFactory, FromArgMatches};
 use ordalia::Catalog;
 use ordalia::catalog::{Startable, SystemEntry};
 use ordalia_history::verdict::text::printable;
@@ -12,7 +12,7 @@ use ordalia_node::Declaration;
 use ordalia_store::plan::TestPlan;
 
 use super::examples::with_examples;
-use super::{Cli, Command};
+use super::{CheckArgs, Cli, Command};
 
 /// The commands that take the options of targets.
 const WITH_OPTIONS: [&str; 5] = ["run", "up", "sim", "bench", "node"];
@@ -37,6 +37,23 @@ pub fn parse(catalog: &Catalog, words: impl IntoIterator<Item = OsString>) -> Re
         *options = given(catalog, matches.subcommand().map_or(matches, |(_, inner)| inner));
     }
     Ok(command)
+}
+
+/// Parses a correct `check`, or `--version`, in a small part of the time that the definition of all commands takes. `None` for
+/// all other command lines, which need [`parse`].
+pub fn parse_without_targets(catalog: &Catalog, words: &[OsString]) -> Option<Result<Command, clap::Error>> {
+    match words.get(1)?.to_str()? {
+        "check" => {
+            let matches =
+                CheckArgs::augment_args(clap::Command::new("check")).try_get_matches_from(&words[1..]);
+            Some(CheckArgs::from_arg_matches(&matches.ok()?).map(Command::Check))
+        }
+        "--version" | "-V" => {
+            let parser = clap::Command::new(catalog.program().to_owned()).version(env!("CARGO_PKG_VERSION"));
+            parser.try_get_matches_from(words).err().map(Err)
+        }
+        _ => None,
+    }
 }
 
 /// The definition of the command line. Its help lists the options of only one target.

@@ -123,7 +123,10 @@ fn panics(run: impl FnOnce()) -> bool {
 #[test]
 fn a_damaged_simulated_test_is_refused_or_ends() {
     let (_results, directory) = run();
-    let (catalog, file) = (catalog::catalog(), directory.simulation().path().to_owned());
+    let (catalog, file) = (
+        catalog::systems().into_iter().fold(catalog::catalog(), ordalia::Catalog::system),
+        directory.simulation().path().to_owned(),
+    );
     let hostile = [
         json!(null),
         json!(-1),
