@@ -127,6 +127,19 @@ impl Event {
     pub fn new(index: u64, time: u64, process: Process, kind: EventType, f: Name, value: Value) -> Self {
         Self { index, time, process, kind, f, key: None, value, error: None, node: None, intended: None }
     }
+
+    /// An event whose fields are about to be written.
+    pub(crate) fn blank(f: Name) -> Self {
+        Self::new(0, 0, Process::Nemesis, EventType::Info, f, Value::Null)
+    }
+
+    /// A copy of the event that takes its key, its value, its error and its node away from it.
+    #[inline]
+    pub(crate) fn take(&mut self) -> Self {
+        let (key, value, error, node) =
+            (self.key.take(), self.value.take(), self.error.take(), self.node.take());
+        Self { f: self.f.clone(), key, value, error, node, ..*self }
+    }
 }
 
 /// A span of time in nanoseconds, the unit of the times of a history. A span of more than 584 years gives the largest number.

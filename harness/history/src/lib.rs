@@ -13,7 +13,9 @@
 
 mod answer;
 mod detect;
+mod digits;
 pub mod edn;
+mod encoding;
 mod event;
 mod fault_effect;
 mod faults;
@@ -25,6 +27,7 @@ mod name;
 mod numbering;
 pub mod numbers;
 mod operation;
+mod packed;
 mod pairing;
 mod parallel;
 pub mod porcupine;
@@ -37,6 +40,7 @@ pub mod sessions;
 mod sink;
 mod source;
 pub mod verdict;
+mod window;
 #[cfg(feature = "compression")]
 mod zstd;
 
@@ -50,6 +54,7 @@ pub use lines::Lines;
 pub use name::Name;
 pub use numbering::{NumberedBy, Numbering};
 pub use operation::{Operation, Outcome, PairError, pair};
+pub use packed::{Head, Operations, PackedEvents, PackedHistory};
 pub use pairing::{Paired, Pairing};
 pub use process::Process;
 pub use read_error::{ParseError, ReadError, too_large};

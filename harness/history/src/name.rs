@@ -19,6 +19,20 @@ impl Name {
     pub fn as_str(&self) -> &str {
         &self.0
     }
+
+    /// Whether two names share their text. Names that do not may be equal too.
+    #[inline]
+    pub(crate) fn is_copy_of(&self, other: &Name) -> bool {
+        Arc::ptr_eq(&self.0, &other.0)
+    }
+
+    /// Makes this name a copy of another. That costs nothing if it is one already.
+    #[inline]
+    pub(crate) fn assign(&mut self, other: &Name) {
+        if !self.is_copy_of(other) {
+            *self = other.clone();
+        }
+    }
 }
 
 impl Default for Name {
@@ -146,14 +160,33 @@ const MAX_KNOWN: usize = 64;
 impl Names {
     /// The name with this text.
     pub(crate) fn name(&mut self, text: &str) -> Name {
-        if let Some(known) = self.known.iter().find(|known| known.as_str() == text) {
-            return known.clone();
-        }
-        let name = Name::from(text);
-        if self.known.len() < MAX_KNOWN {
-            self.known.push(name.clone());
-        }
-        name
+        self.learn(text).clone()
+    }
+
+    /// The name with this text, which is made if it is not known.
+    pub(crate) fn learn(&mut self, text: &str) -> &Name {
+        let at = self.position(text.as_bytes()).unwrap_or_else(|| {
+            // The last place is for all names beyond the limit.
+            self.known.truncate(MAX_KNOWN - 1);
+            self.known.push(text.into());
+            self.known.len() - 1
+        });
+        self.at(at)
+    }
+
+    /// The position of the known name with this text.
+    #[inline]
+    pub(crate) fn position(&self, text: &[u8]) -> Option<usize> {
+        // For a few bytes a loop is faster than the call that compares slices.
+        let is_same =
+            |known: &Name| known.len() == text.len() && known.bytes().zip(text).all(|(a, b)| a == *b);
+        self.known.iter().position(is_same)
+    }
+
+    /// The name at a [position](Self::position).
+    #[inline]
+    pub(crate) fn at(&self, position: usize) -> &Name {
+        &self.known[position]
     }
 }
 

@@ -1,7 +1,6 @@
 //! Pairs events to operations.
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use serde_json::Value;
 use thiserror::Error;
 
@@ -199,14 +198,15 @@ const NUMBERED: usize = 1 << 12;
 /// The pending operation of each process, by its position. In most histories clients have low numbers, so
 /// these are stored in a table, and all others in a map.
 #[derive(Default)]
-struct Open {
+pub(crate) struct Open {
     numbered: Vec<Option<usize>>,
     others: HashMap<Process, usize>,
 }
 
 impl Open {
     /// Adds a pending operation. Returns the previous one, if any.
-    fn insert(&mut self, process: Process, operation: usize) -> Option<usize> {
+    #[inline]
+    pub(crate) fn insert(&mut self, process: Process, operation: usize) -> Option<usize> {
         match self.slot(process) {
             Some(slot) => slot.replace(operation),
             None => self.others.insert(process, operation),
@@ -214,7 +214,8 @@ impl Open {
     }
 
     /// Removes the pending operation, if any.
-    fn remove(&mut self, process: Process) -> Option<usize> {
+    #[inline]
+    pub(crate) fn remove(&mut self, process: Process) -> Option<usize> {
         match self.slot(process) {
             Some(slot) => slot.take(),
             None => self.others.remove(&process),
@@ -250,6 +251,16 @@ pub(crate) fn begin(process: Process, event: &Event) -> Operation {
     }
 }
 
+/// The outcome of an operation whose last event has this type.
+#[inline]
+pub(crate) fn outcome(kind: EventType) -> Outcome {
+    match kind {
+        EventType::Ok => Outcome::Ok,
+        EventType::Fail => Outcome::Fail,
+        EventType::Info | EventType::Invoke => Outcome::Info,
+    }
+}
+
 /// Adds a completion to its operation.
 pub(crate) fn complete(operation: &mut Operation, event: &Event) -> Result<(), PairError> {
     if operation.f != event.f {
@@ -261,11 +272,7 @@ pub(crate) fn complete(operation: &mut Operation, event: &Event) -> Result<(), P
             expected: operation.f.clone(),
         });
     }
-    operation.outcome = match event.kind {
-        EventType::Ok => Outcome::Ok,
-        EventType::Fail => Outcome::Fail,
-        EventType::Info | EventType::Invoke => Outcome::Info,
-    };
+    operation.outcome = outcome(event.kind);
     operation.output = event.value.clone();
     operation.error = event.error.clone();
     operation.completed_ns = Some(event.time);

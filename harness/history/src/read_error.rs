@@ -130,6 +130,12 @@ pub enum ParseError {
     },
 }
 
+impl From<Box<ParseError>> for ParseError {
+    fn from(boxed: Box<ParseError>) -> Self {
+        *boxed
+    }
+}
+
 impl ParseError {
     pub(crate) fn form(line: u64, expected: impl Into<String>, found: impl Into<String>) -> Self {
         ParseError::Form { line, expected: expected.into(), found: found.into() }

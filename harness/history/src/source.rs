@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
+use crate::verdict::text::many;
 use crate::{ParseError, ReadError};
 
 /// The longest line or operation. A longer one is an error, and must not fill the memory.
@@ -47,11 +48,12 @@ pub fn decompress(file: File) -> io::Result<Box<dyn BufRead>> {
     let most = if meta.is_file() { meta.len().saturating_mul(MAX_EXPANSION) } else { u64::MAX };
     let left = most.max(EXPANDED_BYTES);
     let (magic, file) = with_head(BufReader::with_capacity(CHUNK_BYTES, file), ZSTD.len())?;
-    let content: Box<dyn Read> = match (magic.starts_with(&GZIP), magic == ZSTD) {
-        (false, false) => return Ok(Box::new(file)),
-        (is_gzip, _) => decoder(file, is_gzip)?,
-    };
-    Ok(Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, left })))
+    let is_gzip = magic.starts_with(&GZIP);
+    if !is_gzip && magic != ZSTD {
+        return Ok(Box::new(file));
+    }
+    let (content, format) = (decoder(file, is_gzip)?, if is_gzip { "gzip" } else { "zstd" });
+    Ok(Box::new(BufReader::with_capacity(CHUNK_BYTES, Expanded { content, format, left, newlines: 0 })))
 }
 
 #[cfg(feature = "compression")]
@@ -68,15 +70,31 @@ fn decoder(_: impl BufRead, _: bool) -> io::Result<Box<dyn Read>> {
     Err(io::Error::new(io::ErrorKind::Unsupported, why))
 }
 
-/// A stream that fails if it is longer than expected.
+/// The content of a compressed file. It fails if it is longer than expected, and its errors say how far it could be read.
 struct Expanded<R> {
     content: R,
+    /// The name of the compression.
+    format: &'static str,
     left: u64,
+    newlines: u64,
+}
+
+impl<R> Expanded<R> {
+    fn locate(&self, error: io::Error) -> io::Error {
+        let found = match error.kind() {
+            io::ErrorKind::UnexpectedEof => "the end of the file, which is truncated".to_owned(),
+            io::ErrorKind::InvalidData | io::ErrorKind::InvalidInput => format!("damaged data ({error})"),
+            _ => return error,
+        };
+        let (lines, format) = (many(self.newlines, "line"), self.format);
+        io::Error::new(error.kind(), format!("after {lines}: expected more {format} data, found {found}"))
+    }
 }
 
 impl<R: Read> Read for Expanded<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let length = self.content.read(buffer)?;
+        let length = self.content.read(buffer).map_err(|error| self.locate(error))?;
+        self.newlines += memchr::memchr_iter(b'\n', &buffer[..length]).count() as u64;
         let left = self.left.checked_sub(length as u64);
         self.left = left.ok_or_else(|| {
             let mib = EXPANDED_BYTES >> 20;
@@ -116,7 +134,8 @@ mod tests {
 
     #[test]
     fn a_stream_is_read_up_to_its_limit() {
-        let read = |left| io::read_to_string(Expanded { content: &b"abc"[..], left });
+        let read =
+            |left| io::read_to_string(Expanded { content: &b"abc"[..], format: "gzip", left, newlines: 0 });
         assert_eq!(read(3).unwrap(), "abc");
         assert!(read(2).unwrap_err().to_string().contains("decompress it to read it"));
     }

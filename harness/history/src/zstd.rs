@@ -38,17 +38,25 @@ impl<R: BufRead> Decoder<R> {
                     length,
                     ..
                 })) => self.skip(u64::from(length))?,
-                Err(error) => return Err(damaged(error)),
+                Err(error) => return Err(self.failure(error)),
             }
         }
         Ok(false)
+    }
+
+    /// An error of the decoder. If it has taken all input, it has failed for lack of more.
+    fn failure(&mut self, error: impl std::fmt::Display) -> io::Error {
+        match self.input.fill_buf() {
+            Ok([]) => io::ErrorKind::UnexpectedEof.into(),
+            _ => damaged(error),
+        }
     }
 
     /// Skips a frame without content.
     fn skip(&mut self, length: u64) -> io::Result<()> {
         let skipped = io::copy(&mut self.input.by_ref().take(length), &mut io::sink())?;
         if skipped < length {
-            return Err(damaged("it ends within a frame"));
+            return Err(io::ErrorKind::UnexpectedEof.into());
         }
         Ok(())
     }
@@ -74,7 +82,8 @@ impl<R: BufRead> Read for Decoder<R> {
             }
             if self.begun && !self.frame.is_finished() {
                 let blocks = BlockDecodingStrategy::UptoBlocks(1);
-                self.frame.decode_blocks(&mut self.input, blocks).map_err(damaged)?;
+                let decoded = self.frame.decode_blocks(&mut self.input, blocks);
+                decoded.map_err(|error| self.failure(error))?;
                 continue;
             }
             if self.begun {
@@ -90,7 +99,7 @@ impl<R: BufRead> Read for Decoder<R> {
 
 /// An error in the compressed content.
 fn damaged(error: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("expected whole zstd frames: {error}"))
+    io::Error::new(io::ErrorKind::InvalidData, error.to_string())
 }
 
 /// Compresses the data. [`Encoder::finish`] writes the last frame.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, OnceLock};
 
-use ordalia_history::Operation;
+use ordalia_history::Operations;
 use ordalia_history::verdict::{
     EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, Progress, Shrunk, Unsupported,
     Visualization, examine_with_evidence,
@@ -61,7 +61,7 @@ impl<M: Model> Linearizable<M> {
     /// Checks the operations of clients. Results name operations by their position in `operations`.
     fn examine_all(
         &self,
-        operations: &[Operation],
+        operations: Operations<'_>,
         budget: &Budget,
         progress: &Arc<Progress>,
     ) -> Examination {
@@ -102,7 +102,7 @@ impl<M: Model> Checker for Linearizable<M> {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        self.examine_all(&seen.operations, budget, &Arc::default()).judgement
+        self.examine_all(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
     }
 
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
@@ -111,11 +111,16 @@ impl<M: Model> Checker for Linearizable<M> {
 }
 
 impl<M: Model> LinearizabilityChecker for Linearizable<M> {
-    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
-        self.examine_all(&history.operations, budget, progress)
+    fn examine_operations(
+        &self,
+        operations: Operations<'_>,
+        budget: &Budget,
+        progress: &Arc<Progress>,
+    ) -> Examination {
+        self.examine_all(operations, budget, progress)
     }
 
-    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
+    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
         partition(&self.model, operations).map(drop)
     }
 

@@ -2,7 +2,7 @@
 
 use ordalia_history::verdict::wording::{actor, at_event, events, expected, found, of_key, span, wrong};
 use ordalia_history::verdict::{Finding, Message, Verdict, message};
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 use serde_json::json;
 
 use super::overwritten::{Overwritten, overwritten};
@@ -13,7 +13,7 @@ use super::{Call, Counterexample, Failure, Model, Parsed};
 pub(super) struct FailureContext<'a, M: Model> {
     pub(super) model: &'a M,
     pub(super) key: &'a KeyTask<M>,
-    pub(super) operations: &'a [Operation],
+    pub(super) operations: Operations<'a>,
     pub(super) counterexample: &'a Counterexample<M::State>,
 }
 
@@ -24,7 +24,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
     }
 
     fn operation(&self, call: usize) -> &'a Operation {
-        &self.operations[self.key.sources[call]]
+        self.operations.at(self.key.sources[call])
     }
 
     fn call(&self, call: usize) -> &'a Call<M::Op> {
@@ -149,10 +149,11 @@ impl<'a, M: Model> FailureContext<'a, M> {
     /// A failed operation that would have produced the state.
     fn failed_producer(&self, state: &M::State) -> Option<&'a Operation> {
         let mut values = self.key.values.clone();
-        let failed =
-            |operation: &&Operation| operation.outcome == Outcome::Fail && operation.key == self.key.key;
-        self.operations.iter().filter(failed).find(|operation| {
-            let as_if_ok = Operation { outcome: Outcome::Ok, ..(*operation).clone() };
+        self.operations.find(&mut |_, operation| {
+            if operation.outcome != Outcome::Fail || operation.key != self.key.key {
+                return false;
+            }
+            let as_if_ok = Operation { outcome: Outcome::Ok, ..operation.clone() };
             match self.model.parse(&as_if_ok, &mut values) {
                 Ok(Parsed::Required(op)) => self.model.produces(&op).as_ref() == Some(state),
                 _ => false,

@@ -1,6 +1,6 @@
 //! Turns the results of all keys into a verdict with reasons and details.
 
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Operations, Value};
 use serde_json::json;
 
 use super::explain::FailureContext;
@@ -21,7 +21,7 @@ const MAX_CONCURRENT: usize = 8;
 /// Adds the verdict, its reasons and its details.
 pub(super) fn conclude<M: Model>(
     model: &M,
-    operations: &[Operation],
+    operations: Operations<'_>,
     keys: &[KeyTask<M>],
     findings: &[Finding<M::State>],
     judgement: &mut Judgement,
@@ -58,7 +58,7 @@ const MAX_EXPLAINED: usize = 50;
 /// The explanations of the first failures, one entry for each key.
 pub(super) fn failures<M: Model>(
     model: &M,
-    operations: &[Operation],
+    operations: Operations<'_>,
     keys: &[KeyTask<M>],
     findings: &[Finding<M::State>],
 ) -> Vec<Option<Failure>> {
@@ -75,7 +75,7 @@ pub(super) fn failures<M: Model>(
 /// Explains the first failure in time, and lists the other keys that fail.
 fn explain_first<M: Model>(
     model: &M,
-    operations: &[Operation],
+    operations: Operations<'_>,
     keys: &[KeyTask<M>],
     findings: &[Finding<M::State>],
     judgement: &mut Judgement,

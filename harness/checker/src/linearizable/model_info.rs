@@ -2,12 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 use thiserror::Error;
 
 use super::checker::Linearizable;
 use super::{LinearizabilityChecker, Model, UnknownAlgorithm, algorithm};
-use crate::clients;
 
 /// A model on the command line and in lists.
 #[derive(Clone, Copy, Debug)]
@@ -30,14 +29,14 @@ pub type MakeChecker = fn(Option<&Value>, &str) -> Result<Box<dyn Linearizabilit
 #[derive(Debug)]
 pub struct Words<'a> {
     names: BTreeSet<&'a str>,
-    operations: &'a [Operation],
+    operations: Operations<'a>,
 }
 
 impl<'a> Words<'a> {
     /// Collects the names of the clients' operations in a history.
-    pub fn of(operations: &'a [Operation]) -> Self {
-        let names = clients(operations).map(|(_, operation)| operation.f.as_str()).collect();
-        Self { names, operations }
+    pub fn of(operations: impl Into<Operations<'a>>) -> Self {
+        let operations = operations.into();
+        Self { names: operations.names(), operations }
     }
 
     /// The distinct names of the clients' operations.
@@ -53,7 +52,7 @@ impl<'a> Words<'a> {
 
     /// Whether some operation named `f` was ok and satisfies the predicate.
     pub fn returned(&self, f: &str, is: fn(&Operation) -> bool) -> bool {
-        self.operations.iter().any(|one| one.f == f && one.outcome == Outcome::Ok && is(one))
+        self.operations.find(&mut |_, one| one.f == f && one.outcome == Outcome::Ok && is(one)).is_some()
     }
 }
 

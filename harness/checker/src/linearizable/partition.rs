@@ -2,10 +2,9 @@
 //! *Linearizability*, 1990; Horn and Kroening's P-compositionality, 2015).
 
 use foldhash::HashMap;
-use ordalia_history::{Operation, Value};
+use ordalia_history::{Operation, Operations, Value};
 
 use super::{Call, Model, Parsed, Task, Unsupported, Values};
-use crate::clients;
 
 /// The history of one key, parsed by the model.
 pub(super) struct KeyTask<M: Model> {
@@ -20,24 +19,41 @@ pub(super) struct KeyTask<M: Model> {
 }
 
 /// Splits a history by key. Keys are in the order of their first operations.
-pub(super) fn partition<M: Model>(
+pub(super) fn partition<'a, M: Model>(
     model: &M,
-    operations: &[Operation],
+    operations: impl Into<Operations<'a>>,
 ) -> Result<Vec<KeyTask<M>>, Unsupported> {
-    let mut at_key: HashMap<Option<&Value>, usize> = HashMap::default();
     let mut tasks: Vec<KeyTask<M>> = Vec::new();
-    // Operations of nodes are not operations on the object.
-    for (source, operation) in clients(operations) {
-        let at = *at_key.entry(operation.key.as_ref()).or_insert(tasks.len());
+    each_with_key(operations.into(), &mut |at, source, operation| {
         if at == tasks.len() {
             tasks.push(KeyTask::new(model, operation.key.clone()));
         }
-        tasks[at].add(model, source, operation)?;
-    }
+        tasks[at].add(model, source, operation)
+    })?;
     for task in &mut tasks {
         task.sort();
     }
     Ok(tasks)
+}
+
+/// Receives the number of a key, the position of an operation on it, and the operation.
+type Visit<'a> = &'a mut dyn FnMut(usize, usize, &Operation) -> Result<(), Unsupported>;
+
+/// Visits the operations of clients until the first error. Keys are numbered from 0 as they appear.
+fn each_with_key(operations: Operations<'_>, visit: Visit<'_>) -> Result<(), Unsupported> {
+    let (mut numbers, mut result) = (HashMap::<Option<Value>, usize>::default(), Ok(()));
+    operations.find(&mut |source, operation| {
+        // Operations of nodes are not operations on the object.
+        if !operation.is_client() {
+            return false;
+        }
+        let number = numbers.get(&operation.key).copied().unwrap_or_else(|| {
+            numbers.insert(operation.key.clone(), numbers.len());
+            numbers.len() - 1
+        });
+        visit(number, source, operation).map_err(|unsupported| result = Err(unsupported)).is_err()
+    });
+    result
 }
 
 /// Sorts positions by a key, and keeps the order of equal ones. A sort in generic code would be compiled for each model.
@@ -109,7 +125,7 @@ mod tests {
     #[test]
     fn calls_are_sorted_by_invocation_and_keep_their_position() {
         let operations = [write(1, (4, 5)), write(2, (0, 3)), write(3, (1, 2))];
-        let keys = partition(&Register::new(Value::Null), &operations).unwrap();
+        let keys = partition(&Register::new(Value::Null), &operations[..]).unwrap();
         let invoked: Vec<u64> = keys[0].task.calls.iter().map(|call| call.invoke).collect();
         assert_eq!((invoked, keys[0].sources.clone()), (vec![0, 1, 4], vec![1, 2, 0]));
     }

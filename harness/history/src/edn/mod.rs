@@ -14,7 +14,7 @@
 //! `#clojure.lang.MapEntry`), or [`Keys::Plain`] is used. Other tags are dropped. Numbers that would lose
 //! digits, such as ratios and exact decimals, are kept as text.
 
-mod bytes;
+mod draft;
 mod number;
 mod operations;
 mod parser;
@@ -24,7 +24,7 @@ mod writer;
 use std::io::{BufReader, Read};
 use std::path::Path;
 
-pub(crate) use operations::Operations;
+pub(crate) use operations::read;
 pub(crate) use parser::Parser;
 pub use writer::write_event;
 
@@ -57,7 +57,7 @@ pub(crate) fn after_blanks(mut text: &[u8]) -> &[u8] {
                 let length = comment.iter().position(|byte| *byte == b'\n').unwrap_or(comment.len());
                 text = &comment[length..];
             }
-            [byte, rest @ ..] if bytes::is_blank(*byte) => text = rest,
+            [byte, rest @ ..] if parser::is_blank(*byte) => text = rest,
             _ => return text,
         }
     }

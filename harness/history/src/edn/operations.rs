@@ -2,50 +2,97 @@
 
 use std::io::Read;
 
+use serde_json::Value;
+
 use super::parser::{Parser, closing};
-use crate::import::{Entries, Entry};
+use crate::import::{Draft, Entries, Entry};
+use crate::source::MAX_FORM_BYTES;
+use crate::window::Window;
 use crate::{Import, ParseError};
 
-/// Reads the operations one after the other.
-pub(crate) struct Operations<R> {
-    parser: Parser<R>,
+/// Passes on the operations of a text. With a draft, those with Jepsen's names take a faster way.
+pub(crate) fn read(
+    input: impl Read,
+    import: &Import,
+    draft: Option<Draft>,
+    entries: Entries<'_>,
+) -> Result<(), ParseError> {
+    let mut operations = Operations { import, draft, items: Vec::new(), line: 1, around: None };
+    let (mut window, mut is_last) = (Window::new(input), false);
+    loop {
+        let length = operations.read_whole(window.text(), is_last, entries)?;
+        if is_last {
+            return Ok(());
+        }
+        window.advance(length);
+        if window.is_too_long() {
+            let expected = format!("an operation of at most {MAX_FORM_BYTES} bytes");
+            return Err(ParseError::form(operations.line, expected, "a longer one"));
+        }
+        is_last = !window.grow()?;
+    }
+}
+
+struct Operations<'a> {
+    import: &'a Import,
+    draft: Option<Draft>,
+    /// The memory for [`Parser::items`].
+    items: Vec<Value>,
+    /// The line of the first byte that is not read yet.
+    line: u64,
     /// The closing bracket of the vector or list around the operations, and the line where it was opened.
     around: Option<(u8, u64)>,
 }
 
-impl<R: Read> Operations<R> {
-    pub(crate) fn new(input: R) -> Self {
-        Self { parser: Parser::new(input, 1), around: None }
-    }
+/// What a file has at its top level.
+enum Next {
+    /// An operation is in the draft. It begins in this line.
+    Draft(u64),
+    Record(serde_json::Map<String, Value>, u64),
+    Bracket,
+    End,
+}
 
-    /// Keeps all digits of the fields that are times for this import.
-    pub(crate) fn with_times_of(mut self, import: &Import) -> Self {
-        self.parser.import = Some(import.clone());
-        self
-    }
-
-    pub(crate) fn read(mut self, entries: Entries<'_>) -> Result<(), ParseError> {
+impl Operations<'_> {
+    /// Reads up to the end of the last operation that ends in a text. Returns the number of bytes that were read.
+    fn read_whole(&mut self, text: &[u8], is_last: bool, entries: Entries<'_>) -> Result<usize, ParseError> {
+        let mut parser = Parser::new(text, self.line);
+        (parser.import, parser.items) = (Some(self.import), std::mem::take(&mut self.items));
+        let mut length = 0;
         loop {
-            self.parser.bytes.begin_form();
-            let next = self.parser.next_form()?;
-            let line = self.parser.bytes.line();
-            match (next, self.around) {
-                (None, None) => return Ok(()),
-                (None, Some((closer, begun))) => return Err(self.parser.ends(&closing(closer, begun))),
-                (Some(byte), Some((closer, _))) if byte == closer => {
-                    self.parser.bytes.take()?;
-                    self.around = None;
+            match (self.next(&mut parser), &mut self.draft) {
+                (Ok(Next::Draft(line)), Some(draft)) => entries(Entry::Event(draft), line)?,
+                (Ok(Next::Record(fields, line)), _) => entries(Entry::Record(fields), line)?,
+                (Ok(Next::End), _) => break,
+                (Ok(_), _) => {}
+                (Err(_), _) if !is_last && parser.is_near_end() => break,
+                (Err(error), _) => return Err(*error),
+            }
+            (length, self.line) = (parser.at, parser.line);
+        }
+        self.items = parser.items;
+        self.items.clear();
+        Ok(length)
+    }
+
+    #[inline]
+    fn next(&mut self, parser: &mut Parser<'_>) -> Result<Next, Box<ParseError>> {
+        match (parser.next_form()?, self.around) {
+            (None, None) => return Ok(Next::End),
+            (None, Some((closer, begun))) => return Err(parser.ends(&closing(closer, begun))),
+            (Some(byte), Some((closer, _))) if byte == closer => self.around = None,
+            (Some(opener @ (b'[' | b'(')), None) => {
+                self.around = Some((if opener == b'[' { b']' } else { b')' }, parser.line))
+            }
+            (Some(_), _) => {
+                let line = parser.line;
+                if self.draft.as_mut().is_some_and(|draft| parser.draft(draft)) {
+                    return Ok(Next::Draft(line));
                 }
-                (Some(opener @ (b'[' | b'(')), None) => {
-                    self.parser.bytes.take()?;
-                    self.around = Some((if opener == b'[' { b']' } else { b')' }, line));
-                }
-                (Some(_), _) => {
-                    self.parser.bytes.begin_form();
-                    let fields = self.parser.operation()?;
-                    entries(Entry::Record(fields), line)?;
-                }
+                return Ok(Next::Record(parser.operation()?, line));
             }
         }
+        parser.at += 1;
+        Ok(Next::Bracket)
     }
 }

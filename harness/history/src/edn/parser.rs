@@ -1,11 +1,10 @@
 //! Parses EDN to JSON values.
 
-use std::io::Read;
-
 use serde_json::{Map, Value};
 
-use super::bytes::{Bytes, ends_word, is_blank};
 use super::number::number;
+use crate::digits::leading_integer;
+use crate::encoding::utf8;
 use crate::read_error::excerpt;
 use crate::{Import, ParseError};
 
@@ -15,83 +14,167 @@ const MAX_DEPTH: u32 = 128;
 /// The tags of key-value pairs in Jepsen's independent tests.
 const TUPLES: [&str; 3] = ["jepsen.independent/tuple", "jepsen.independent.Tuple", "clojure.lang.MapEntry"];
 
-/// Reads EDN forms from a stream, as JSON values.
-pub(crate) struct Parser<R> {
-    pub(super) bytes: Bytes<R>,
-    depth: u32,
-    /// The import settings, which say which members of an operation are times.
-    pub(super) import: Option<Import>,
-    /// The text of the last number that became a float.
-    float: String,
+/// The error is boxed, so that a result is no larger than a value.
+pub(super) type Parsed<T> = Result<T, Box<ParseError>>;
+
+/// The classes of bytes. `BLANK` includes the comma, and `PLAIN` is a printable byte of ASCII that ends no word.
+const OTHER: u8 = 0;
+const PLAIN: u8 = 1;
+const DELIMITER: u8 = 2;
+const BLANK: u8 = 3;
+
+const CLASSES: [u8; 256] = {
+    let (mut classes, mut byte) = ([OTHER; 256], 0_u8);
+    while byte < 0x7f {
+        classes[byte as usize] = match byte {
+            b' ' | b',' | b'\t'..=b'\r' => BLANK,
+            b'"' | b';' | b'(' | b')' | b'[' | b']' | b'{' | b'}' => DELIMITER,
+            b'!'.. => PLAIN,
+            _ => OTHER,
+        };
+        byte += 1;
+    }
+    classes
+};
+
+/// White space, which includes the comma in EDN.
+#[inline]
+pub(super) fn is_blank(byte: u8) -> bool {
+    CLASSES[usize::from(byte)] == BLANK
 }
 
-impl<R: Read> Parser<R> {
+/// Whether the byte ends a keyword, symbol or number.
+#[inline]
+pub(super) fn ends_word(byte: u8) -> bool {
+    CLASSES[usize::from(byte)] >= DELIMITER
+}
+
+/// Reads EDN forms from a text, as JSON values.
+pub(crate) struct Parser<'a> {
+    text: &'a [u8],
+    /// The position of the next byte, and its line.
+    pub(super) at: usize,
+    pub(super) line: u64,
+    pub(super) depth: u32,
+    /// The items of all open vectors.
+    pub(super) items: Vec<Value>,
+    /// The import settings, which say which members of an operation are times.
+    pub(super) import: Option<&'a Import>,
+    /// The text of the last number that became a float.
+    float: &'a str,
+}
+
+impl<'a> Parser<'a> {
     /// Starts at the given line number.
-    pub(crate) fn new(input: R, line: u64) -> Self {
-        Self { bytes: Bytes::new(input, line), depth: 0, import: None, float: String::new() }
+    pub(crate) fn new(text: &'a [u8], line: u64) -> Self {
+        Self { text, at: 0, line, depth: 0, items: Vec::new(), import: None, float: "" }
+    }
+
+    /// The next byte, or the one `ahead` bytes later; `None` at the end.
+    #[inline]
+    pub(super) fn peek(&self, ahead: usize) -> Option<u8> {
+        self.text.get(self.at + ahead).copied()
+    }
+
+    /// Takes the next byte.
+    #[inline]
+    pub(super) fn take(&mut self) -> Option<u8> {
+        let byte = self.peek(0)?;
+        (self.at, self.line) = (self.at + 1, self.line + u64::from(byte == b'\n'));
+        Some(byte)
+    }
+
+    #[inline]
+    pub(super) fn rest(&self) -> &'a [u8] {
+        self.text.get(self.at..).unwrap_or_default()
+    }
+
+    /// Takes these bytes, if they are next. They have no newline.
+    #[inline]
+    pub(super) fn take_text<const N: usize>(&mut self, text: &[u8; N]) -> bool {
+        let found = self.rest().first_chunk() == Some(text);
+        self.at += if found { N } else { 0 };
+        found
+    }
+
+    /// Whether an error at this position may be gone if the text is longer. The parser looks at most two bytes ahead.
+    pub(super) fn is_near_end(&self) -> bool {
+        self.rest().len() <= 2
     }
 
     /// Skips white space, comments and discarded forms. Returns the next byte without taking it.
-    pub(crate) fn next_form(&mut self) -> Result<Option<u8>, ParseError> {
+    #[inline]
+    pub(crate) fn next_form(&mut self) -> Parsed<Option<u8>> {
         loop {
-            match self.bytes.peek(0)? {
-                Some(b';') => while !matches!(self.bytes.take()?, Some(b'\n') | None) {},
-                Some(b'#') if self.bytes.peek(1)? == Some(b'_') => self.discard()?,
-                Some(byte) if is_blank(byte) => drop(self.bytes.take()?),
+            match self.peek(0) {
+                Some(byte) if is_blank(byte) => _ = self.take(),
+                Some(b';' | b'#') if self.skip_remark()? => {}
                 other => return Ok(other),
             }
         }
     }
 
-    /// Skips `#_` and the form after it.
-    fn discard(&mut self) -> Result<(), ParseError> {
-        self.bytes.take()?;
-        self.bytes.take()?;
-        self.nested(Self::value).map(drop)
+    /// Skips a comment, or `#_` and the form after it. Returns whether one of them was next.
+    #[inline(never)]
+    fn skip_remark(&mut self) -> Parsed<bool> {
+        if self.take_text(b";") {
+            while !matches!(self.take(), Some(b'\n') | None) {}
+            return Ok(true);
+        }
+        if self.take_text(b"#_") { self.nested(Self::value).map(|_| true) } else { Ok(false) }
     }
 
     /// The next form.
-    pub(crate) fn value(&mut self) -> Result<Value, ParseError> {
+    pub(crate) fn value(&mut self) -> Parsed<Value> {
         match self.next_form()? {
             None => Err(self.ends("a value")),
-            Some(b'[') => self.nested(|parser| parser.sequence(b']')).map(Value::Array),
-            Some(b'(') => self.nested(|parser| parser.sequence(b')')).map(Value::Array),
+            Some(b'[') => self.nested(|parser| parser.sequence(b']')),
+            Some(b'(') => self.nested(|parser| parser.sequence(b')')),
             Some(b'{') => self.nested(|parser| parser.map(false)).map(Value::Object),
             Some(b'"') => self.string(),
             Some(b'\\') => self.character(),
             Some(b'#') => self.dispatch(),
-            Some(closer @ (b']' | b')' | b'}')) => {
-                Err(ParseError::form(self.bytes.line(), "a value", char::from(closer).to_string()))
-            }
-            Some(_) => self.word_value(),
+            Some(closer @ (b']' | b')' | b'}')) => Err(refuse(self.line, "a value", char::from(closer))),
+            Some(_) => self.integer().map_or_else(|| self.word_value(), |number| Ok(number.into())),
         }
+    }
+
+    /// Takes a non-negative integer, if one is next that is not very large.
+    #[inline]
+    pub(super) fn integer(&mut self) -> Option<u64> {
+        let (number, length) = leading_integer(self.rest())?;
+        self.peek(length).is_none_or(ends_word).then(|| self.at += length)?;
+        Some(number)
+    }
+
+    /// The name of the keyword that is next, if it is plain ASCII. It is not taken.
+    #[inline]
+    pub(super) fn keyword(&self) -> Option<&'a [u8]> {
+        let [b':', rest @ ..] = self.rest() else { return None };
+        let length = rest.iter().position(|byte| CLASSES[usize::from(*byte)] != PLAIN)?;
+        (length > 0 && rest[0] != b':' && ends_word(rest[length])).then(|| &rest[..length])
     }
 
     /// An operation map, with or without its tag. A tagged key-value pair as its `:value` is split into the
     /// members `key` and `value`.
-    pub(super) fn operation(&mut self) -> Result<Map<String, Value>, ParseError> {
-        let line = self.bytes.line();
-        if self.bytes.peek(0)? == Some(b'#') {
+    pub(super) fn operation(&mut self) -> Parsed<Map<String, Value>> {
+        const EXPECTED: &str = "an operation such as {:process 0, :type :invoke, :f :read}";
+        let line = self.line;
+        if self.peek(0) == Some(b'#') {
             self.tag()?;
         }
         match self.next_form()? {
             Some(b'{') => self.nested(|parser| parser.map(true)),
-            None => Err(self.ends("an operation such as {:process 0, :type :invoke, :f :read}")),
-            Some(_) => {
-                let expected = "an operation such as {:process 0, :type :invoke, :f :read}";
-                let mut word = Vec::new();
-                word.extend(self.bytes.take()?);
-                self.rest_of_word(&mut word)?;
-                Err(ParseError::form(line, expected, excerpt(&word)))
-            }
+            None => Err(self.ends(EXPECTED)),
+            Some(_) => Err(refuse(line, EXPECTED, excerpt(self.byte_and_word()))),
         }
     }
 
     /// Reads a nested form, if it is not too deep.
-    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Result<T, ParseError>) -> Result<T, ParseError> {
+    #[inline]
+    fn nested<T>(&mut self, read: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
         if self.depth == MAX_DEPTH {
-            let expected = format!("forms nested at most {MAX_DEPTH} deep");
-            return Err(ParseError::form(self.bytes.line(), expected, "a deeper one"));
+            return Err(refuse(self.line, format!("forms nested at most {MAX_DEPTH} deep"), "a deeper one"));
         }
         self.depth += 1;
         let form = read(self);
@@ -100,36 +183,37 @@ impl<R: Read> Parser<R> {
     }
 
     /// The forms up to a closing bracket; the opening one is next.
-    fn sequence(&mut self, closer: u8) -> Result<Vec<Value>, ParseError> {
-        let begun = self.bytes.line();
-        self.bytes.take()?;
-        let mut values = Vec::new();
+    fn sequence(&mut self, closer: u8) -> Parsed<Value> {
+        let (begun, first) = (self.line, self.items.len());
+        self.at += 1;
         while !self.closes(closer, begun)? {
-            values.push(self.value()?);
+            match self.integer() {
+                Some(number) => self.items.push(number.into()),
+                None => self.value().map(|item| self.items.push(item))?,
+            }
         }
-        Ok(values)
+        Ok(Value::Array(self.items.drain(first..).collect()))
     }
 
     /// The members of a map; its opening brace is next.
-    fn map(&mut self, of_operation: bool) -> Result<Map<String, Value>, ParseError> {
-        let begun = self.bytes.line();
-        self.bytes.take()?;
+    fn map(&mut self, of_operation: bool) -> Parsed<Map<String, Value>> {
+        let begun = self.line;
+        self.at += 1;
         let mut members = Map::new();
         while !self.closes(b'}', begun)? {
-            let line = self.bytes.line();
+            let line = self.line;
             let name = match self.value()? {
                 Value::String(name) => name,
                 other => other.to_string(),
             };
             if self.closes(b'}', begun)? {
-                return Err(ParseError::form(line, format!("a value for {}", excerpt(name.as_bytes())), "}"));
+                return Err(refuse(line, format!("a value for {}", excerpt(name.as_bytes())), "}"));
             }
             let (key, value) =
                 if of_operation && name == "value" { self.keyed()? } else { (None, self.value()?) };
             // A float has too few digits for a time.
-            let is_time = of_operation
-                && value.is_f64()
-                && self.import.as_ref().is_some_and(|import| import.is_time(&name));
+            let is_time =
+                of_operation && value.is_f64() && self.import.is_some_and(|import| import.is_time(&name));
             let value = if is_time { self.float.trim_start_matches('+').into() } else { value };
             key.map(|key| insert(&mut members, "key".to_owned(), key, line)).transpose()?;
             insert(&mut members, name, value, line)?;
@@ -138,12 +222,12 @@ impl<R: Read> Parser<R> {
     }
 
     /// Takes the closing bracket if it is next. Returns whether it was.
-    fn closes(&mut self, closer: u8, begun: u64) -> Result<bool, ParseError> {
+    #[inline]
+    fn closes(&mut self, closer: u8, begun: u64) -> Parsed<bool> {
         match self.next_form()? {
-            Some(byte) if byte == closer => self.bytes.take().map(|_| true),
+            Some(byte) if byte == closer => Ok(self.take().is_some()),
             Some(byte @ (b']' | b')' | b'}')) => {
-                let expected = closing(closer, begun);
-                Err(ParseError::form(self.bytes.line(), expected, char::from(byte).to_string()))
+                Err(refuse(self.line, closing(closer, begun), char::from(byte)))
             }
             Some(_) => Ok(false),
             None => Err(self.ends(&closing(closer, begun))),
@@ -151,29 +235,30 @@ impl<R: Read> Parser<R> {
     }
 
     /// The next form, with its key if it is a tagged pair.
-    fn keyed(&mut self) -> Result<(Option<Value>, Value), ParseError> {
-        if self.next_form()? != Some(b'#') || matches!(self.bytes.peek(1)?, Some(b'{' | b'#' | b'\'')) {
+    pub(super) fn keyed(&mut self) -> Parsed<(Option<Value>, Value)> {
+        if self.next_form()? != Some(b'#') || matches!(self.peek(1), Some(b'{' | b'#' | b'\'')) {
             return Ok((None, self.value()?));
         }
-        let (line, tag, found) = (self.bytes.line(), self.tag()?, self.nested(Self::value)?);
-        if !TUPLES.contains(&tag.as_str()) {
+        let (line, tag, mut found) = (self.line, self.tag()?, self.nested(Self::value)?);
+        if !TUPLES.contains(&tag) {
             return Ok((None, found));
         }
-        let of_record = || ["key", "value"].iter().filter_map(|name| found.get(name).cloned()).collect();
-        match <[Value; 2]>::try_from(found.as_array().map_or_else(of_record, Vec::clone)) {
-            Ok([key, value]) => Ok((Some(key), value)),
-            Err(_) => {
-                let found = excerpt(found.to_string().as_bytes());
-                Err(ParseError::form(line, format!("[key value] after #{tag}"), found))
+        match &mut found {
+            Value::Array(parts) if parts.len() == 2 => Ok((Some(parts[0].take()), parts[1].take())),
+            Value::Object(parts) if parts.contains_key("key") && parts.contains_key("value") => {
+                Ok((parts.remove("key"), parts.remove("value").unwrap_or_default()))
+            }
+            _ => {
+                Err(refuse(line, format!("[key value] after #{tag}"), excerpt(found.to_string().as_bytes())))
             }
         }
     }
 
     /// A form that begins with `#`: a set, or a tagged form.
-    fn dispatch(&mut self) -> Result<Value, ParseError> {
-        if self.bytes.peek(1)? == Some(b'{') {
-            self.bytes.take()?;
-            return self.nested(|parser| parser.sequence(b'}')).map(Value::Array);
+    fn dispatch(&mut self) -> Parsed<Value> {
+        if self.peek(1) == Some(b'{') {
+            self.at += 1;
+            return self.nested(|parser| parser.sequence(b'}'));
         }
         let tag = self.tag()?;
         // ##NaN, ##Inf and #'name have no form after them.
@@ -181,72 +266,74 @@ impl<R: Read> Parser<R> {
     }
 
     /// A tag without its `#`; the tag is next.
-    fn tag(&mut self) -> Result<String, ParseError> {
-        self.bytes.take()?;
+    pub(super) fn tag(&mut self) -> Parsed<&'a str> {
+        self.at += 1;
         self.word()
     }
 
     /// A keyword, symbol or number.
-    fn word_value(&mut self) -> Result<Value, ParseError> {
-        let line = self.bytes.line();
+    fn word_value(&mut self) -> Parsed<Value> {
         let word = self.word()?;
-        let mut bytes = word.bytes();
-        match (bytes.next(), bytes.next()) {
-            (Some(b':'), Some(next)) if next != b':' => Ok(Value::String(word[1..].to_owned())),
-            (Some(b':'), _) => {
-                Err(ParseError::form(line, "a keyword such as :read", excerpt(word.as_bytes())))
+        Ok(match word.as_bytes() {
+            [b':'] | [b':', b':', ..] => {
+                return Err(refuse(self.line, "a keyword such as :read", excerpt(word.as_bytes())));
             }
-            (Some(b'0'..=b'9'), _) | (Some(b'+' | b'-'), Some(b'0'..=b'9')) => {
-                let Some(number) = number(&word) else { return Ok(Value::String(word)) };
-                if number.is_f64() {
+            [b':', ..] => word[1..].into(),
+            [b'0'..=b'9', ..] | [b'+' | b'-', b'0'..=b'9', ..] => {
+                let number = number(word);
+                if number.as_ref().is_some_and(Value::is_f64) {
                     self.float = word;
                 }
-                Ok(number)
+                number.unwrap_or_else(|| word.into())
             }
-            _ => Ok(match word.as_str() {
-                "nil" => Value::Null,
-                "true" => Value::Bool(true),
-                "false" => Value::Bool(false),
-                _ => Value::String(word),
-            }),
-        }
+            b"nil" => Value::Null,
+            b"true" => Value::Bool(true),
+            b"false" => Value::Bool(false),
+            _ => word.into(),
+        })
     }
 
     /// The text up to white space, a bracket or a quote.
-    fn word(&mut self) -> Result<String, ParseError> {
-        let line = self.bytes.line();
-        let mut word = Vec::new();
-        self.rest_of_word(&mut word)?;
-        match String::from_utf8(word) {
-            Ok(word) if !word.contains(char::is_control) => Ok(word),
-            Ok(word) => Err(ParseError::form(line, "a value", excerpt(word.as_bytes()))),
-            Err(error) => Err(ParseError::form(line, "UTF-8 text", excerpt(error.as_bytes()))),
+    fn word(&mut self) -> Parsed<&'a str> {
+        let bytes = self.word_bytes();
+        let word = utf8(bytes, self.line)?;
+        let is_plain = bytes.iter().all(|byte| CLASSES[usize::from(*byte)] == PLAIN);
+        if !is_plain && word.contains(char::is_control) {
+            return Err(refuse(self.line, "a value", excerpt(bytes)));
         }
+        Ok(word)
     }
 
-    /// Adds the rest of a word.
-    pub(super) fn rest_of_word(&mut self, word: &mut Vec<u8>) -> Result<(), ParseError> {
-        while let Some(byte) = self.bytes.peek(0)?.filter(|byte| !ends_word(*byte)) {
-            word.push(byte);
-            self.bytes.take()?;
-        }
-        Ok(())
+    #[inline]
+    fn word_bytes(&mut self) -> &'a [u8] {
+        let rest = self.rest();
+        let length = rest.iter().position(|byte| ends_word(*byte)).unwrap_or(rest.len());
+        self.at += length;
+        &rest[..length]
+    }
+
+    /// Takes the next byte, even if it is one that ends a word, and the rest of its word.
+    pub(super) fn byte_and_word(&mut self) -> &'a [u8] {
+        let rest = self.rest();
+        let length = usize::from(self.take().is_some()) + self.word_bytes().len();
+        &rest[..length]
     }
 
     /// The error for an input that ends too early.
-    pub(super) fn ends(&self, expected: &str) -> ParseError {
-        ParseError::form(self.bytes.line(), expected, "the end of the input")
+    pub(super) fn ends(&self, expected: &str) -> Box<ParseError> {
+        refuse(self.line, expected, "the end of the input")
     }
 }
 
+#[cold]
+pub(super) fn refuse(line: u64, expected: impl Into<String>, found: impl Into<String>) -> Box<ParseError> {
+    Box::new(ParseError::form(line, expected, found))
+}
+
 /// Adds a member to a map. Duplicates are errors.
-fn insert(members: &mut Map<String, Value>, name: String, value: Value, line: u64) -> Result<(), ParseError> {
+fn insert(members: &mut Map<String, Value>, name: String, value: Value, line: u64) -> Parsed<()> {
     if members.contains_key(&name) {
-        return Err(ParseError::form(
-            line,
-            "each key of a map once",
-            format!("{} again", excerpt(name.as_bytes())),
-        ));
+        return Err(refuse(line, "each key of a map once", format!("{} again", excerpt(name.as_bytes()))));
     }
     members.insert(name, value);
     Ok(())

@@ -1,21 +1,23 @@
 //! Strings and characters.
 
-use std::io::Read;
-
 use serde_json::Value;
 
-use super::Parser;
-use crate::ParseError;
+use super::parser::{Parsed, Parser, refuse};
+use crate::encoding::utf8;
 use crate::read_error::excerpt;
 
-impl<R: Read> Parser<R> {
+impl Parser<'_> {
     /// Parses a string, starting at its opening quote.
-    pub(super) fn string(&mut self) -> Result<Value, ParseError> {
-        let begun = self.bytes.line();
-        self.bytes.take()?;
+    pub(super) fn string(&mut self) -> Parsed<Value> {
+        let begun = self.line;
+        self.take();
         let mut text = Vec::new();
         loop {
-            match self.bytes.take()? {
+            let rest = self.rest();
+            let length = memchr::memchr3(b'"', b'\\', b'\n', rest).unwrap_or(rest.len());
+            text.extend_from_slice(&rest[..length]);
+            self.at += length;
+            match self.take() {
                 Some(b'"') => break,
                 Some(b'\\') => {
                     let character = self.escape()?;
@@ -25,15 +27,13 @@ impl<R: Read> Parser<R> {
                 None => return Err(self.ends(&format!("\" to close the string of line {begun}"))),
             }
         }
-        String::from_utf8(text)
-            .map(Value::String)
-            .map_err(|error| ParseError::form(begun, "UTF-8 text", excerpt(error.as_bytes())))
+        String::from_utf8(text).map(Value::String).or_else(|error| Ok(utf8(error.as_bytes(), begun)?.into()))
     }
 
     /// An escape in a string; its backslash is already taken.
-    fn escape(&mut self) -> Result<char, ParseError> {
-        let line = self.bytes.line();
-        let escaped = self.bytes.take()?;
+    fn escape(&mut self) -> Parsed<char> {
+        let line = self.line;
+        let escaped = self.take();
         Ok(match escaped {
             Some(b'n') => '\n',
             Some(b't') => '\t',
@@ -44,7 +44,7 @@ impl<R: Read> Parser<R> {
             Some(b'u') => return self.unicode(line),
             Some(byte) => {
                 let expected = "one of the escapes \\n \\t \\r \\b \\f \\\" \\\\ \\uXXXX";
-                return Err(ParseError::form(line, expected, excerpt(&[b'\\', byte])));
+                return Err(refuse(line, expected, excerpt(&[b'\\', byte])));
             }
             None => return Err(self.ends("the rest of a string")),
         })
@@ -52,42 +52,38 @@ impl<R: Read> Parser<R> {
 
     /// A character with four hexadecimal digits. Characters beyond the first plane are two such escapes,
     /// because Java strings are UTF-16.
-    fn unicode(&mut self, line: u64) -> Result<char, ParseError> {
+    fn unicode(&mut self, line: u64) -> Parsed<char> {
         let mut unit = self.hexadecimal(line)?;
-        if (0xd800..0xdc00).contains(&unit)
-            && (self.bytes.peek(0)?, self.bytes.peek(1)?) == (Some(b'\\'), Some(b'u'))
-        {
-            self.bytes.take()?;
-            self.bytes.take()?;
+        if (0xd800..0xdc00).contains(&unit) && (self.peek(0), self.peek(1)) == (Some(b'\\'), Some(b'u')) {
+            self.take();
+            self.take();
             let low = self.hexadecimal(line)?;
             if (0xdc00..0xe000).contains(&low) {
                 unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
             }
         }
         let found = || format!("\\u{unit:04x}, half of a character");
-        char::from_u32(unit).ok_or_else(|| ParseError::form(line, "a character", found()))
+        char::from_u32(unit).ok_or_else(|| refuse(line, "a character", found()))
     }
 
-    fn hexadecimal(&mut self, line: u64) -> Result<u32, ParseError> {
+    fn hexadecimal(&mut self, line: u64) -> Parsed<u32> {
         let mut number = 0;
         for _ in 0..4 {
-            let digit = self.bytes.take()?.and_then(|byte| char::from(byte).to_digit(16));
+            let digit = self.take().and_then(|byte| char::from(byte).to_digit(16));
             let expected = "four hexadecimal digits after \\u";
-            number = number * 16 + digit.ok_or_else(|| ParseError::form(line, expected, "something else"))?;
+            number = number * 16 + digit.ok_or_else(|| refuse(line, expected, "something else"))?;
         }
         Ok(number)
     }
 
     /// A character such as `\a` or `\newline`, as a string; its backslash is next.
-    pub(super) fn character(&mut self) -> Result<Value, ParseError> {
-        let line = self.bytes.line();
-        self.bytes.take()?;
-        let mut word = Vec::new();
+    pub(super) fn character(&mut self) -> Parsed<Value> {
+        let line = self.line;
+        self.take();
         // The first character may be one that normally ends a word, such as a bracket.
-        word.extend(self.bytes.take()?);
-        self.rest_of_word(&mut word)?;
-        let refused = || ParseError::form(line, "a character such as \\a or \\newline", excerpt(&word));
-        let name = std::str::from_utf8(&word).map_err(|_| refused())?;
+        let word = self.byte_and_word();
+        let refused = || refuse(line, "a character such as \\a or \\newline", excerpt(word));
+        let name = std::str::from_utf8(word).map_err(|_| refused())?;
         let text = match name {
             "newline" => "\n",
             "return" => "\r",

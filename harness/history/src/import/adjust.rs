@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::settings::{Import, Keys};
 use super::words::text;
-use crate::{Event, EventType, Process, Recorded, Setting};
+use crate::{Event, EventType, PackedEvents, Process, Recorded, Setting};
 
 /// Applies the settings of an import to events, and remembers which settings have changed something.
 pub(super) struct Effects<'a> {
@@ -53,12 +53,13 @@ impl<'a> Effects<'a> {
         *kind
     }
 
-    pub fn adjust(&self, mut event: Event) -> Event {
+    #[inline]
+    pub fn adjust(&self, event: &mut Event) {
         if event.process == Process::Nemesis {
-            return event;
+            return;
         }
         if self.import.fold_case
-            && event.f.contains(|letter: char| letter.is_ascii_uppercase() || letter == ':')
+            && event.f.bytes().any(|letter| letter.is_ascii_uppercase() || letter == b':')
         {
             event.f = event.f.trim_start_matches(':').to_ascii_lowercase().into();
         }
@@ -66,14 +67,13 @@ impl<'a> Effects<'a> {
             event.f = self.import.renames[at].1.as_str().into();
             self.renames[at].1.set(true);
         }
-        if self.import.keys == Keys::Plain && is_tuple(&event) {
-            split_key(&mut event);
+        if self.import.keys == Keys::Plain && is_tuple(event) {
+            split_key(event);
             self.has_split.set(true);
         }
         if self.import.coerce && event.key.as_mut().is_some_and(coerce) | coerce(&mut event.value) {
             self.has_coerced.set(true);
         }
-        event
     }
 
     /// The settings that have changed nothing.
@@ -120,24 +120,38 @@ fn split_key(event: &mut Event) {
     }
 }
 
-impl Recorded {
+impl PackedEvents {
     /// Takes values for `[key value]` if all have that form and one can mean nothing else, such as a read that is invoked with
     /// a key. Returns whether it did.
     pub fn split_evident_keys(&mut self) -> bool {
-        let certain = || {
-            self.events.iter().filter(|event| {
-                event.process.is_client() && matches!(event.kind, EventType::Invoke | EventType::Ok)
-            })
+        let is_certain = |event: &Event| {
+            event.process.is_client() && matches!(event.kind, EventType::Invoke | EventType::Ok)
         };
         let is_evident = |event: &Event| match event.f.as_str() {
             "read" | "get" => event.kind == EventType::Invoke && event.value[1].is_null(),
             "cas" | "txn" => event.value.get(2).is_some() || event.value[1].is_array(),
             _ => false,
         };
-        let are_tuples =
-            certain().all(|event| is_tuple(event) && !event.value[0].is_array()) && certain().any(is_evident);
-        self.events.iter_mut().filter(|event| are_tuples && event.process.is_client()).for_each(split_key);
+        let is_other = |event: &Event| !is_tuple(event) || event.value[0].is_array();
+        let are_tuples = self.find(&mut |event| is_certain(event) && is_other(event)).is_none()
+            && self.find(&mut |event| is_certain(event) && is_evident(event)).is_some();
+        if are_tuples {
+            self.edit(&mut |event| {
+                if event.process.is_client() {
+                    split_key(event);
+                }
+            });
+        }
         are_tuples
+    }
+}
+
+impl Recorded {
+    /// Does what [`PackedEvents::split_evident_keys`] does.
+    pub fn split_evident_keys(&mut self) -> bool {
+        let mut packed = PackedEvents::default();
+        self.events.iter().for_each(|event| packed.push(event));
+        packed.split_evident_keys().then(|| self.events = packed.iter().collect()).is_some()
     }
 
     /// If no client operation has an invocation, puts one before each completion. They say nothing about real time. Returns

@@ -234,7 +234,7 @@ impl<'a> Columns<'a> {
 }
 
 fn remember(names: &mut Vec<Name>, f: &Name) {
-    if names.len() < MOST_NAMES && !names.contains(f) {
+    if names.len() < MOST_NAMES && !names.iter().any(|name| name.is_copy_of(f)) && !names.contains(f) {
         names.push(f.clone());
     }
 }

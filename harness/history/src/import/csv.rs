@@ -11,6 +11,7 @@ use super::entry::{Entries, Entry};
 use super::settings::Import;
 use crate::ParseError;
 use crate::edn::Parser;
+use crate::encoding::utf8;
 use crate::read_error::excerpt;
 use crate::source::read_line;
 
@@ -76,6 +77,7 @@ pub(super) fn read(mut input: impl BufRead, import: &Import, entries: Entries<'_
     let are_times: Vec<bool> = names.iter().map(|name| import.is_time(name)).collect();
     while read_line(&mut input, &mut text, line + 1)? {
         line += 1;
+        utf8(&text, line)?;
         match cells(&mut reader, &text) {
             cells if cells.is_empty() => {}
             cells if cells.len() != names.len() => {

@@ -1,5 +1,6 @@
 //! Jepsen's `history.txt` and `jepsen.log`. An operation is a line with a process, a type, a name, a value and an error.
 
+use std::borrow::Cow;
 use std::io::BufRead;
 
 use serde_json::Value;
@@ -7,6 +8,7 @@ use serde_json::Value;
 use super::entry::{Entries, Entry};
 use crate::ParseError;
 use crate::edn::Parser;
+use crate::encoding::utf8;
 use crate::read_error::excerpt;
 use crate::source::read_line;
 
@@ -45,8 +47,8 @@ pub(crate) fn has_more_than_registers(head: &[u8]) -> bool {
 }
 
 /// The first form of EDN in a text, if there is one.
-fn form(parser: &mut Parser<&[u8]>) -> Result<Value, ParseError> {
-    parser.next_form()?.map_or(Ok(Value::Null), |_| parser.value())
+fn form(parser: &mut Parser<'_>) -> Result<Value, ParseError> {
+    parser.next_form()?.map_or(Ok(Value::Null), |_| Ok(parser.value()?))
 }
 
 /// Returns the number of lines that were skipped in a file that is no log, and the first of them.
@@ -66,6 +68,10 @@ pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(u64
             count += u64::from(!is_log);
             continue;
         };
+        // Two values that differ only in such bytes would be taken for the same.
+        if matches!(text, Cow::Owned(_)) && kind != ":info" {
+            utf8(&bytes, line)?;
+        }
         let mut parser = Parser::new(rest.as_bytes(), line);
         let (f, value) = (form(&mut parser)?, form(&mut parser));
         // Texts are printed without quotes. Only the tabs between the columns show where they end.

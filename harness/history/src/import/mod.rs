@@ -5,6 +5,7 @@
 mod adjust;
 mod columns;
 mod csv;
+mod draft;
 mod entry;
 mod fields;
 mod jepsen;
@@ -13,6 +14,8 @@ mod outcome;
 mod processes;
 mod records;
 mod settings;
+#[cfg(test)]
+mod tests;
 mod time;
 mod words;
 
@@ -22,6 +25,7 @@ use std::path::Path;
 use adjust::Effects;
 pub use adjust::coerce;
 pub(crate) use csv::is_header;
+pub(crate) use draft::{Draft, FieldSet};
 use entry::Events;
 pub(crate) use entry::{Entries, Entry};
 pub use fields::FIELDS;
@@ -32,10 +36,12 @@ use records::Records;
 pub use settings::{Import, Keys};
 use time::Time;
 
-use crate::edn::Operations;
+use crate::encoding::demand_utf8;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
-use crate::{Dropped, Event, Format, ParseError, ReadError, Recorded, detect, jsonl, porcupine};
+use crate::{
+    Dropped, Event, Format, PackedEvents, ParseError, ReadError, Recorded, detect, edn, jsonl, porcupine,
+};
 
 /// An item that [`Import::stream`] passes to its receiver.
 #[derive(Debug)]
@@ -57,16 +63,39 @@ impl Import {
         self.collect(format, input, path).map_err(|error| error.of(path))
     }
 
+    /// Reads a file like [`Self::read`], but leaves its events packed. The [`Recorded`] has none. The limit of memory is for
+    /// [`PackedEvents::bytes`], so the history can be about four times as long.
+    ///
+    /// # Errors
+    /// Fails if the file cannot be read, is not a history, or is too large. The message names the file, and the line if
+    /// there is one.
+    pub fn read_packed(&self, path: &Path) -> Result<(PackedEvents, Recorded), ReadError> {
+        let (format, mut input) = self.open(path)?;
+        self.pack(format, &mut input, path, PackedEvents::bytes).map_err(|error| error.of(path))
+    }
+
     pub(crate) fn collect(
         &self,
         format: Format,
-        input: impl BufRead,
+        mut input: impl BufRead,
         path: &Path,
     ) -> Result<Recorded, ParseError> {
-        let mut collector = Collector::new(self.most_bytes);
-        let recorded =
+        let (events, recorded) = self.pack(format, &mut input, path, PackedEvents::unpacked_bytes)?;
+        Ok(Recorded { events: events.iter().collect(), ..recorded })
+    }
+
+    /// Reads all events. `bytes` is the estimate of their memory that is limited.
+    fn pack(
+        &self,
+        format: Format,
+        input: &mut dyn BufRead,
+        path: &Path,
+        bytes: fn(&PackedEvents) -> u64,
+    ) -> Result<(PackedEvents, Recorded), ParseError> {
+        let mut collector = Collector::new(bytes, self.most_bytes);
+        let mut recorded =
             self.scan(format, input, path, &mut |event, time, line| collector.push(event, time, line))?;
-        Ok(collector.finish(recorded))
+        Ok((collector.finish(&mut recorded), recorded))
     }
 
     /// Reads a file without keeping it. The result has no events.
@@ -79,22 +108,24 @@ impl Import {
         path: &Path,
         receiver: &mut dyn FnMut(Streamed<'_>) -> Result<(), String>,
     ) -> Result<Recorded, ReadError> {
-        let ((format, input), mut index, mut last) = (self.open(path)?, 0, 0);
+        let ((format, mut input), mut index, mut last) = (self.open(path)?, 0, 0);
         let mut give = |streamed: Streamed<'_>, line| {
             receiver(streamed).map_err(|why| ParseError::Refused { line, why })
         };
         let recorded = if format.has_only_sessions() {
             self.stream_sessions(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
         } else {
-            self.scan(format, input, path, &mut |event, time, line| {
-                let time = time.map_or(Some(index.max(last)), Time::nanoseconds).filter(|time| *time >= last);
+            self.scan(format, &mut input, path, &mut |event, time, line| {
+                let time = time
+                    .map_or(Some(index.max(last)), |time| time.nanoseconds_like(event.time))
+                    .filter(|time| *time >= last);
                 (index, last) = (
                     index + 1,
                     time.ok_or_else(|| {
                         ParseError::form(line, "times that are integers and rise", "another")
                     })?,
                 );
-                give(Streamed::Event(Event { index: index - 1, time: last, ..event }), line)
+                give(Streamed::Event(Event { index: index - 1, time: last, ..event.take() }), line)
             })
         };
         recorded.map_err(|error| error.of(path))
@@ -133,28 +164,33 @@ impl Import {
             with_head(open(path)?, CHUNK_BYTES).map_err(|error| ParseError::Io(error).of(path))?;
         let text = head.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&head);
         input.consume(head.len() - text.len());
+        if self.format != Some(Format::Dbcop) {
+            demand_utf8(text).map_err(|error| error.of(path))?;
+        }
         Ok((self.format.map_or_else(|| detect(text), Ok).map_err(|error| error.of(path))?, Box::new(input)))
     }
 
     fn scan(
         &self,
         format: Format,
-        input: impl BufRead,
+        input: &mut dyn BufRead,
         path: &Path,
         events: Events<'_>,
     ) -> Result<Recorded, ParseError> {
         let (effects, mut recorded) = (Effects::new(self), Recorded { format, ..Recorded::default() });
         let mut records = Records::new(self, format, &effects);
-        let events: Events<'_> = &mut |event, time, line| events(effects.adjust(event), time, line);
+        let events: Events<'_> = &mut |event, time, line| {
+            effects.adjust(event);
+            events(event, time, line)
+        };
+        let is_own = |name: &String| Field::named(name).is_some();
+        let has_own_names =
+            self.fields.is_empty() && !self.ignored.iter().any(is_own) && !effects.has_outcomes();
+        let draft = has_own_names.then(Draft::default);
         let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
         match format {
-            Format::Jsonl => {
-                let is_own = |name: &String| Field::named(name).is_some();
-                let has_own_names =
-                    self.fields.is_empty() && !self.ignored.iter().any(is_own) && !effects.has_outcomes();
-                recorded.torn_tail = jsonl::objects::read(input, self, has_own_names, entries)?
-            }
-            Format::Edn => Operations::new(input).with_times_of(self).read(entries)?,
+            Format::Jsonl => recorded.torn_tail = jsonl::objects::read(input, self, draft, entries)?,
+            Format::Edn => edn::read(input, self, draft, entries)?,
             Format::Jepsen => {
                 let (count, first) = jepsen::read(input, entries)?;
                 recorded.reading.drop_records(Dropped::NoOperation, count);
@@ -164,7 +200,7 @@ impl Import {
                 );
             }
             Format::Csv => csv::read(input, self, entries)?,
-            Format::Porcupine => porcupine::read(input, entries)?,
+            Format::Porcupine => porcupine::read(input, self, draft, entries)?,
             Format::Plume | Format::Dbcop | Format::Cobra => {
                 sessions::read(format, input, path, &mut |txn, line| {
                     entries(Entry::Record(txn.record()), line)

@@ -1,128 +1,171 @@
-//! Brings events into the order of their times.
+//! Collects events, and brings them into the order of their times.
 
-use std::collections::HashMap;
-
-use serde_json::Value;
+use foldhash::HashMap;
 
 use super::time::{BILLION, Time};
-use crate::{Event, EventType, ParseError, Recorded};
+use crate::{Event, EventType, Head, Lines, PackedEvents, PackedHistory, ParseError, Recorded};
+
+/// The time of the events before the first one that has a time. It is earlier than all others.
+const NO_TIME: Time = Time(i128::MIN);
+
+/// The memory for each event of a file that must be sorted, in bytes.
+const SORTING_BYTES: u64 = 100;
 
 pub(super) struct Collector {
-    events: Vec<Event>,
-    /// The time and the line of each. An event without a time has that of the one before it.
-    positions: Vec<(Option<Time>, u64)>,
-    bytes: u64,
-    most_bytes: u64,
-}
-
-/// An estimate of the memory that a value uses, in bytes.
-fn weight(value: &Value) -> usize {
-    match value {
-        Value::String(text) => text.len(),
-        Value::Array(items) => items.iter().map(|item| 48 + weight(item)).sum(),
-        Value::Object(members) => {
-            600 + members.iter().map(|(name, item)| 100 + name.len() + weight(item)).sum::<usize>()
-        }
-        _ => 0,
-    }
+    events: PackedEvents,
+    lines: Lines,
+    /// The time of the last event. An event without a time has that of the one before it.
+    last: Time,
+    /// The time of each event. It is empty as long as the events have their final times: if the times of the file are rising
+    /// nanoseconds, or if it has none.
+    times: Vec<Time>,
+    /// The estimate of the memory that is limited, and its limit.
+    limit: (fn(&PackedEvents) -> u64, u64),
 }
 
 impl Collector {
-    pub fn new(most_bytes: Option<u64>) -> Self {
+    pub fn new(bytes: fn(&PackedEvents) -> u64, most_bytes: Option<u64>) -> Self {
+        let limit = (bytes, most_bytes.unwrap_or(u64::MAX));
         Self {
-            events: Vec::new(),
-            positions: Vec::new(),
-            bytes: 0,
-            most_bytes: most_bytes.unwrap_or(u64::MAX),
+            events: PackedEvents::default(),
+            lines: Lines::default(),
+            last: NO_TIME,
+            times: Vec::new(),
+            limit,
         }
     }
 
-    pub fn push(&mut self, event: Event, time: Option<Time>, line: u64) -> Result<(), ParseError> {
-        // The operations will have a copy of each value.
-        self.bytes += 400 + 2 * (weight(&event.value) + event.key.as_ref().map_or(0, weight)) as u64;
-        if self.bytes > self.most_bytes {
-            return Err(ParseError::Refused { line, why: crate::too_large(self.most_bytes) });
+    pub fn push(&mut self, event: &mut Event, time: Option<Time>, line: u64) -> Result<(), ParseError> {
+        let (index, time) = (self.events.len() as u64, time.unwrap_or(self.last));
+        let follows = time >= self.last && (self.last != NO_TIME || index == 0);
+        let nanoseconds =
+            if time == NO_TIME { Some(index) } else { time.nanoseconds_like(event.time).filter(|_| follows) };
+        match nanoseconds.filter(|_| self.times.is_empty()) {
+            Some(nanoseconds) => event.time = nanoseconds,
+            None => self.times().push(time),
         }
-        self.positions.push((time.or(self.positions.last().and_then(|last| last.0)), line));
+        self.last = time;
+        self.lines.note(index, line);
         self.events.push(event);
+        let (bytes, most) = self.limit;
+        if bytes(&self.events) + SORTING_BYTES * self.times.len() as u64 > most
+            || self.events.len() > PackedHistory::MOST_EVENTS
+        {
+            return Err(ParseError::Refused { line, why: crate::too_large(most) });
+        }
         Ok(())
     }
 
-    pub fn finish(mut self, mut recorded: Recorded) -> Recorded {
-        let times = || self.positions.iter().filter_map(|position| position.0);
-        let (first, has_times) = (times().min().unwrap_or_default(), times().next().is_some());
+    /// The time of each event so far.
+    fn times(&mut self) -> &mut Vec<Time> {
+        if self.times.is_empty() {
+            let time = |head: Head| if self.last == NO_TIME { NO_TIME } else { head.time.into() };
+            self.times = self.events.heads().map(time).collect();
+        }
+        &mut self.times
+    }
+
+    pub fn finish(mut self, recorded: &mut Recorded) -> PackedEvents {
+        recorded.numbering.lacks_times = self.last == NO_TIME;
+        if self.times.is_empty() && !recorded.has_whole_operations {
+            recorded.lines = self.lines;
+            return self.events;
+        }
+        let times = std::mem::take(self.times());
+        let (scale, heads) = (Scale::of(&times), Vec::from_iter(self.events.heads()));
+        recorded.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
+        let mut order = Vec::from_iter(0..times.len() as u64);
+        if recorded.has_whole_operations || !times.is_sorted() {
+            sort(&mut order, &heads, &times);
+            recorded.numbering = recorded.numbering.reordered(order.iter().copied());
+            recorded
+                .notices
+                .extend((!recorded.has_whole_operations).then(|| describe_disorder(&times, &order, &scale)));
+        }
+        for (index, before) in (0..).zip(&order) {
+            recorded.lines.note(index, self.lines.of(*before).unwrap_or_default());
+        }
+        self.events.select(&mut order.into_iter(), &mut |event| {
+            let at = event.index as usize;
+            (event.process, event.time) =
+                (heads[at].process, scale.nanoseconds(times[at].max(scale.first).0 - scale.zero));
+        })
+    }
+}
+
+/// How the times of a file become nanoseconds.
+struct Scale {
+    /// The earliest time.
+    first: Time,
+    /// The time that becomes 0, and the span that becomes a nanosecond, both in billionths of the file's unit.
+    zero: i128,
+    unit: i128,
+}
+
+impl Scale {
+    fn of(times: &[Time]) -> Self {
+        let times = || times.iter().filter(|time| **time != NO_TIME);
+        let first = times().min().copied().unwrap_or_default();
         // Fractions are taken for seconds. The unit matters only for the times that are shown.
         let is_long = times().any(|time| time.0 - first.0 > i128::from(u64::MAX));
         let unit = if is_long || times().all(|time| time.0 % BILLION == 0) { BILLION } else { 1 };
         let zero = if times().all(|time| time.nanoseconds().is_some()) { 0 } else { first.0 };
-        let nanoseconds = |span: i128| u64::try_from(span / unit).unwrap_or(u64::MAX);
-        recorded.numbering.lacks_times = !has_times;
-        recorded.numbering.time_zero = (zero != 0).then(|| first.to_string());
-        if recorded.has_whole_operations {
-            recorded.numbering = recorded.numbering.reordered(self.sort());
-        } else if !self.positions.is_sorted_by_key(|position| position.0) {
-            let (late, most) = self.disorder();
-            let order = self.sort();
-            let positions = (0..).zip(&order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
-            recorded.numbering = recorded.numbering.reordered(order);
-            let far = format!(
-                "by up to {positions} positions and {:?}",
-                std::time::Duration::from_nanos(nanoseconds(most))
-            );
-            recorded.notices.push(format!("the times are not in the order of the file, so the events are sorted: {late} moved forward, {far}"));
-        }
-        for ((index, event), (time, line)) in (0..).zip(&mut self.events).zip(self.positions) {
-            (event.index, event.time) =
-                (index, if has_times { nanoseconds(time.unwrap_or(first).0 - zero) } else { index });
-            recorded.lines.note(index, line);
-        }
-        Recorded { events: self.events, ..recorded }
+        Self { first, zero, unit }
     }
 
-    /// How many events stand after a later one, and by how much time at most.
-    fn disorder(&self) -> (u64, i128) {
-        let (mut latest, mut late, mut most) = (i128::MIN, 0, 0);
-        for Time(time) in self.positions.iter().filter_map(|position| position.0) {
-            latest = latest.max(time);
-            (late, most) = (late + u64::from(time < latest), most.max(latest - time));
-        }
-        (late, most)
+    fn nanoseconds(&self, span: i128) -> u64 {
+        u64::try_from(span / self.unit).unwrap_or(u64::MAX)
     }
+}
 
-    /// Returns the former position of each event. At equal times invocations come first, as far as the order of each
-    /// process allows, because operations that touch must count as concurrent.
-    fn sort(&mut self) -> Vec<u64> {
-        let mut all: Vec<_> = self
-            .events
-            .drain(..)
-            .zip(self.positions.drain(..))
-            .enumerate()
-            .map(|(at, (event, position))| (position, 0, at, event))
-            .collect();
-        all.sort_by_key(|((time, _), ..)| *time);
-        // For each process: the last time, its open operations before that time, and its invocations and completions at it.
-        let mut processes = HashMap::new();
-        for ((time, _), turn, _, event) in &mut all {
-            let (last, open, counts) = processes.entry(event.process).or_insert((*time, 0_i64, [0, 0]));
-            if last != time {
-                (*last, *open, *counts) = (*time, (*open + counts[0] - counts[1]).max(0), [0, 0]);
-            }
-            let is_completion = event.kind != EventType::Invoke;
-            *turn = if is_completion { 2 * counts[1] + 1 } else { 2 * (counts[0] + *open) };
+/// Says how many events stand after a later one, and by how much at most.
+fn describe_disorder(times: &[Time], order: &[u64], scale: &Scale) -> String {
+    let (mut latest, mut late, mut most) = (i128::MIN, 0, 0);
+    for Time(time) in times.iter().filter(|time| **time != NO_TIME) {
+        latest = latest.max(*time);
+        (late, most) = (late + u64::from(*time < latest), most.max(latest - time));
+    }
+    let positions = (0..).zip(order).map(|(now, before)| before.abs_diff(now)).max().unwrap_or(0);
+    let span = std::time::Duration::from_nanos(scale.nanoseconds(most));
+    format!(
+        "the times are not in the order of the file, so the events are sorted: {late} moved forward, by up to {positions} positions and {span:?}"
+    )
+}
+
+/// Sorts the positions of events by their times. At equal times invocations come first, as far as the order of each process
+/// allows, because operations that touch must count as concurrent.
+fn sort(order: &mut [u64], heads: &[Head], times: &[Time]) {
+    order.sort_by_key(|at| times[*at as usize]);
+    // The number of open operations of each process before the current time.
+    let mut open = HashMap::<_, i64>::default();
+    let mut turns: Vec<(i64, u64)> = Vec::new();
+    for instant in order.chunk_by_mut(|one, next| times[*one as usize] == times[*next as usize]) {
+        let event = |at: u64| (heads[at as usize].process, heads[at as usize].kind != EventType::Invoke);
+        if let [alone] = *instant {
+            let (process, is_completion) = event(alone);
+            let open = open.entry(process).or_default();
+            *open = if is_completion { (*open - 1).max(0) } else { *open + 1 };
+            continue;
+        }
+        // The invocations and the completions of each process at this time.
+        let mut counts = HashMap::<_, [i64; 2]>::default();
+        turns.clear();
+        for at in instant.iter() {
+            let (process, is_completion) = event(*at);
+            let (counts, open) = (counts.entry(process).or_default(), open.get(&process).unwrap_or(&0));
+            turns.push((if is_completion { 2 * counts[1] + 1 } else { 2 * (counts[0] + open) }, *at));
             counts[usize::from(is_completion)] += 1;
         }
         // The last completion of a process at a time can wait for all invocations, unless the process goes on.
-        all.sort_by_key(|((time, _), turn, ..)| (*time, *turn));
-        let mut later = HashMap::new();
-        for ((time, _), turn, _, event) in all.iter_mut().rev() {
-            if later.insert(event.process, *time) != Some(*time) && event.kind != EventType::Invoke {
-                *turn = i64::MAX;
-            }
+        turns.sort_by_key(|(turn, _)| *turn);
+        for (turn, at) in turns.iter_mut().rev() {
+            let (process, is_completion) = event(*at);
+            let Some([invoked, completed]) = counts.remove(&process) else { continue };
+            let open = open.entry(process).or_default();
+            *open = (*open + invoked - completed).max(0);
+            *turn = if is_completion { i64::MAX } else { *turn };
         }
-        all.sort_by_key(|((time, _), turn, ..)| (*time, *turn));
-        let order = all.iter().map(|(_, _, before, _)| *before as u64).collect();
-        (self.positions, self.events) =
-            all.into_iter().map(|(position, .., event)| (position, event)).unzip();
-        order
+        turns.sort_by_key(|(turn, _)| *turn);
+        instant.iter_mut().zip(&turns).for_each(|(place, (_, at))| *place = *at);
     }
 }

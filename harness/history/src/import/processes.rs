@@ -74,7 +74,16 @@ impl Processes {
         }
     }
 
-    pub fn client(&mut self, found: &Value) -> Process {
+    /// What [`Self::of`] gives for a number.
+    #[inline]
+    pub fn numbered(&mut self, number: u64, line: u64) -> Result<Process, ParseError> {
+        if self.has_numbers {
+            return Ok(Process::Client(number));
+        }
+        self.of(Some(&number.into()), Origin { kind: EventType::Invoke, is_whole: false, is_own: true }, line)
+    }
+
+    fn client(&mut self, found: &Value) -> Process {
         let number = found
             .as_u64()
             .or_else(|| found.as_str()?.parse().ok())

@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 use super::Time;
 use super::adjust::Effects;
 use super::columns::{Columns, Success};
+use super::draft::{Draft, FieldSet};
 use super::entry::{Entry, Events};
 use super::fields::{FIELDS, Field, Fields};
 use super::outcome::{Outcome, READS, Silences, WRITES};
@@ -17,12 +18,8 @@ use crate::numbering::Numbers;
 use crate::read_error::excerpt;
 use crate::{Dropped, Event, EventType, Format, Name, Numbering, OpError, ParseError, Process, Recorded};
 
-/// The bits of the fields that every event in our own form has.
-const OWN_FIELDS: u16 = 1 << Field::Index as u16
-    | 1 << Field::Time as u16
-    | 1 << Field::Process as u16
-    | 1 << Field::Type as u16
-    | 1 << Field::F as u16;
+/// The most names in [`Records::stated_ok`].
+const MOST_STATED: usize = 16;
 
 pub(super) struct Records<'a> {
     format: Format,
@@ -32,8 +29,10 @@ pub(super) struct Records<'a> {
     silences: Silences,
     names: Names,
     numbers: Numbers,
-    /// A bit for each of [`FIELDS`] that an event in our own form had.
-    own_fields: u16,
+    /// The fields that drafts had.
+    own_fields: FieldSet,
+    /// The first few names of operations whose drafts were ok.
+    stated_ok: Vec<Name>,
     /// Whether a record had a call and a return.
     has_whole_operations: bool,
     has_values: bool,
@@ -79,7 +78,8 @@ impl<'a> Records<'a> {
             silences: Silences::default(),
             names: Names::default(),
             numbers: Numbers::default(),
-            own_fields: 0,
+            own_fields: FieldSet::default(),
+            stated_ok: Vec::new(),
             has_whole_operations: false,
             has_values: false,
             has_objects: false,
@@ -87,42 +87,53 @@ impl<'a> Records<'a> {
         }
     }
 
-    pub fn take(&mut self, entry: Entry, line: u64, events: Events<'_>) -> Result<(), ParseError> {
+    pub fn take(&mut self, entry: Entry<'_>, line: u64, events: Events<'_>) -> Result<(), ParseError> {
         match entry {
             Entry::Record(record) => self.record(record, line, events)?,
-            Entry::Event(event, others) => self.event(event, others, line, events)?,
+            Entry::Event(draft) => self.event(draft, line, events)?,
         }
         self.columns.is_first_record = false;
         Ok(())
     }
 
-    /// Takes an event in our own form, with its other fields.
-    fn event(
-        &mut self,
-        mut event: Event,
-        others: Vec<(String, Value)>,
-        line: u64,
-        events: Events<'_>,
-    ) -> Result<(), ParseError> {
+    /// Takes a record that is an event already. This does what [`Self::record`] would do with its map.
+    #[inline]
+    fn event(&mut self, draft: &mut Draft, line: u64, events: Events<'_>) -> Result<(), ParseError> {
+        let (event, fields) = (&mut draft.event, draft.fields);
         if let Process::Client(number) = event.process {
-            event.process = self.processes.client(&number.into());
+            event.process = self.processes.numbered(number, line)?;
         }
-        let bit = |field: Field, has: bool| u16::from(has) << field as u16;
-        self.own_fields |= OWN_FIELDS
-            | bit(Field::Key, event.key.is_some())
-            | bit(Field::Value, !event.value.is_null())
-            | bit(Field::Error, event.error.is_some())
-            | bit(Field::Node, event.node.is_some())
-            | bit(Field::Intended, event.intended.is_some());
+        self.own_fields = self.own_fields.union(fields);
         let mut ignored = Vec::new();
-        for (name, value) in others {
-            ignored.push((self.columns.find(&name, line)?, value));
+        if !draft.others.is_empty() {
+            for (name, value) in draft.others.drain(..) {
+                ignored.push((self.columns.find(&name, line)?, value));
+            }
         }
-        self.count(&event, &ignored, Success::Certain, line)?;
-        self.has_values = true;
-        self.numbers.add(Some(event.index).filter(|_| self.format == Format::Jsonl), line, 1);
-        let time = Time::from(event.time);
-        events(event, Some(time), line)
+        if event.kind == EventType::Ok && !self.stated_ok.iter().any(|f| f.is_copy_of(&event.f)) {
+            self.note_stated_ok(&event.f, line)?;
+        }
+        self.count(event, &ignored, Success::Certain, line)?;
+        self.has_values = self.has_values
+            || fields.has(Field::Value)
+            || self.format == Format::Jsonl && fields.has_all(FieldSet::OWN)
+            || !is_one_of(&event.f.as_str().into(), &[READS, WRITES].concat());
+        self.numbers.add(fields.has(Field::Index).then_some(event.index), line, 1);
+        let time = fields.has(Field::Time).then(|| Time::from(event.time));
+        events(event, time, line)
+    }
+
+    /// Notes that the type of a draft has said that an operation of this name was ok.
+    fn note_stated_ok(&mut self, f: &Name, line: u64) -> Result<(), ParseError> {
+        if self.stated_ok.len() < MOST_STATED {
+            self.stated_ok.push(f.clone());
+        }
+        let stated_by = Some(self.columns.find("type", line)?);
+        self.demand_outcome(
+            f,
+            &Outcome { kind: EventType::Ok, success: Success::Certain, error: None, stated_by },
+            line,
+        )
     }
 
     fn record(
@@ -162,12 +173,12 @@ impl<'a> Records<'a> {
             self.columns.note_value(&f);
         }
         let (kind, error) = (outcome.kind, outcome.error.and_then(op_error));
-        let event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
+        let mut event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
         self.count(&event, &ignored, outcome.success, line)?;
         self.numbers.add(index, line, 1 + u64::from(is_whole));
         self.has_whole_operations |= is_whole;
         match times {
-            Times::Event(time) => events(event, time, line),
+            Times::Event(time) => events(&mut event, time, line),
             Times::Whole { call, end } => whole(event, argument, (call, end), line, events),
         }
     }
@@ -183,6 +194,7 @@ impl<'a> Records<'a> {
         Err(ParseError::Ambiguous { line, why })
     }
 
+    #[inline]
     fn count(
         &mut self,
         event: &Event,
@@ -203,7 +215,7 @@ impl<'a> Records<'a> {
 
     /// Adds all that is known about the file, apart from its events.
     pub fn finish(mut self, recorded: &mut Recorded) -> Result<(), ParseError> {
-        for field in Field::ALL.into_iter().filter(|field| self.own_fields >> *field as u16 & 1 == 1) {
+        for field in Field::ALL.into_iter().filter(|field| self.own_fields.has(*field)) {
             let at = self.columns.find(FIELDS[field as usize].0, 1)?;
             self.columns.all[at].used_as = Some(field);
         }
@@ -311,7 +323,7 @@ fn name(
 
 /// Makes two events of a record with a call and a return.
 fn whole(
-    event: Event,
+    mut event: Event,
     argument: Option<Value>,
     (call, end): (Time, Option<Time>),
     line: u64,
@@ -324,12 +336,12 @@ fn whole(
         _ => return Err(ParseError::form(line, "a return that is not before its call", "none")),
     };
     let value = argument.unwrap_or_default();
-    events(Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
-    events(event, Some(end), line)
+    events(&mut Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
+    events(&mut event, Some(end), line)
 }
 
 /// An error in Jepsen's format: a keyword, or a vector of a keyword and details, which may be nil.
-fn op_error(mut value: Value) -> Option<OpError> {
+pub(super) fn op_error(mut value: Value) -> Option<OpError> {
     if let Value::Array(parts) = &mut value {
         parts.retain(|part| !part.is_null());
     }

@@ -59,6 +59,12 @@ impl Time {
         Some(Self(sign * billionths?))
     }
 
+    /// The time in nanoseconds, as [`Self::nanoseconds`] gives it. It needs no division if it is the likely one.
+    #[inline]
+    pub fn nanoseconds_like(self, likely: u64) -> Option<u64> {
+        if Self::from(likely) == self { Some(likely) } else { self.nanoseconds() }
+    }
+
     /// The time in nanoseconds; `None` if it is negative or has a fraction.
     pub fn nanoseconds(self) -> Option<u64> {
         u64::try_from(self.0 / BILLION).ok().filter(|whole| Self::from(*whole) == self)

@@ -8,10 +8,15 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Number, Value};
 
-use crate::Import;
+use crate::digits::leading_integer;
+use crate::name::Names;
+use crate::{Import, Name};
 
 /// The maximum nesting depth.
 const MAX_DEPTH: u32 = 128;
+
+/// What is expected at a byte of another encoding.
+pub(super) const UTF8: &str = "UTF-8 text";
 
 /// A syntax error.
 #[derive(Debug, PartialEq, Eq)]
@@ -28,53 +33,92 @@ pub(super) struct Reader<'a> {
     at: usize,
     depth: u32,
     /// The items of all open arrays.
-    items: Vec<Value>,
+    pub(super) items: Vec<Value>,
+    /// The number of newlines that were skipped.
+    pub(super) newlines: u64,
+    /// Whether a number with a fraction or an exponent was read.
+    pub(super) has_floats: bool,
     /// The import settings, which say which members are times. A float has too few digits for a time, so times are kept as text.
     pub(super) import: Option<&'a Import>,
 }
 
 impl<'a> Reader<'a> {
     pub(super) fn new(text: &'a [u8]) -> Self {
-        Self { text, at: 0, depth: 0, items: Vec::new(), import: None }
+        Self { text, at: 0, depth: 0, items: Vec::new(), newlines: 0, has_floats: false, import: None }
+    }
+
+    /// The text that is not read yet.
+    #[inline]
+    pub(super) fn rest(&self) -> &'a [u8] {
+        self.text.get(self.at..).unwrap_or_default()
+    }
+
+    /// Takes this number of bytes, among which is no newline.
+    #[inline]
+    pub(super) fn skip(&mut self, length: usize) {
+        self.at += length;
     }
 
     /// An error at the current position.
+    #[cold]
     pub(super) fn refuse<T>(&self, expected: impl Into<Cow<'static, str>>) -> Result<T, Refusal> {
         Err(Refusal { expected: expected.into(), at: self.at })
     }
 
     /// Skips white space, and returns the next byte without taking it.
+    #[inline]
     pub(super) fn peek(&mut self) -> Option<u8> {
         while let Some(byte) = self.text.get(self.at) {
-            if !matches!(byte, b' ' | b'\t' | b'\n' | b'\r') {
+            if *byte > b' ' || !matches!(byte, b' ' | b'\t' | b'\n' | b'\r') {
                 return Some(*byte);
             }
+            self.newlines += u64::from(*byte == b'\n');
             self.at += 1;
         }
         None
     }
 
     /// Skips white space, and takes the next byte if it is this one.
+    #[inline]
     pub(super) fn take(&mut self, wanted: u8) -> bool {
         let found = self.peek() == Some(wanted);
         self.at += usize::from(found);
         found
     }
 
+    #[inline]
     pub(super) fn expect(&mut self, wanted: u8, expected: &'static str) -> Result<(), Refusal> {
         if self.take(wanted) { Ok(()) } else { self.refuse(expected) }
     }
 
     /// Takes a word such as `null`, if it is next.
-    pub(super) fn take_word(&mut self, word: &[u8]) -> bool {
+    #[inline]
+    pub(super) fn take_word<const N: usize>(&mut self, word: &[u8; N]) -> bool {
         self.peek();
-        let found = self.text[self.at..].starts_with(word);
+        let found = self.rest().first_chunk() == Some(word);
         self.at += if found { word.len() } else { 0 };
         found
     }
 
     /// Parses the next JSON value, of any type.
+    #[inline]
     pub(super) fn value(&mut self) -> Result<Value, Refusal> {
+        self.integer().map_or_else(|| self.other_value(), |number| Ok(number.into()))
+    }
+
+    /// Takes a non-negative integer, if one is next that is not very large.
+    #[inline]
+    fn integer(&mut self) -> Option<u64> {
+        self.peek();
+        let (number, length) = leading_integer(self.rest())?;
+        if matches!(self.rest().get(length), Some(b'.' | b'e' | b'E')) {
+            return None;
+        }
+        self.at += length;
+        Some(number)
+    }
+
+    fn other_value(&mut self) -> Result<Value, Refusal> {
         match self.peek() {
             Some(b'"') => self.string().map(|text| Value::String(text.into_owned())),
             Some(b'-' | b'0'..=b'9') => self.number().map(Value::Number),
@@ -103,8 +147,10 @@ impl<'a> Reader<'a> {
         let first = self.items.len();
         if !self.take(b']') {
             loop {
-                let item = self.value()?;
-                self.items.push(item);
+                match self.integer() {
+                    Some(number) => self.items.push(number.into()),
+                    None => self.other_value().map(|item| self.items.push(item))?,
+                }
                 if !self.take(b',') {
                     break;
                 }
@@ -158,6 +204,28 @@ impl<'a> Reader<'a> {
         Ok(name)
     }
 
+    /// A string as a name. Any other value is an error.
+    #[inline]
+    pub(super) fn known_name<'n>(
+        &mut self,
+        names: &'n mut Names,
+        expected: &'static str,
+    ) -> Result<&'n Name, Refusal> {
+        if self.peek() != Some(b'"') {
+            return self.refuse(expected);
+        }
+        let rest = &self.rest()[1..];
+        let length = rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | 0..0x20));
+        match length.filter(|length| rest[*length] == b'"').and_then(|length| names.position(&rest[..length]))
+        {
+            Some(at) => {
+                self.at += names.at(at).len() + 2;
+                Ok(names.at(at))
+            }
+            None => Ok(names.learn(&self.string()?)),
+        }
+    }
+
     /// A string; the opening quote is next. It is borrowed if it has no escapes.
     pub(super) fn string(&mut self) -> Result<Cow<'a, str>, Refusal> {
         let begun = self.at;
@@ -193,7 +261,7 @@ impl<'a> Reader<'a> {
             }
             Err(error) => {
                 self.at += error.valid_up_to();
-                self.refuse("UTF-8 text")
+                self.refuse(UTF8)
             }
         }
     }
@@ -239,8 +307,12 @@ impl<'a> Reader<'a> {
     }
 
     /// Parses a non-negative integer.
+    #[inline]
     pub(super) fn unsigned(&mut self, expected: &'static str) -> Result<u64, Refusal> {
-        self.peek();
+        self.integer().map_or_else(|| self.long_unsigned(expected), Ok)
+    }
+
+    fn long_unsigned(&mut self, expected: &'static str) -> Result<u64, Refusal> {
         let begun = self.at;
         match self.digits() {
             Some(number) if !matches!(self.text.get(self.at), Some(b'.' | b'e' | b'E')) => Ok(number),
@@ -284,6 +356,7 @@ impl<'a> Reader<'a> {
 
     /// A number with a fraction or an exponent.
     fn float(&mut self, begun: usize) -> Result<Number, Refusal> {
+        self.has_floats = true;
         let body = begun + usize::from(self.text[begun] == b'-');
         let whole = self.at - body;
         let mut well_formed = whole == 1 || (whole > 1 && self.text[body] != b'0');

@@ -1,117 +1,129 @@
-//! Parses one line as an event.
+//! Parses one object as an event.
 
 use serde::Deserialize;
-use serde_json::Value;
 
 use super::json::{Reader, Refusal};
-use crate::name::Names;
-use crate::{Event, EventType, Name, OpError, Process, process};
+use crate::import::{Draft, Field, FieldSet};
+use crate::{Event, EventType, OpError, Process, process};
 
-/// The fields that are read so far.
-#[derive(Default)]
-struct Fields {
-    index: Option<u64>,
-    time: Option<u64>,
-    process: Option<Process>,
-    kind: Option<EventType>,
-    f: Option<Name>,
-    key: Option<Value>,
-    value: Option<Value>,
-    error: Option<OpError>,
-    node: Option<Name>,
-    intended: Option<u64>,
-    /// A bit for each field that is read, to reject duplicates.
-    seen: u16,
-    /// The members of the line that are not fields of an event.
-    others: Vec<(String, Value)>,
-}
+/// The fields that every event has.
+const REQUIRED: [(&str, Field); 5] = [
+    ("index", Field::Index),
+    ("time", Field::Time),
+    ("process", Field::Process),
+    ("type", Field::Type),
+    ("f", Field::F),
+];
+
+const OPTIONAL: [(&str, Field); 5] = [
+    ("key", Field::Key),
+    ("value", Field::Value),
+    ("error", Field::Error),
+    ("node", Field::Node),
+    ("intended", Field::Intended),
+];
 
 /// Parses the event of a line, with or without its newline. Unknown members are ignored.
-pub(super) fn event(text: &[u8], names: &mut Names) -> Result<Event, Refusal> {
-    event_and_others(text, names).map(|(event, _)| event)
-}
-
-/// Parses the event of a line, and its unknown members.
-pub(super) fn event_and_others(
-    text: &[u8],
-    names: &mut Names,
-) -> Result<(Event, Vec<(String, Value)>), Refusal> {
+pub(super) fn event(text: &[u8], draft: &mut Draft) -> Result<Event, Refusal> {
     let mut reader = Reader::new(text);
-    let mut fields = Fields::default();
-    reader.expect(b'{', "{")?;
-    if !reader.take(b'}') {
-        loop {
-            fields.member(&mut reader, names)?;
-            if !reader.take(b',') {
-                break;
-            }
-        }
-        reader.expect(b'}', ", or }")?;
-    }
+    object(&mut reader, draft)?;
     if reader.peek().is_some() {
         return reader.refuse("the end of the line");
     }
-    let others = std::mem::take(&mut fields.others);
-    Ok((fields.event(&reader)?, others))
+    if let Some((name, _)) = REQUIRED.iter().find(|(_, field)| !draft.fields.has(*field)) {
+        return reader.refuse(format!("a member \"{name}\""));
+    }
+    finish_own(draft);
+    Ok(draft.event.take())
 }
 
-impl Fields {
-    /// Reads one member.
-    fn member(&mut self, reader: &mut Reader<'_>, names: &mut Names) -> Result<(), Refusal> {
-        let name = reader.name()?;
-        let field = match &*name {
-            "index" => 0,
-            "time" => 1,
-            "process" => 2,
-            "type" => 3,
-            "f" => 4,
-            "key" => 5,
-            "value" => 6,
-            "error" => 7,
-            "node" => 8,
-            "intended" => 9,
-            _ => return reader.value().map(|value| self.others.push((name.into_owned(), value))),
-        };
-        if self.seen & 1 << field != 0 {
-            return reader.refuse(format!("no second \"{name}\""));
-        }
-        self.seen |= 1 << field;
-        match field {
-            0 => self.index = Some(reader.unsigned("an index: an integer of 64 bits from 0")?),
-            1 => self.time = Some(reader.unsigned("a time: nanoseconds of 64 bits from 0")?),
-            2 => self.process = Some(process(reader)?),
-            3 => self.kind = Some(kind(reader)?),
-            4 => self.f = Some(names.name(&text(reader, "an operation's name in quotes")?)),
-            5 => self.key = Some(reader.value()?).filter(|key| !key.is_null()),
-            6 => self.value = Some(reader.value()?),
-            _ if reader.take_word(b"null") => {}
-            7 => self.error = Some(error(reader)?),
-            8 => self.node = Some(names.name(&text(reader, "a node's name in quotes")?)),
-            _ => self.intended = Some(reader.unsigned("a time: nanoseconds of 64 bits from 0")?),
-        }
-        Ok(())
+/// Gives the fields of a draft the meaning that they have in our own files, where null is the same as no field.
+#[inline]
+pub(super) fn finish_own(draft: &mut Draft) {
+    let Draft { event, fields, error, .. } = draft;
+    if !error.is_null() {
+        event.error = OpError::deserialize(error.take()).ok();
     }
+    *fields = FieldSet::OWN
+        .with_if(Field::Key, event.key.is_some())
+        .with_if(Field::Value, !event.value.is_null())
+        .with_if(Field::Error, event.error.is_some())
+        .with_if(Field::Node, event.node.is_some())
+        .with_if(Field::Intended, event.intended.is_some());
+}
 
-    /// The event, if all required fields are there.
-    fn event(self, reader: &Reader<'_>) -> Result<Event, Refusal> {
-        let (Some(index), Some(time), Some(process), Some(kind), Some(f)) =
-            (self.index, self.time, self.process, self.kind, self.f)
-        else {
-            let required = ["index", "time", "process", "type", "f"];
-            let missing = required.iter().enumerate().find(|(bit, _)| self.seen & 1 << bit == 0);
-            return reader.refuse(format!("a member \"{}\"", missing.map_or("", |(_, name)| name)));
-        };
-        let Fields { key, error, node, intended, .. } = self;
-        let value = self.value.unwrap_or(Value::Null);
-        Ok(Event { index, time, process, kind, f, key, value, error, node, intended })
+/// Reads the members of the next object into a draft.
+#[inline]
+pub(super) fn object(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusal> {
+    draft.clear();
+    reader.expect(b'{', "{")?;
+    if reader.take(b'}') {
+        return Ok(());
+    }
+    loop {
+        match usual_name(reader) {
+            Some(field) => member(field, reader, draft)?,
+            None => other_member(reader, draft)?,
+        }
+        if !reader.take(b',') {
+            return reader.expect(b'}', ", or }");
+        }
     }
 }
 
-/// Parses a string. Any other value is an error.
-fn text<'a>(reader: &mut Reader<'a>, expected: &'static str) -> Result<std::borrow::Cow<'a, str>, Refusal> {
-    if reader.peek() == Some(b'"') { reader.string() } else { reader.refuse(expected) }
+/// Takes the name of one of our fields and its colon, if they are written in the usual way.
+#[inline]
+fn usual_name(reader: &mut Reader<'_>) -> Option<Field> {
+    reader.peek();
+    let (field, name): (_, &[u8]) = match reader.rest() {
+        [b'"', b'f', b'"', b':', ..] => (Field::F, b"f"),
+        rest if rest.starts_with(b"\"index\":") => (Field::Index, b"index"),
+        rest if rest.starts_with(b"\"time\":") => (Field::Time, b"time"),
+        rest if rest.starts_with(b"\"process\":") => (Field::Process, b"process"),
+        rest if rest.starts_with(b"\"type\":") => (Field::Type, b"type"),
+        rest if rest.starts_with(b"\"value\":") => (Field::Value, b"value"),
+        rest if rest.starts_with(b"\"key\":") => (Field::Key, b"key"),
+        rest if rest.starts_with(b"\"node\":") => (Field::Node, b"node"),
+        _ => return None,
+    };
+    reader.skip(name.len() + 3);
+    Some(field)
 }
 
+#[inline(never)]
+fn other_member(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusal> {
+    let name = reader.name()?;
+    match REQUIRED.iter().chain(&OPTIONAL).find(|(known, _)| *known == name) {
+        Some((_, field)) => member(*field, reader, draft),
+        None => reader.value().map(|value| draft.others.push((name.into_owned(), value))),
+    }
+}
+
+/// Reads the value of one of our fields.
+#[inline(always)]
+fn member(field: Field, reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusal> {
+    const TIME: &str = "a time: nanoseconds of 64 bits from 0";
+    let Draft { event, fields, error, names, .. } = draft;
+    if !fields.insert(field) {
+        return reader.refuse(format!("no second \"{}\"", crate::FIELDS[field as usize].0));
+    }
+    match field {
+        Field::Index => event.index = reader.unsigned("an index: an integer of 64 bits from 0")?,
+        Field::Time => event.time = reader.unsigned(TIME)?,
+        Field::Process => event.process = process(reader)?,
+        Field::Type => event.kind = kind(reader)?,
+        Field::F => event.f.assign(reader.known_name(names, "an operation's name in quotes")?),
+        Field::Key => event.key = Some(reader.value()?).filter(|key| !key.is_null()),
+        Field::Value => event.value = reader.value()?,
+        Field::Error => *error = reader.value()?,
+        _ if reader.take_word(b"null") => {}
+        Field::Node => event.node = Some(reader.known_name(names, "a node's name in quotes")?.clone()),
+        _ => event.intended = Some(reader.unsigned(TIME)?),
+    }
+    Ok(())
+}
+
+#[inline]
 fn process(reader: &mut Reader<'_>) -> Result<Process, Refusal> {
     if reader.peek() != Some(b'"') {
         return reader.unsigned(process::EXPECTED).map(Process::Client);
@@ -120,22 +132,13 @@ fn process(reader: &mut Reader<'_>) -> Result<Process, Refusal> {
     Process::named(&reader.string()?).map_or(refusal, Ok)
 }
 
+#[inline]
 fn kind(reader: &mut Reader<'_>) -> Result<EventType, Refusal> {
-    let kinds = [
-        (&b"\"invoke\""[..], EventType::Invoke),
-        (b"\"ok\"", EventType::Ok),
-        (b"\"fail\"", EventType::Fail),
-        (b"\"info\"", EventType::Info),
-    ];
-    for (word, kind) in kinds {
-        if reader.take_word(word) {
-            return Ok(kind);
-        }
+    match () {
+        () if reader.take_word(b"\"invoke\"") => Ok(EventType::Invoke),
+        () if reader.take_word(b"\"ok\"") => Ok(EventType::Ok),
+        () if reader.take_word(b"\"fail\"") => Ok(EventType::Fail),
+        () if reader.take_word(b"\"info\"") => Ok(EventType::Info),
+        () => reader.refuse("\"invoke\", \"ok\", \"fail\" or \"info\""),
     }
-    reader.refuse("\"invoke\", \"ok\", \"fail\" or \"info\"")
-}
-
-fn error(reader: &mut Reader<'_>) -> Result<OpError, Refusal> {
-    let value = reader.value()?;
-    OpError::deserialize(value).or_else(|_| reader.refuse("an error"))
 }

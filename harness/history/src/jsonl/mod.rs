@@ -15,7 +15,7 @@ use memchr::memchr;
 
 use self::blocks::{Blocks, Cut};
 use self::json::Refusal;
-use crate::name::Names;
+use crate::import::Draft;
 use crate::parallel::in_order;
 use crate::read_error::excerpt;
 use crate::source::{MAX_FORM_BYTES, open};
@@ -43,7 +43,7 @@ pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadErro
 pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
     let mut blocks = Blocks::new(reader);
     let mut joined = Joined::default();
-    let mut names = Names::default();
+    let mut draft = Draft::default();
     let cut = |cut: Cut, line: u64| match cut {
         Cut::Io(error) => ParseError::Io(error),
         Cut::TooLong => {
@@ -59,8 +59,8 @@ pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
             None
         }
     };
-    let work = |block: Vec<u8>, names: &mut Names| read_block(&block, names);
-    in_order(next, &mut names, work, |block| joined.add(block))?;
+    let work = |block: Vec<u8>, draft: &mut Draft| read_block(&block, draft);
+    in_order(next, &mut draft, work, |block| joined.add(block))?;
     match failed {
         Some(failed) => Err(cut(failed, joined.lines + 1)),
         None => Ok(joined.recorded),
@@ -81,14 +81,14 @@ struct Block {
 }
 
 /// Reads the lines of a block.
-fn read_block(text: &[u8], names: &mut Names) -> Block {
+fn read_block(text: &[u8], draft: &mut Draft) -> Block {
     let mut block = Block::default();
     let mut rest = text;
     while !rest.is_empty() {
         let end = memchr(b'\n', rest);
         let (line, further) = rest.split_at(end.map_or(rest.len(), |end| end + 1));
         rest = further;
-        match line::event(line, names) {
+        match line::event(line, draft) {
             Ok(event) => {
                 block.event_lines.note(block.events.len() as u64, block.lines);
                 block.events.push(event);
@@ -136,6 +136,10 @@ fn refused(line: u64, refusal: &Refusal, text: &[u8]) -> ParseError {
     let Refusal { expected, at } = refusal;
     let example = r#"{"index":0,"time":12,"process":3,"type":"invoke","f":"read","value":null}"#;
     let rest = text.get(*at..).unwrap_or_default().trim_ascii();
+    if expected == json::UTF8 {
+        let found = crate::encoding::not_utf8(rest.first().copied().unwrap_or_default());
+        return ParseError::form(line, format!("{expected} after {at} bytes"), found);
+    }
     let found = if rest.is_empty() { Cow::from("the end of the line") } else { excerpt(rest).into() };
     ParseError::form(line, format!("an event such as {example}: after {at} bytes {expected}"), found)
 }

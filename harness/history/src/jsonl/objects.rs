@@ -1,171 +1,145 @@
 //! JSON objects in any layout: one in each line, over several lines, or in an array.
-//!
-//! One thread finds where each object ends, and others parse them.
 
-use std::io::BufRead;
-use std::ops::Range;
+use std::io::Read;
 
-use foldhash::HashSet;
+use memchr::memchr_iter;
 use serde_json::{Map, Value};
 
-use super::blocks::BLOCK_BYTES;
 use super::json::Reader;
-use crate::import::{Entries, Entry, Field};
-use crate::name::Names;
-use crate::parallel::in_order;
+use super::line;
+use crate::import::{Draft, Entries, Entry, Field, FieldSet};
 use crate::read_error::excerpt;
 use crate::source::MAX_FORM_BYTES;
+use crate::window::Window;
 use crate::{Import, ParseError};
 
 /// The members under which one object may have the whole history.
 const WRAPPERS: [&str; 4] = ["history", "events", "operations", "ops"];
 
-/// Some whole objects, each with its line.
-#[derive(Default)]
-struct Batch {
-    text: Vec<u8>,
-    objects: Vec<(Range<usize>, u64)>,
-}
-
-#[derive(Default)]
-struct Splitter {
-    batch: Batch,
-    newlines: u64,
-    /// Where the current object begins, and its line.
-    begun: (usize, u64),
-    depth: usize,
-    is_in_array: bool,
-    is_in_string: bool,
-    is_escaped: bool,
-    has_objects: bool,
-    is_torn: bool,
-}
-
-impl Splitter {
-    fn scan(&mut self, chunk: &[u8]) -> Result<(), ParseError> {
-        let start = self.batch.text.len();
-        self.batch.text.extend_from_slice(chunk);
-        for (at, &byte) in (start..).zip(chunk) {
-            match byte {
-                b'\n' => self.newlines += 1,
-                _ if self.is_in_string => {
-                    (self.is_in_string, self.is_escaped) =
-                        (self.is_escaped || byte != b'"', !self.is_escaped && byte == b'\\')
-                }
-                b'{' if self.depth == 0 => (self.depth, self.begun) = (1, (at, self.newlines + 1)),
-                _ if self.depth == 0 => self.between(&chunk[at - start..])?,
-                b'"' => self.is_in_string = true,
-                b'{' => self.depth += 1,
-                b'}' if self.depth == 1 => self.close(at + 1),
-                b'}' => self.depth -= 1,
-                _ => {}
-            }
-        }
-        if self.depth > 0 && self.batch.text.len() - self.begun.0 > MAX_FORM_BYTES {
-            return Err(ParseError::form(
-                self.begun.1,
-                format!("an object of at most {MAX_FORM_BYTES} bytes"),
-                "a longer one, or one that is not closed",
-            ));
-        }
-        Ok(())
-    }
-
-    fn between(&mut self, rest: &[u8]) -> Result<(), ParseError> {
-        match rest[0] {
-            bracket @ (b'[' | b']') if self.is_in_array == (bracket == b']') => {
-                self.is_in_array = !self.is_in_array
-            }
-            byte if byte == b',' || byte.is_ascii_whitespace() => {}
-            _ => return Err(ParseError::form(self.newlines + 1, "an event as a JSON object", excerpt(rest))),
-        }
-        Ok(())
-    }
-
-    fn close(&mut self, end: usize) {
-        (self.depth, self.has_objects) = (0, true);
-        self.batch.objects.push((self.begun.0..end, self.begun.1));
-    }
-
-    /// Reads until a batch is full. False at the end of the input.
-    fn fill(&mut self, input: &mut impl BufRead) -> Result<bool, ParseError> {
-        while self.batch.text.len() < BLOCK_BYTES || self.batch.objects.is_empty() && self.depth > 0 {
-            let chunk = input.fill_buf()?;
-            let length = chunk.len();
-            if length == 0 {
-                return self.end().map(|()| false);
-            }
-            self.scan(chunk)?;
-            input.consume(length);
-        }
-        Ok(true)
-    }
-
-    /// Only the last of several lines can be torn.
-    fn end(&mut self) -> Result<(), ParseError> {
-        self.is_torn = self.depth > 0 && self.has_objects && self.begun.1 > self.newlines;
-        if self.depth > 0 && !self.is_torn {
-            self.close(self.batch.text.len());
-        }
-        if self.is_in_array {
-            Err(ParseError::form(self.newlines + 1, "] to close the array", "the end of the input"))
-        } else {
-            Ok(())
-        }
-    }
-
-    fn take(&mut self) -> Batch {
-        let text = if self.depth > 0 {
-            self.batch.text.split_off(std::mem::take(&mut self.begun.0))
-        } else {
-            Vec::new()
-        };
-        std::mem::replace(&mut self.batch, Batch { text, objects: Vec::new() })
-    }
-}
-
-/// Returns whether the last line is torn. With `has_own_names`, objects of our own form take a faster way.
+/// Passes on the objects of a text, and returns whether its last line is torn. With a draft, objects with Jepsen's names take a
+/// faster way.
 pub(crate) fn read(
-    mut input: impl BufRead,
+    input: impl Read,
     import: &Import,
-    has_own_names: bool,
+    draft: Option<Draft>,
     entries: Entries<'_>,
 ) -> Result<bool, ParseError> {
-    let (mut splitter, mut has_more) = (Splitter::default(), Ok(true));
-    let next = || {
-        matches!(has_more, Ok(true)).then(|| {
-            has_more = splitter.fill(&mut input);
-            splitter.take()
-        })
-    };
-    let parse = |Batch { text, objects }, names: &mut Names| {
-        let mut harmless = HashSet::default();
-        let entry = |(range, line): (Range<usize>, u64)| {
-            let own = has_own_names.then(|| own_event(&text[range.clone()], names, &mut harmless)).flatten();
-            own.map_or_else(|| record(&text[range], import, line).map(Entry::Record), Ok)
-                .map(|entry| (entry, line))
-        };
-        objects.into_iter().map(entry).collect::<Vec<_>>()
-    };
-    in_order(next, &mut Names::default(), parse, |parsed| {
-        parsed.into_iter().try_for_each(|entry| unwrapped(entry?, entries))
-    })?;
-    has_more.map(|_| splitter.is_torn)
-}
-
-/// An event in our own form, unless a further member may be its key or its result.
-/// `harmless` has the names of members that are known to be neither.
-fn own_event(text: &[u8], names: &mut Names, harmless: &mut HashSet<String>) -> Option<Entry> {
-    let (event, others) = super::line::event_and_others(text, names).ok()?;
-    for (name, _) in &others {
-        if !harmless.contains(name) {
-            if let Some((Field::Key | Field::Value | Field::Input | Field::Output, _)) = Field::named(name) {
-                return None;
-            }
-            harmless.insert(name.clone());
+    let mut objects =
+        Objects { import, draft, items: Vec::new(), line: 1, is_in_array: false, has_objects: false };
+    let mut window = Window::new(input);
+    loop {
+        let length = objects.read_whole(window.text(), entries)?;
+        window.advance(length);
+        if window.is_too_long() {
+            let expected = format!("an object of at most {MAX_FORM_BYTES} bytes");
+            return Err(ParseError::form(objects.line, expected, "a longer one, or one that is not closed"));
+        }
+        if !window.grow()? {
+            return objects.end(window.text());
         }
     }
-    Some(Entry::Event(event, others))
+}
+
+struct Objects<'a> {
+    import: &'a Import,
+    draft: Option<Draft>,
+    /// The memory for [`Reader::items`].
+    items: Vec<Value>,
+    line: u64,
+    is_in_array: bool,
+    has_objects: bool,
+}
+
+impl Objects<'_> {
+    /// Reads up to the end of a text, or up to an object that does not end in it. Returns the number of bytes that were read.
+    fn read_whole(&mut self, text: &[u8], entries: Entries<'_>) -> Result<usize, ParseError> {
+        let mut at = 0;
+        while let Some(byte) = text.get(at) {
+            match byte {
+                b'{' => {
+                    let Some(length) = self.object(&text[at..], entries)? else { break };
+                    (at, self.has_objects) = (at + length, true);
+                    continue;
+                }
+                b'\n' => self.line += 1,
+                b'[' | b']' if self.is_in_array == (*byte == b']') => self.is_in_array = !self.is_in_array,
+                _ if *byte == b',' || byte.is_ascii_whitespace() => {}
+                _ => {
+                    return Err(ParseError::form(
+                        self.line,
+                        "an event as a JSON object",
+                        excerpt(&text[at..]),
+                    ));
+                }
+            }
+            at += 1;
+        }
+        Ok(at)
+    }
+
+    /// Reads the object with which a text begins. Returns its length, or `None` if it does not end in the text.
+    #[inline]
+    fn object(&mut self, text: &[u8], entries: Entries<'_>) -> Result<Option<usize>, ParseError> {
+        if let Some(draft) = &mut self.draft {
+            let mut reader = Reader::new(text);
+            reader.items = std::mem::take(&mut self.items);
+            let is_event = line::object(&mut reader, draft).is_ok() && finish(draft, &reader);
+            self.items = std::mem::take(&mut reader.items);
+            if is_event {
+                entries(Entry::Event(draft), self.line)?;
+                self.line += reader.newlines;
+                return Ok(Some(text.len() - reader.rest().len()));
+            }
+            self.items.clear();
+        }
+        let Some(object) = first_object(text) else { return Ok(None) };
+        unwrapped(record(object, self.import, self.line)?, self.line, entries)?;
+        self.line += memchr_iter(b'\n', object).count() as u64;
+        Ok(Some(object.len()))
+    }
+
+    /// Ends with the beginning of an object, or with nothing. Only the last of several lines can be torn.
+    fn end(self, rest: &[u8]) -> Result<bool, ParseError> {
+        let is_torn = !rest.is_empty() && self.has_objects && !rest.contains(&b'\n');
+        if !rest.is_empty() && !is_torn {
+            record(rest, self.import, self.line)?;
+        }
+        if self.is_in_array {
+            return Err(ParseError::form(self.line, "] to close the array", "the end of the input"));
+        }
+        Ok(is_torn)
+    }
+}
+
+/// Finishes a draft. Returns false if the object must be read as a map after all.
+#[inline]
+fn finish(draft: &mut Draft, reader: &Reader<'_>) -> bool {
+    if !draft.fields.has_all(FieldSet::OWN) {
+        // In a map, a float with the name of a time becomes a text.
+        return !reader.has_floats && draft.finish();
+    }
+    line::finish_own(draft);
+    // Our own files may have further members, unless they may be the key or the result.
+    draft.others.is_empty()
+        || !draft.has_other(|field| matches!(field, Field::Key | Field::Value | Field::Input | Field::Output))
+}
+
+/// The object with which a text begins, going by its braces; `None` if it does not end in the text.
+fn first_object(text: &[u8]) -> Option<&[u8]> {
+    let (mut depth, mut is_in_string, mut is_escaped) = (0_usize, false, false);
+    for (at, &byte) in text.iter().enumerate() {
+        match byte {
+            _ if is_in_string => {
+                (is_in_string, is_escaped) = (is_escaped || byte != b'"', !is_escaped && byte == b'\\')
+            }
+            b'"' => is_in_string = true,
+            b'{' => depth += 1,
+            b'}' if depth == 1 => return Some(&text[..=at]),
+            b'}' => depth -= 1,
+            _ => {}
+        }
+    }
+    None
 }
 
 fn record(text: &[u8], import: &Import, line: u64) -> Result<Map<String, Value>, ParseError> {
@@ -188,18 +162,17 @@ fn is_transaction(outer: &Map<String, Value>, inner: &[Value]) -> bool {
     is_placed(outer) && !inner.first().and_then(Value::as_object).is_some_and(is_placed)
 }
 
-fn unwrapped((entry, line): (Entry, u64), entries: Entries<'_>) -> Result<(), ParseError> {
-    if let Entry::Record(record) = &entry
-        && !record.contains_key("type")
+fn unwrapped(record: Map<String, Value>, line: u64, entries: Entries<'_>) -> Result<(), ParseError> {
+    if !record.contains_key("type")
         && let Some(inner) = WRAPPERS
             .iter()
             .filter_map(|name| record.get(*name)?.as_array())
-            .find(|inner| inner.iter().all(Value::is_object) && !is_transaction(record, inner))
+            .find(|inner| inner.iter().all(Value::is_object) && !is_transaction(&record, inner))
     {
         return inner
             .iter()
             .filter_map(Value::as_object)
             .try_for_each(|record| entries(Entry::Record(record.clone()), line));
     }
-    entries(entry, line)
+    entries(Entry::Record(record), line)
 }

@@ -177,7 +177,7 @@ proptest! {
         let own = ["error", "node", "intended", "other"][position % 4];
         members.push(format!("\"{own}\":{extra}"));
         let text = format!("{{{}}}", members.join(","));
-        let own = line::event(text.as_bytes(), &mut Names::default()).ok();
+        let own = line::event(text.as_bytes(), &mut Draft::default()).ok();
         let usual = serde_json::from_str::<Event>(&text).ok();
         // `serde_json` does not check the values of unknown members.
         if own.is_some() || !(rounds(&text) || position == 3) {

@@ -5,7 +5,7 @@ use std::io::BufRead;
 use serde_json::Value;
 
 use crate::edn::Parser;
-use crate::import::{Entries, Entry};
+use crate::import::{Draft, Entries, Entry, Field, FieldSet};
 use crate::name::Names;
 use crate::read_error::excerpt;
 use crate::source::read_line;
@@ -27,10 +27,12 @@ fn begins_log_line(text: &[u8]) -> bool {
 
 /// Reads the log.
 pub(super) fn read(mut input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
-    let (mut names, mut text, mut line, mut position) = (Names::default(), Vec::new(), 1, 0);
+    let (mut draft, mut text, mut line, mut position) = (Draft::default(), Vec::new(), 1, 0);
+    draft.fields = FieldSet::REQUIRED.with(Field::Time).with(Field::Value);
     while read_line(&mut input, &mut text, line)? {
         if let Some(entry) = operation_text(&text, line)? {
-            entries(Entry::Event(event(entry, position, line, &mut names)?, Vec::new()), line)?;
+            draft.event = event(entry, position, line, &mut draft.names)?;
+            entries(Entry::Event(&mut draft), line)?;
             position += 1;
         }
         line += 1;

@@ -24,8 +24,8 @@ use std::path::Path;
 
 pub(crate) use etcd::is_log;
 
-use crate::edn::{Operations, after_blanks};
-use crate::import::Entries;
+use crate::edn::{self, after_blanks};
+use crate::import::{Draft, Entries};
 use crate::source::{CHUNK_BYTES, with_head};
 use crate::{Event, Format, Import, ParseError};
 
@@ -37,10 +37,15 @@ pub fn parse(input: impl BufRead) -> Result<Vec<Event>, ParseError> {
     Ok(Import::default().collect(Format::Porcupine, input, Path::new(""))?.events)
 }
 
-pub(crate) fn read(input: impl BufRead, entries: Entries<'_>) -> Result<(), ParseError> {
+pub(crate) fn read(
+    input: impl BufRead,
+    import: &Import,
+    draft: Option<Draft>,
+    entries: Entries<'_>,
+) -> Result<(), ParseError> {
     let (head, input) = with_head(input, CHUNK_BYTES)?;
     if after_blanks(&head).starts_with(b"{") {
-        Operations::new(input).read(entries)
+        edn::read(input, import, draft, entries)
     } else {
         etcd::read(input, entries)
     }

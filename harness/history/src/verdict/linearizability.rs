@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::Operation;
+use crate::Operations;
 use crate::verdict::certificate::{Certificate, Proved, Refusal};
 use crate::verdict::{
     Budget, Checker, Examination, History, KeyExamination, Progress, Shrunk, Unsupported, Visualization,
@@ -11,7 +11,17 @@ use crate::verdict::{
 /// A checker that also gives detailed results, smaller failing histories, and certificates.
 pub trait LinearizabilityChecker: Checker {
     /// Checks a history, and returns the detailed result.
-    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination;
+    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
+        self.examine_operations((&history.operations).into(), budget, progress)
+    }
+
+    /// Checks the operations of a history, which may be packed, and returns the detailed result.
+    fn examine_operations(
+        &self,
+        operations: Operations<'_>,
+        budget: &Budget,
+        progress: &Arc<Progress>,
+    ) -> Examination;
 
     /// Shrinks the failure of one key to the operations that matter. `None` if the key did not fail, or this
     /// checker cannot shrink failures.
@@ -34,7 +44,7 @@ pub trait LinearizabilityChecker: Checker {
     ///
     /// # Errors
     /// Fails at the first operation that the model does not support.
-    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
+    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
         let _ = operations;
         Ok(())
     }

@@ -265,6 +265,57 @@ fn format_and_compression_are_detected() {
 }
 
 #[test]
+fn other_encodings_are_named_with_their_place() {
+    let error = |content: &[u8]| file(content, None).unwrap_err().to_string();
+    for text in [EDN, ETCD, JSONL] {
+        let marked = format!("\u{feff}{text}");
+        assert_eq!(
+            file(marked.as_bytes(), None).unwrap().events,
+            file(text.as_bytes(), None).unwrap().events
+        );
+        for (content, name) in [
+            (Vec::from_iter(marked.encode_utf16().flat_map(u16::to_le_bytes)), "UTF-16"),
+            (Vec::from_iter(marked.encode_utf16().flat_map(u16::to_be_bytes)), "UTF-16"),
+            (Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes)), "UTF-16LE"),
+            (Vec::from_iter(text.encode_utf16().flat_map(u16::to_be_bytes)), "UTF-16BE"),
+            (Vec::from_iter(marked.chars().flat_map(|one| u32::from(one).to_le_bytes())), "UTF-32"),
+        ] {
+            let expected =
+                format!("history:1: expected UTF-8 text, found {name}; `iconv -f {name} -t UTF-8`");
+            assert!(error(&content).contains(&expected), "{}", error(&content));
+        }
+    }
+    for latin1 in [
+        &b"\n{\"process\":0,\"type\":\"invoke\",\"f\":\"write\",\"value\":\"caf\xe9\"}\n"[..],
+        b"\n{:process 0 :type :invoke :f :write :value \"caf\xe9\"}",
+        b"\n0\t:invoke\t:write\tcaf\xe9\n",
+        b"process,type,f,value\n0,invoke,write,caf\xe9\n",
+    ] {
+        let error = error(latin1);
+        assert!(
+            error.contains("history:2: expected UTF-8 text after") && error.contains("the byte 0xe9"),
+            "{error}"
+        );
+    }
+}
+
+#[test]
+fn a_truncated_compressed_file_says_how_far_it_could_be_read() {
+    let directory = tempfile::tempdir().unwrap();
+    for (name, format) in [("history.gz", "gzip"), ("history.zst", "zstd")] {
+        let path = directory.path().join(name);
+        let mut sink = ordalia_history::Sink::create(&path).unwrap();
+        sink.write_all(KEY_VALUE.as_bytes()).unwrap();
+        sink.finish().unwrap();
+        let whole = fs::read(&path).unwrap();
+        let error = file(&[&whole[..], &whole[..14]].concat(), None).unwrap_err().to_string();
+        let lines = KEY_VALUE.matches('\n').count();
+        let expected = format!("after {lines} lines: expected more {format} data, found the end of the file");
+        assert!(error.contains(&expected), "{error}");
+    }
+}
+
+#[test]
 fn reads_of_nil_are_unknown_only_in_knossos_histories() {
     let text = "{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value nil}\n";
     let mut recorded = file(text.as_bytes(), None).unwrap();

@@ -26,7 +26,7 @@ use std::sync::Arc;
 
 use generation::{KeyVisits, Visit};
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 use report::NAME;
 use serde_json::json;
 
@@ -192,11 +192,16 @@ impl Barrier {
 }
 
 impl LinearizabilityChecker for Barrier {
-    fn examine(&self, history: &History, budget: &Budget, progress: &Arc<Progress>) -> Examination {
-        self.examine_all(&history.operations, budget, progress)
+    fn examine_operations(
+        &self,
+        operations: Operations<'_>,
+        budget: &Budget,
+        progress: &Arc<Progress>,
+    ) -> Examination {
+        self.examine_all(&operations.listed(), budget, progress)
     }
 
-    fn fits(&self, operations: &[Operation]) -> Result<(), Unsupported> {
-        self.partition(operations, &mut Values::default()).map(drop)
+    fn fits(&self, operations: Operations<'_>) -> Result<(), Unsupported> {
+        self.partition(&operations.listed(), &mut Values::default()).map(drop)
     }
 }

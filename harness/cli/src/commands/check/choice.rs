@@ -100,7 +100,8 @@ fn fitting_models(words: &Words<'_>) -> Vec<&'static str> {
 /// The other models that support the operations.
 pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> {
     let fits = |info: &&ModelInfo| {
-        info.name != model && (info.make)(None, "auto").is_ok_and(|other| other.fits(operations).is_ok())
+        info.name != model
+            && (info.make)(None, "auto").is_ok_and(|other| other.fits(operations.into()).is_ok())
     };
     MODELS.iter().filter(fits).map(|info| info.name).collect()
 }

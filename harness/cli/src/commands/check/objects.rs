@@ -199,7 +199,7 @@ impl<'a> Checks<'a> {
         let (checker, initial, judgement) = (checker.as_ref(), *initial, &mut examination.judgement);
         if judgement.valid == Verdict::Unknown
             && examination.keys.is_empty()
-            && checker.fits(&history.operations).is_err()
+            && checker.fits((&history.operations).into()).is_err()
         {
             judgement.detail("other_models", choice::other_models(model, &history.operations));
         }

@@ -1,0 +1,29 @@
+//! Reads the integers that most of a large history consists of.
+
+/// The most digits of which every number fits in 64 bits.
+const MOST_DIGITS: usize = 19;
+
+/// The decimal number with which a text begins, and its length. `None` if there is none, if it has a leading zero, or if it has
+/// more than 19 digits.
+#[inline]
+pub(crate) fn leading_integer(text: &[u8]) -> Option<(u64, usize)> {
+    let (mut number, mut length) = (0_u64, 0);
+    while let Some(digit @ 0..=9) = text.get(length).map(|byte| byte.wrapping_sub(b'0')) {
+        (number, length) = (number.wrapping_mul(10).wrapping_add(digit.into()), length + 1);
+    }
+    (length == 1 || (2..=MOST_DIGITS).contains(&length) && text[0] != b'0').then_some((number, length))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_exact_numbers_are_read() {
+        assert_eq!(leading_integer(b"0,"), Some((0, 1)));
+        assert_eq!(leading_integer(b"9999999999999999999]"), Some((9_999_999_999_999_999_999, 19)));
+        for text in ["", "x", "-1", "01", "18446744073709551616"] {
+            assert_eq!(leading_integer(text.as_bytes()), None, "{text}");
+        }
+    }
+}

@@ -1,0 +1,313 @@
+//! A list of events as bytes.
+//!
+//! An event is a byte of flags, its time, its name, its process, its key, its value, and then its node, its intended time and its
+//! error. A name is its number in a table. The flags say which of the optional fields are there.
+
+use foldhash::HashMap;
+use serde_json::Value;
+
+use super::value::{Cursor, put_number, put_text, put_value};
+use crate::{Event, EventType, Name, OpError, Process};
+
+/// The lowest two bits of the flags are the type of the event, and the next two the kind of its process.
+const HAS_KEY: u8 = 1 << 4;
+const HAS_NODE: u8 = 1 << 5;
+const HAS_INTENDED: u8 = 1 << 6;
+const HAS_ERROR: u8 = 1 << 7;
+
+const KINDS: [EventType; 4] = [EventType::Invoke, EventType::Ok, EventType::Fail, EventType::Info];
+
+/// The number of events in a block. One long list would be copied whenever it grows, and need twice its memory then.
+const BLOCK_EVENTS: usize = 1 << 12;
+
+/// The number of names that are compared by their address before the table is asked.
+const FIRST_NAMES: usize = 12;
+
+/// When an event happened, to whom, and of which type it is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Head {
+    /// The position of the event in its history.
+    pub index: u64,
+    /// The time of the event, in nanoseconds.
+    pub time: u64,
+    /// The client, node or nemesis that the event belongs to.
+    pub process: Process,
+    /// Whether the event is an invocation or a completion, and with which outcome.
+    pub kind: EventType,
+}
+
+impl From<&Event> for Head {
+    fn from(event: &Event) -> Self {
+        Self { index: event.index, time: event.time, process: event.process, kind: event.kind }
+    }
+}
+
+#[derive(Debug, Default)]
+struct Block {
+    /// Where each event begins in `bytes`.
+    starts: Vec<usize>,
+    bytes: Vec<u8>,
+}
+
+/// The events of a history, in little memory. The index of an event is its position.
+#[derive(Debug, Default)]
+pub struct PackedEvents {
+    blocks: Vec<Block>,
+    len: usize,
+    names: Vec<Name>,
+    numbers: HashMap<Name, usize>,
+    bytes: u64,
+    unpacked_bytes: u64,
+}
+
+/// An event of which only the beginning is read.
+#[derive(Clone, Copy)]
+pub(super) struct Begun<'a> {
+    pub head: Head,
+    /// The number of the operation's name.
+    pub f: usize,
+    flags: u8,
+    rest: Cursor<'a>,
+}
+
+/// The places into which the rest of an event is read.
+pub(super) struct Rest<'a> {
+    /// Without a place, the key is skipped.
+    pub key: Option<&'a mut Option<Value>>,
+    pub value: &'a mut Value,
+    /// It stays as it is if the event has no node.
+    pub node: &'a mut Option<Name>,
+    pub intended: &'a mut Option<u64>,
+    pub error: &'a mut Option<OpError>,
+}
+
+impl PackedEvents {
+    /// The number of events.
+    pub fn len(&self) -> usize {
+        self.len
+    }
+
+    /// Whether there is no event.
+    pub fn is_empty(&self) -> bool {
+        self.len == 0
+    }
+
+    /// An estimate of the memory that the events take together with the tables of a checker, in bytes.
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// An estimate of the memory that the events take as a [`History`](crate::verdict::History), in bytes.
+    pub fn unpacked_bytes(&self) -> u64 {
+        self.unpacked_bytes
+    }
+
+    /// Appends an event. Its index is not kept.
+    pub fn push(&mut self, event: &Event) {
+        let (f, node) = (self.number(&event.f), event.node.as_ref().map(|node| self.number(node)));
+        if self.len.is_multiple_of(BLOCK_EVENTS) {
+            self.begin_block();
+        }
+        let Some(Block { starts, bytes }) = self.blocks.last_mut() else { return };
+        let start = bytes.len();
+        starts.push(start);
+        let weight = pack(event, f, node, bytes) as u64;
+        self.len += 1;
+        // A model keeps a copy of a large value, but only numbers for the parts of a small one.
+        self.bytes += 64 + 2 * (bytes.len() - start) as u64 + if weight > 400 { weight } else { 0 };
+        // The operations have a copy of each value.
+        self.unpacked_bytes += 400 + 2 * weight;
+    }
+
+    fn begin_block(&mut self) {
+        let (events, bytes) = self.blocks.last_mut().map_or((0, 0), |full| {
+            full.bytes.shrink_to_fit();
+            (BLOCK_EVENTS, full.bytes.len() + full.bytes.len() / 16)
+        });
+        self.blocks.push(Block { starts: Vec::with_capacity(events), bytes: Vec::with_capacity(bytes) });
+    }
+
+    #[inline]
+    fn number(&mut self, name: &Name) -> usize {
+        let known = self.names.iter().take(FIRST_NAMES).position(|known| known.is_copy_of(name));
+        known.or_else(|| self.numbers.get(name).copied()).unwrap_or_else(|| {
+            self.bytes += 64 + name.len() as u64;
+            self.numbers.insert(name.clone(), self.names.len());
+            self.names.push(name.clone());
+            self.names.len() - 1
+        })
+    }
+
+    /// The names of operations and nodes, by their numbers.
+    pub(super) fn names(&self) -> &[Name] {
+        &self.names
+    }
+
+    #[inline]
+    pub(super) fn begin(&self, at: usize) -> Begun<'_> {
+        let block = &self.blocks[at / BLOCK_EVENTS];
+        let mut rest = Cursor(&block.bytes[block.starts[at % BLOCK_EVENTS]..]);
+        let (flags, time, f, number) = (rest.byte(), rest.word(), rest.number() as usize, rest.number());
+        let process = match flags >> 2 & 3 {
+            0 => Process::Client(number),
+            1 => Process::Node(number),
+            2 => Process::Service(number),
+            _ => Process::Nemesis,
+        };
+        let head = Head { index: at as u64, time, process, kind: KINDS[usize::from(flags & 3)] };
+        Begun { head, f, flags, rest }
+    }
+
+    /// The beginnings of all events, in order. They are much faster to get than the events.
+    pub fn heads(&self) -> impl Iterator<Item = Head> {
+        (0..self.len).map(|at| self.begin(at).head)
+    }
+
+    /// All events in order, unpacked one at a time.
+    pub fn iter(&self) -> impl Iterator<Item = Event> {
+        (0..self.len).map(|at| {
+            let begun = self.begin(at);
+            let Head { index, time, process, kind } = begun.head;
+            let mut event = Event::new(index, time, process, kind, self.names[begun.f].clone(), Value::Null);
+            self.read(begun, &mut event);
+            event
+        })
+    }
+
+    /// Reads an event into the place of another one, whose memory is used again.
+    fn read(&self, begun: Begun<'_>, into: &mut Event) {
+        let Event { index, time, process, kind, f, key, value, error, node, intended } = into;
+        Head { index: *index, time: *time, process: *process, kind: *kind } = begun.head;
+        f.assign(&self.names[begun.f]);
+        if !begun.has_node() {
+            *node = None;
+        }
+        begun.read_rest(&self.names, Rest { key: Some(key), value, node, intended, error });
+    }
+
+    /// The events at these positions, in this order, each as `change` leaves it. `change` sees the former index.
+    ///
+    /// # Panics
+    /// Panics if there is no event at one of the positions.
+    #[must_use]
+    pub fn select(
+        &self,
+        positions: &mut dyn Iterator<Item = u64>,
+        change: &mut dyn FnMut(&mut Event),
+    ) -> Self {
+        let (mut selected, mut event) = (Self::default(), Event::blank(Name::default()));
+        for at in positions {
+            self.read(self.begin(at as usize), &mut event);
+            change(&mut event);
+            selected.push(&event);
+        }
+        selected
+    }
+
+    /// Changes each event.
+    pub fn edit(&mut self, change: &mut dyn FnMut(&mut Event)) {
+        *self = self.select(&mut (0..self.len as u64), change);
+    }
+
+    /// The first event for which a test holds. The test sees the events in order.
+    pub fn find(&self, test: &mut dyn FnMut(&Event) -> bool) -> Option<Event> {
+        let mut event = Event::blank(Name::default());
+        let is_found = (0..self.len).any(|at| {
+            self.read(self.begin(at), &mut event);
+            test(&event)
+        });
+        is_found.then_some(event)
+    }
+
+    /// The index of the first event with which the unpacked history takes more than this number of bytes, if there is one.
+    pub fn first_beyond(&self, most_bytes: u64) -> Option<u64> {
+        if self.unpacked_bytes <= most_bytes {
+            return None;
+        }
+        let (mut sum, mut bytes) = (0, Vec::new());
+        let beyond = self.find(&mut |event| {
+            bytes.clear();
+            sum += 400 + 2 * pack(event, 0, None, &mut bytes) as u64;
+            sum > most_bytes
+        });
+        beyond.map(|event| event.index)
+    }
+}
+
+/// Appends an event, with these numbers for its name and its node. Returns an estimate of the heap memory of its key and its
+/// value, in bytes.
+#[inline]
+fn pack(event: &Event, f: usize, node: Option<usize>, bytes: &mut Vec<u8>) -> usize {
+    let (role, number) = match event.process {
+        Process::Client(number) => (0, number),
+        Process::Node(number) => (1, number),
+        Process::Service(number) => (2, number),
+        Process::Nemesis => (3, 0),
+    };
+    let flag = |has: bool, flag: u8| if has { flag } else { 0 };
+    bytes.push(
+        event.kind as u8
+            | role << 2
+            | flag(event.key.is_some(), HAS_KEY)
+            | flag(node.is_some(), HAS_NODE)
+            | flag(event.intended.is_some(), HAS_INTENDED)
+            | flag(event.error.is_some(), HAS_ERROR),
+    );
+    bytes.extend_from_slice(&event.time.to_le_bytes());
+    put_number(bytes, f as u64);
+    put_number(bytes, number);
+    let weight = event.key.as_ref().map_or(0, |key| put_value(bytes, key)) + put_value(bytes, &event.value);
+    node.inspect(|node| put_number(bytes, *node as u64));
+    event.intended.inspect(|intended| put_number(bytes, *intended));
+    if let Some(OpError { kind, text }) = &event.error {
+        put_text(bytes, kind);
+        bytes.push(text.is_some().into());
+        text.iter().for_each(|text| put_text(bytes, text));
+    }
+    weight
+}
+
+impl<'a> Begun<'a> {
+    pub fn has_node(&self) -> bool {
+        self.flags & HAS_NODE != 0
+    }
+
+    /// The bytes of the key, if there is one.
+    #[inline]
+    pub fn key(mut self) -> Option<&'a [u8]> {
+        (self.flags & HAS_KEY != 0).then(|| self.rest.skip_value())
+    }
+
+    /// The bytes of the value.
+    #[inline]
+    pub fn value(mut self) -> &'a [u8] {
+        if self.flags & HAS_KEY != 0 {
+            self.rest.skip_value();
+        }
+        self.rest.skip_value()
+    }
+
+    #[inline]
+    pub fn read_rest(self, names: &[Name], into: Rest<'_>) {
+        let (Self { flags, mut rest, .. }, Rest { key, value, node, intended, error }) = (self, into);
+        match (key, flags & HAS_KEY != 0) {
+            (Some(key), true) => rest.value(key.get_or_insert_default()),
+            (Some(key), false) => *key = None,
+            (None, true) => _ = rest.skip_value(),
+            (None, false) => {}
+        }
+        rest.value(value);
+        if flags & HAS_NODE != 0 {
+            let name = &names[rest.number() as usize];
+            node.get_or_insert_with(|| name.clone()).assign(name);
+        }
+        *intended = (flags & HAS_INTENDED != 0).then(|| rest.number());
+        if flags & HAS_ERROR == 0 {
+            *error = None;
+        } else {
+            let error = error.get_or_insert_with(|| OpError::new(""));
+            rest.text().clone_into(&mut error.kind);
+            error.text = (rest.byte() != 0).then(|| rest.text().to_owned());
+        }
+    }
+}

@@ -1,0 +1,174 @@
+//! Packed events, paired to operations.
+
+use std::sync::OnceLock;
+
+use serde_json::Value;
+
+use super::events::{Begun, Head, PackedEvents, Rest};
+use crate::operation::{Open, begin, outcome};
+use crate::verdict::History;
+use crate::{Event, EventType, Name, Operation, Outcome, PairError, Process};
+
+/// The completion of an operation that has none.
+const NONE: u32 = u32::MAX;
+
+/// The number of operations that are unpacked together when one of them is looked at.
+const GROUP: usize = 64;
+
+/// What a [`History`] is, in a twentieth of its memory.
+#[derive(Debug)]
+pub struct PackedHistory {
+    events: PackedEvents,
+    /// The positions of the invocation and the completion of each operation, in order of invocation.
+    operations: Vec<[u32; 2]>,
+    /// The groups of operations that were looked at.
+    unpacked: Vec<OnceLock<Vec<Operation>>>,
+}
+
+impl PackedHistory {
+    /// The most events of a history.
+    pub const MOST_EVENTS: usize = NONE as usize;
+
+    /// Pairs the events, as [`pair`](crate::pair) does. There must be at most [`Self::MOST_EVENTS`].
+    ///
+    /// # Errors
+    /// Fails at the first event that does not follow from the events before it; see [`PairError`].
+    pub fn new(events: PackedEvents) -> Result<Self, PairError> {
+        let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
+        let (mut open, mut previous) = (Open::default(), 0);
+        let name = |f: usize| events.names()[f].clone();
+        for at in 0..events.len() {
+            let Begun { head: Head { index, time, process, kind }, f, .. } = events.begin(at);
+            if time < previous {
+                return Err(PairError::TimeBackwards { index, time, previous });
+            }
+            previous = time;
+            if process == Process::Nemesis {
+                continue;
+            }
+            if kind == EventType::Invoke {
+                if let Some(other) = open.insert(process, operations.len()) {
+                    let open = operations[other][0].into();
+                    return Err(PairError::AlreadyOpen { index, process, f: name(f), open });
+                }
+                operations.push([at as u32, NONE]);
+                continue;
+            }
+            let nothing_open = || PairError::NothingOpen { index, process, f: name(f) };
+            let [invocation, completion] = &mut operations[open.remove(process).ok_or_else(nothing_open)?];
+            let invoked = events.begin(*invocation as usize).f;
+            if invoked != f {
+                let (open, expected) = ((*invocation).into(), name(invoked));
+                return Err(PairError::OtherOperation { index, process, f: name(f), open, expected });
+            }
+            *completion = at as u32;
+        }
+        Ok(Self::of(events, operations))
+    }
+
+    fn of(events: PackedEvents, operations: Vec<[u32; 2]>) -> Self {
+        let unpacked = operations.chunks(GROUP).map(|_| OnceLock::new()).collect();
+        Self { events, operations, unpacked }
+    }
+
+    /// All events in order of time, with the faults.
+    pub fn events(&self) -> &PackedEvents {
+        &self.events
+    }
+
+    /// The same history as lists of events and operations.
+    pub fn unpack(&self) -> History {
+        History { events: self.events.iter().collect(), operations: self.unpack_range(0..self.len()) }
+    }
+
+    /// The history with its events in another order, which must keep each invocation before its completion. `order` has the
+    /// former index of each event.
+    ///
+    /// # Panics
+    /// Panics if `order` is not a permutation of the indices.
+    #[must_use]
+    pub fn reordered(&self, order: &[u64]) -> Self {
+        let mut new = vec![0; order.len()];
+        (0..).zip(order).for_each(|(now, before)| new[*before as usize] = now);
+        let moved = |at: u32| if at == NONE { NONE } else { new[at as usize] };
+        let mut operations: Vec<_> = self.operations.iter().map(|both| both.map(moved)).collect();
+        operations.sort_unstable();
+        Self::of(self.events.select(&mut order.iter().copied(), &mut |_| {}), operations)
+    }
+
+    /// Whether an operation that is ok has a key in its completion that its invocation does not have.
+    pub fn has_keys_in_completions(&self) -> bool {
+        (0..self.len()).any(|at| {
+            let (invocation, completion) = self.begin(at);
+            let key = completion.filter(|one| one.head.kind == EventType::Ok).and_then(Begun::key);
+            key.is_some() && key != invocation.key()
+        })
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.operations.len()
+    }
+
+    #[inline]
+    fn begin(&self, at: usize) -> (Begun<'_>, Option<Begun<'_>>) {
+        let [invocation, completion] = self.operations[at];
+        let completion = (completion != NONE).then(|| self.events.begin(completion as usize));
+        (self.events.begin(invocation as usize), completion)
+    }
+
+    /// The process, the name and the outcome of the operation at a position.
+    #[inline]
+    pub(super) fn brief(&self, at: usize) -> (Process, &Name, Outcome) {
+        let [invocation, completion] = self.operations[at];
+        let Begun { head, f, .. } =
+            self.events.begin(if completion == NONE { invocation } else { completion } as usize);
+        (head.process, &self.events.names()[f], outcome(head.kind))
+    }
+
+    /// Whether it is certain that the operation at a position has completed with the value of its invocation.
+    pub(super) fn is_echo(&self, at: usize) -> bool {
+        let (invocation, completion) = self.begin(at);
+        completion.is_some_and(|completion| completion.value() == invocation.value())
+    }
+
+    /// An operation to [read](Self::read) into.
+    pub(super) fn blank(f: Name) -> Operation {
+        begin(Process::Nemesis, &Event::blank(f))
+    }
+
+    /// Reads the operation at a position into the place of another one, whose memory is used again.
+    pub(super) fn read(&self, at: usize, into: &mut Operation) {
+        let ((invocation, completion), names) = (self.begin(at), self.events.names());
+        let (begin, end) = (invocation.head, completion.map(|completion| completion.head));
+        (into.process, into.invoke_index, into.invoked_ns) = (begin.process, begin.index, begin.time);
+        (into.complete_index, into.completed_ns) = (end.map(|end| end.index), end.map(|end| end.time));
+        into.outcome = outcome(end.unwrap_or(begin).kind);
+        let Operation { f, key, input, output, error, node, intended_ns: intended, .. } = into;
+        f.assign(&names[invocation.f]);
+        if !invocation.has_node() {
+            *node = None;
+        }
+        invocation.read_rest(names, Rest { key: Some(key), value: input, node, intended, error: &mut None });
+        match completion {
+            Some(completion) => completion
+                .read_rest(names, Rest { key: None, value: output, node, intended: &mut None, error }),
+            None => (*output, *error) = (Value::Null, None),
+        }
+    }
+
+    pub(super) fn unpack_range(&self, positions: std::ops::Range<usize>) -> Vec<Operation> {
+        let unpack = |at| {
+            let mut operation = Self::blank(self.brief(at).1.clone());
+            self.read(at, &mut operation);
+            operation
+        };
+        positions.map(unpack).collect()
+    }
+
+    /// The operation at a position. It stays unpacked.
+    pub(super) fn at(&self, at: usize) -> &Operation {
+        let first = at - at % GROUP;
+        let unpack = || self.unpack_range(first..self.len().min(first + GROUP));
+        &self.unpacked[at / GROUP].get_or_init(unpack)[at - first]
+    }
+}

@@ -1,0 +1,114 @@
+//! The operations of a history, whether it is packed or not.
+
+use std::borrow::Cow;
+
+use super::PackedHistory;
+use crate::{Name, Operation, Outcome, Process};
+
+/// The operations of a history, in order of invocation.
+#[derive(Clone, Copy, Debug)]
+pub enum Operations<'a> {
+    /// The operations as a list.
+    Listed(&'a [Operation]),
+    /// The operations of a packed history.
+    Packed(&'a PackedHistory),
+}
+
+impl<'a> From<&'a [Operation]> for Operations<'a> {
+    fn from(operations: &'a [Operation]) -> Self {
+        Self::Listed(operations)
+    }
+}
+
+impl<'a> From<&'a Vec<Operation>> for Operations<'a> {
+    fn from(operations: &'a Vec<Operation>) -> Self {
+        Self::Listed(operations)
+    }
+}
+
+impl<'a> Operations<'a> {
+    /// The number of operations.
+    pub fn len(self) -> usize {
+        match self {
+            Self::Listed(operations) => operations.len(),
+            Self::Packed(history) => history.len(),
+        }
+    }
+
+    /// Whether there is no operation.
+    pub fn is_empty(self) -> bool {
+        self.len() == 0
+    }
+
+    /// The operation at a position. A packed one stays unpacked from then on, so use [`Self::find`] to look at many.
+    ///
+    /// # Panics
+    /// Panics if there is no such position.
+    pub fn at(self, at: usize) -> &'a Operation {
+        match self {
+            Self::Listed(operations) => &operations[at],
+            Self::Packed(history) => history.at(at),
+        }
+    }
+
+    /// The first operation for which a test holds. The test sees the operations in order, each with its position.
+    pub fn find(self, test: &mut dyn FnMut(usize, &Operation) -> bool) -> Option<&'a Operation> {
+        self.find_among(0..self.len(), test)
+    }
+
+    /// The first operation that is ok, has one of these names and another result than its argument, and for which a test holds.
+    /// This is much faster than [`Self::find`] if there are few such operations.
+    pub fn find_result(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
+        let is_echo = |at| matches!(self, Self::Packed(history) if history.is_echo(at));
+        let candidates = self.briefs().enumerate().filter(|(at, (_, f, outcome))| {
+            *outcome == Outcome::Ok && names.contains(&f.as_str()) && !is_echo(*at)
+        });
+        self.find_among(candidates.map(|(at, _)| at), &mut |_, one| one.output != one.input && test(one))
+    }
+
+    fn find_among(
+        self,
+        mut positions: impl Iterator<Item = usize>,
+        test: &mut dyn FnMut(usize, &Operation) -> bool,
+    ) -> Option<&'a Operation> {
+        let found = match self {
+            Self::Listed(operations) => positions.find(|at| test(*at, &operations[*at])),
+            Self::Packed(history) => {
+                let mut operation = PackedHistory::blank(Name::default());
+                positions.find(|at| {
+                    history.read(*at, &mut operation);
+                    test(*at, &operation)
+                })
+            }
+        };
+        found.map(|at| self.at(at))
+    }
+
+    /// The process, the name and the outcome of each operation, in order. They are much faster to get than the operations.
+    pub fn briefs(self) -> impl Iterator<Item = (Process, &'a Name, Outcome)> {
+        (0..self.len()).map(move |at| match self {
+            Self::Listed(operations) => (operations[at].process, &operations[at].f, operations[at].outcome),
+            Self::Packed(history) => history.brief(at),
+        })
+    }
+
+    /// The distinct names of the clients' operations.
+    pub fn names(self) -> std::collections::BTreeSet<&'a str> {
+        let (mut names, mut first) = (std::collections::BTreeSet::new(), Vec::<&Name>::new());
+        for (_, f, _) in self.briefs().filter(|(process, ..)| process.is_client()) {
+            // Most histories have a few names, of which all operations have copies.
+            if !first.iter().any(|known| known.is_copy_of(f)) && names.insert(f.as_str()) && first.len() < 8 {
+                first.push(f);
+            }
+        }
+        names
+    }
+
+    /// The operations as a list. Packed ones are all unpacked for it.
+    pub fn listed(self) -> Cow<'a, [Operation]> {
+        match self {
+            Self::Listed(operations) => Cow::Borrowed(operations),
+            Self::Packed(history) => Cow::Owned(history.unpack_range(0..history.len())),
+        }
+    }
+}
