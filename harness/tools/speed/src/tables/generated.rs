@@ -1,0 +1,64 @@
+//! The rows with generated histories.
+
+use std::fs;
+use std::path::Path;
+
+use super::table::Table;
+use crate::histories::{self, Kind, Shape};
+use crate::programs::{Property, Verdict};
+
+/// The length of each history of the grid.
+const OPERATIONS: u64 = 5_000;
+
+/// Measures every combination of model, clients, crashes and values, without and with a stale read.
+pub(super) fn grid(mut table: Table, seed: u64, directory: &Path) -> anyhow::Result<Table> {
+    for kind in [Kind::Register, Kind::Kv, Kind::Queue, Kind::Set] {
+        for values in [Some(5), None] {
+            for clients in [5, 20, 100] {
+                for crashed in [0, 2, 10] {
+                    for stale in [false, true] {
+                        let shape =
+                            Shape { kind, operations: OPERATIONS, clients, crashed, values, stale, seed };
+                        objects(&mut table, "", &shape, directory)?;
+                    }
+                }
+            }
+        }
+    }
+    Ok(table)
+}
+
+/// Measures histories with millions of operations.
+pub(super) fn large(mut table: Table, seed: u64, directory: &Path) -> anyhow::Result<Table> {
+    for (size, operations, values) in
+        [("1M", 1_000_000, Some(5)), ("1M", 1_000_000, None), ("10M", 10_000_000, Some(5))]
+    {
+        let shape =
+            Shape { kind: Kind::Register, operations, clients: 5, crashed: 0, values, stale: false, seed };
+        objects(&mut table, &format!("{size} operations, "), &shape, directory)?;
+    }
+    for (name, file, level) in [
+        ("list-append, JSON Lines", "history.jsonl", "strict-serializable"),
+        ("list-append, EDN", "history.edn", "strict-serializable"),
+        ("reads and writes, Plume's format", "history.txt", "read-committed"),
+    ] {
+        let file = directory.join(file);
+        histories::transactions(1_000_000, &file)?;
+        let row = table.measure(Property::Level(level), &file, Verdict::Valid)?;
+        table.add(&format!("1M transactions, {name}, {level}"), vec![row]);
+        fs::remove_file(file)?;
+    }
+    Ok(table)
+}
+
+fn objects(table: &mut Table, size: &str, shape: &Shape, directory: &Path) -> anyhow::Result<()> {
+    let (file, model) = (directory.join("history.jsonl"), shape.kind.model());
+    histories::objects(shape, &file)?;
+    let values = shape.values.map_or("unique".to_owned(), |values| values.to_string());
+    let name =
+        format!("{size}{model}, {values} values, {} clients, {} % crashed", shape.clients, shape.crashed);
+    let expected = if shape.stale { Verdict::Invalid } else { Verdict::Valid };
+    let row = table.measure(Property::Model(model), &file, expected)?;
+    table.add(&name, vec![row]);
+    Ok(())
+}
