@@ -14,7 +14,7 @@ pub enum Format {
     Jepsen,
     /// A table with a header.
     Csv,
-    /// The text of Plume and AWDIT.
+    /// The text of Plume and AWDIT, or that of AWDIT's own tests.
     Plume,
     /// The bincode or JSON of dbcop.
     Dbcop,

@@ -1,5 +1,6 @@
 //! The formats of isolation checkers: sessions of transactions on registers, without times.
 
+mod awdit;
 mod cobra;
 mod dbcop;
 mod plume;
@@ -17,6 +18,7 @@ use crate::{Format, ParseError};
 pub(crate) fn detect(head: &[u8]) -> Option<Format> {
     match head {
         _ if matches!(head.trim_ascii_start(), [b'r' | b'w', b'(', ..]) => Some(Format::Plume),
+        _ if awdit::begins(head) => Some(Format::Plume),
         _ if dbcop::begins(head) => Some(Format::Dbcop),
         [b'S', _, _, _, _, _, _, _, _, b'R' | b'W' | b'C', ..] if head.contains(&0) => Some(Format::Cobra),
         _ => None,
@@ -25,7 +27,7 @@ pub(crate) fn detect(head: &[u8]) -> Option<Format> {
 
 pub(crate) fn read(
     format: Format,
-    input: impl BufRead,
+    mut input: impl BufRead,
     path: &Path,
     txns: Txns<'_>,
 ) -> Result<(), ParseError> {
@@ -33,6 +35,7 @@ pub(crate) fn read(
         Format::Dbcop => dbcop::read(input, txns),
         Format::Cobra if path.is_dir() => cobra::read_directory(path, txns),
         Format::Cobra => cobra::read(input, 0, txns),
+        _ if awdit::begins(input.fill_buf()?) => awdit::read(input, txns),
         _ => plume::read(input, txns),
     }
 }

@@ -35,8 +35,15 @@ pub struct SessionOp {
 pub(crate) type Txns<'a> = &'a mut dyn FnMut(&SessionTxn, u64) -> Result<(), ParseError>;
 
 impl SessionTxn {
-    /// Adds an operation. In all these formats 0 is the initial value, and some files begin by writing it.
+    /// Adds an operation of a format in which 0 is the initial value. Some files begin by writing it.
     pub(super) fn push(&mut self, is_write: bool, key: i64, value: i64, line: u64) -> Result<(), ParseError> {
+        match value {
+            0 if is_write => Ok(()),
+            _ => self.add(SessionOp { is_write, key, value: Some(value).filter(|value| *value != 0) }, line),
+        }
+    }
+
+    pub(super) fn add(&mut self, op: SessionOp, line: u64) -> Result<(), ParseError> {
         if self.ops.len() == MOST_OPERATIONS {
             return Err(ParseError::form(
                 line,
@@ -44,8 +51,7 @@ impl SessionTxn {
                 "more",
             ));
         }
-        let value = Some(value).filter(|value| *value != 0);
-        self.ops.extend(Some(SessionOp { is_write, key, value }).filter(|_| !is_write || value.is_some()));
+        self.ops.push(op);
         Ok(())
     }
 

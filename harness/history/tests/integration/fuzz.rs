@@ -36,8 +36,9 @@ const SAMPLES: [&str; 4] = [
 "#,
 ];
 
-const FORMS: [&[u8]; 11] = [
+const FORMS: [&[u8]; 12] = [
     include_bytes!("../forms/array.json"),
+    include_bytes!("../forms/awdit.txt"),
     include_bytes!("../forms/calls.csv"),
     include_bytes!("../forms/cobra/T1.log"),
     include_bytes!("../forms/completions.edn"),
