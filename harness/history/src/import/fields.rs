@@ -11,8 +11,8 @@ use super::words::folded;
 use crate::ParseError;
 
 /// Our fields, each with the other names that are understood, in any case and with any punctuation. A record with a `call` is
-/// a whole operation.
-pub const FIELDS: [(&str, &[&str]); 14] = [
+/// a whole operation. `commit`, the commit timestamp of a transaction, is used only if it is mapped.
+pub const FIELDS: [(&str, &[&str]); 15] = [
     ("type", &["outcome", "status", "kind", "event", "phase", "ok", "success"]),
     ("f", &["op", "operation", "function", "method", "action", "cmd"]),
     (
@@ -68,6 +68,7 @@ pub const FIELDS: [(&str, &[&str]); 14] = [
     ("error", &["err"]),
     ("node", &[]),
     ("intended", &[]),
+    ("commit", &[]),
 ];
 
 /// One of [`FIELDS`], by its position there.
@@ -87,12 +88,16 @@ pub(crate) enum Field {
     Error,
     Node,
     Intended,
+    Commit,
 }
 
 impl Field {
     pub const ALL: [Self; FIELDS.len()] = {
         use Field::*;
-        [Type, F, Process, Time, Value, Key, Call, Return, Input, Output, Index, Error, Node, Intended]
+        [
+            Type, F, Process, Time, Value, Key, Call, Return, Input, Output, Index, Error, Node, Intended,
+            Commit,
+        ]
     };
 
     /// The field that usually has this name, and the position of the name among those of the field.
@@ -119,7 +124,7 @@ impl Import {
     /// the type, which invocations and completions may have in different fields.
     pub(crate) fn role(&self, name: &str) -> Option<(Field, usize)> {
         self.mapped(&folded(name)).or_else(|| {
-            let (field, rank) = Field::named(name)?;
+            let (field, rank) = Field::named(name).filter(|(field, _)| *field != Field::Commit)?;
             let is_mapped = self.fields.iter().any(|(ours, _)| ours == FIELDS[field as usize].0);
             (!is_mapped || field == Field::Type).then_some((field, self.fields.len() + rank))
         })
@@ -127,7 +132,7 @@ impl Import {
 
     /// Whether a field has times. These must keep all their digits.
     pub(crate) fn is_time(&self, name: &str) -> bool {
-        matches!(self.role(name), Some((Field::Time | Field::Call | Field::Return, _)))
+        matches!(self.role(name), Some((Field::Time | Field::Call | Field::Return | Field::Commit, _)))
     }
 }
 

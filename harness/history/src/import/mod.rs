@@ -4,6 +4,7 @@
 
 mod adjust;
 mod columns;
+mod commit;
 mod csv;
 mod draft;
 mod entry;

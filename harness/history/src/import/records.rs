@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 use super::Time;
 use super::adjust::Effects;
 use super::columns::{Columns, Success};
+use super::commit;
 use super::draft::{Draft, FieldSet};
 use super::entry::{Entry, Events};
 use super::fields::{FIELDS, Field, Fields};
@@ -159,7 +160,10 @@ impl<'a> Records<'a> {
         let process = self.processes.of(fields.take(Field::Process).as_ref(), origin, line)?;
         // Locks need no values, but reads and writes do.
         self.has_values |= fields.has(Field::F) && !fields.is(READS) && !fields.is(WRITES);
-        let (argument, value) = values(&mut fields, &outcome, is_whole, line)?;
+        let (argument, mut value) = values(&mut fields, &outcome, is_whole, line)?;
+        if outcome.kind != EventType::Invoke && process.is_client() {
+            commit::append(&mut fields, &mut value, line)?;
+        }
         self.has_values |= !value.is_null() || argument.is_some();
         let f = name(fields.take(Field::F), &value, process, is_whole, &mut self.names, line)?;
         let node = fields
