@@ -2,16 +2,22 @@
 //!
 //! ```sh
 //! cargo run --release -p ordalia-checker --example cost -- append|w TRANSACTIONS [FILE.jsonl]
+//! cargo run --release -p ordalia-checker --example cost -- plume OPERATIONS FILE.txt
+//! cargo run --release -p ordalia-checker --example cost -- check LEVEL FILE
 //! ```
+//!
+//! `plume` writes a serial history in the format of Plume and AWDIT. `check` reads and checks a file as `ordalia check` does.
 
 #![allow(clippy::print_stdout)]
 
 use std::error::Error;
+use std::io::Write;
+use std::path::Path;
 use std::time::Instant;
 
 use ordalia_checker::transactions::{Analysis, Builder, Level};
 use ordalia_history::verdict::Budget;
-use ordalia_history::{Event, EventType, Process, Sink, Value, jsonl};
+use ordalia_history::{Event, EventType, Import, Process, Sink, Streamed, Value, jsonl};
 use rand::{RngExt, SeedableRng};
 use serde_json::json;
 
@@ -46,9 +52,45 @@ fn events(verb: &str, count: usize) -> impl Iterator<Item = Event> {
     })
 }
 
+/// Transactions of 8 operations, half of them writes, in 100 sessions and on 10,000 keys.
+fn write_plume(operations: usize, file: &Path) -> Result<(), Box<dyn Error>> {
+    let (mut rng, mut sink) = (rand_chacha::ChaCha8Rng::seed_from_u64(1), Sink::create(file)?);
+    let mut values = vec![0; 10_000];
+    for txn in 0..operations / 8 {
+        let session = rng.random_range(0..100);
+        for _ in 0..8 {
+            let (key, is_write) = (rng.random_range(0..values.len()), rng.random_bool(0.5));
+            values[key] += u64::from(is_write);
+            writeln!(sink, "{}({key},{},{session},{txn})", if is_write { 'w' } else { 'r' }, values[key])?;
+        }
+    }
+    Ok(sink.finish()?)
+}
+
+fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
+    let (mut builder, begun) = (Builder::default(), Instant::now());
+    let recorded = Import::default().stream(file, &mut |streamed| {
+        match streamed {
+            Streamed::Event(event) => builder.push(event),
+            Streamed::Txn(txn) => builder.push_session(txn),
+        }
+        .map_err(|error| error.to_string())
+    })?;
+    let (history, read) = (builder.finish(), begun.elapsed());
+    let level = if recorded.format.has_only_sessions() { level.with_sessions() } else { level };
+    let verdict = Analysis::of(&history, level, &Budget::default()).judgement().valid;
+    println!("{verdict}: read in {read:.2?}, checked in {:.2?}", begun.elapsed() - read);
+    Ok(())
+}
+
 fn main() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
     let [verb, count, file @ ..] = &args[..] else { return Err("expected append or w, and a number".into()) };
+    match (verb.as_str(), file) {
+        ("plume", [file]) => return write_plume(count.parse()?, file.as_ref()),
+        ("check", [file]) => return check(count.parse()?, file.as_ref()),
+        _ => {}
+    }
     let (mut events, mut builder) = (events(verb, count.parse()?), Builder::default());
     if let [file] = file {
         let mut sink = Sink::create(file.as_ref())?;

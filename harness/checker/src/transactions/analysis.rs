@@ -5,18 +5,22 @@ use std::time::Instant;
 
 use ordalia_history::verdict::{Budget, Verdict};
 
+use crate::transactions::cases::{Answer, Cases};
+use crate::transactions::edge_kind::Kind;
 use crate::transactions::facts::Facts;
-use crate::transactions::finding::{Evidence, Finding};
+use crate::transactions::finding::{Evidence, Finding, Proof};
 use crate::transactions::graph::{Edges, Graph, View, cycles};
 use crate::transactions::groups::Groups;
 use crate::transactions::search::{Limits, Stop, search};
 use crate::transactions::visibility::Visibility;
-use crate::transactions::{Base, Id, Level, Order, Transactions};
+use crate::transactions::{Base, Id, Level, NONE, Order, Transactions, cursor};
 
 /// From this number of operations on, a weak level that holds is enough. The stronger ones would take much longer.
 const LARGE: usize = 250_000;
 /// The work of a search for a level that nobody has asked for: a base, and more for each operation.
 const SIDE_WORK: (u64, u64) = (5_000_000, 30);
+
+const REPEATABLE_READ: Level = Level(Base::RepeatableRead, Order::Any);
 
 /// What is known about the levels of a history.
 pub struct Analysis<'h> {
@@ -26,7 +30,12 @@ pub struct Analysis<'h> {
     pub(crate) unplaced: Groups<Id>,
     /// The whole graph, and the readers of each version.
     whole: OnceCell<(Graph, Groups<Id>)>,
-    held: Vec<Level>,
+    /// The same without the anti-dependencies of predicate reads and without real time, for repeatable read.
+    of_items: OnceCell<(Graph, Groups<Id>)>,
+    /// The levels that hold, each with the versions that it needs for the open reads.
+    pub(crate) held: Vec<(Level, Vec<Id>)>,
+    /// Whether nobody has asked even for `level`.
+    is_side: bool,
     pub(crate) has_searched: bool,
     /// Why `level` is not decided.
     pub(crate) gave_up: Option<&'static str>,
@@ -41,25 +50,36 @@ impl<'h> Analysis<'h> {
     pub fn of(history: &'h Transactions, level: Level, budget: &Budget) -> Self {
         let mut analysis = Self::begin(history, level, budget);
         let level = analysis.level;
-        let is_weak = level.0 < Base::SnapshotIsolation;
-        if is_weak
-            && level.0 > Base::ReadCommitted
+        if level.0.is_of_visibility()
+            && !history.has_open_reads
             && history.ops.items() > LARGE
             && analysis.violation(level).is_none()
             && matches!(analysis.visible(level), Ok(Ok(_)))
         {
-            analysis.held.push(level);
+            analysis.held.push((level, Vec::new()));
             return analysis;
         }
-        let found = cycles(&analysis.whole().0);
-        analysis.facts.findings.extend(found.into_iter().map(Finding::from));
-        let possible = Level::ALL.into_iter().filter(|(name, level)| {
-            *name != "repeatable-read" && (history.has_invocations || level.1 < Order::RealTime)
+        analysis.find_cycles();
+        let possible = Level::ALL.into_iter().map(|(_, level)| level).filter(|level| {
+            analysis.meant(*level) == *level && (history.has_invocations || level.1 < Order::RealTime)
         });
         let (strong, weak): (Vec<Level>, Vec<Level>) =
-            possible.map(|(_, level)| level).partition(|level| level.0 >= Base::SnapshotIsolation);
+            possible.partition(|level| level.0 >= Base::SnapshotIsolation);
         // Among the weak ones, the anomaly of the weakest says the most.
         strong.into_iter().chain(weak.into_iter().rev()).for_each(|level| analysis.decide(level));
+        analysis
+    }
+
+    /// Decides only one level, and leaves out the open reads.
+    pub(crate) fn of_case(history: &'h Transactions, level: Level, budget: &Budget, is_side: bool) -> Self {
+        let mut analysis = Self { is_side, ..Self::begin(history, level, budget) };
+        if analysis.violation(level).is_none() {
+            analysis.find_cycles();
+        }
+        if analysis.violation(level).is_none() {
+            let answer = analysis.decide_without_open_reads(level);
+            analysis.record(level, answer);
+        }
         analysis
     }
 
@@ -70,24 +90,30 @@ impl<'h> Analysis<'h> {
             Order::RealTime if !history.has_invocations => Order::Any,
             order => order,
         };
-        let (facts, level) = (Facts::of(history), Level(base, order));
+        let (facts, level) = (Facts::of(history), meant(history, Level(base, order)));
         Self {
             level,
             unplaced: facts.unplaced(),
             facts,
             whole: OnceCell::new(),
+            of_items: OnceCell::new(),
             held: Vec::new(),
+            is_side: false,
             has_searched: false,
             gave_up: None,
             budget: *budget,
         }
     }
 
+    pub(crate) fn meant(&self, level: Level) -> Level {
+        meant(self.facts.history, level)
+    }
+
     /// Whether a level holds, on the keys that can be judged.
     pub fn verdict(&self, level: Level) -> Verdict {
         match self.violation(level) {
             Some(_) => Verdict::Invalid,
-            None if self.held.iter().any(|held| held.implies(level)) => Verdict::Valid,
+            None if self.held.iter().any(|(held, _)| held.implies(self.meant(level))) => Verdict::Valid,
             None => Verdict::Unknown,
         }
     }
@@ -99,13 +125,14 @@ impl<'h> Analysis<'h> {
             Evidence::Direct(_) => 0,
             Evidence::Cycle(_) => 1,
             Evidence::Visibility(_) => 2,
+            Evidence::Cases(..) => 3,
         };
         findings.sort_by_key(|found| (rank(found), found.level.1, found.level.0));
         findings
     }
 
     pub(crate) fn violation(&self, level: Level) -> Option<&Finding> {
-        self.findings().into_iter().find(|found| level.implies(found.level))
+        self.findings().into_iter().find(|found| self.meant(level).implies(found.level))
     }
 
     pub(crate) fn whole(&self) -> &(Graph, Groups<Id>) {
@@ -118,13 +145,50 @@ impl<'h> Analysis<'h> {
         })
     }
 
+    fn of_items(&self) -> &(Graph, Groups<Id>) {
+        self.of_items.get_or_init(|| {
+            let (mut edges, readers) =
+                (Edges::dependencies(&self.facts, &self.unplaced), self.facts.item_readers());
+            edges.add_anti_dependencies(&self.unplaced, &readers);
+            (edges.graph(), readers)
+        })
+    }
+
+    fn find_cycles(&mut self) {
+        let found: Vec<Finding> =
+            cycles(&self.whole().0).into_iter().map(|proof| self.finding(proof)).collect();
+        self.facts.findings.extend(found);
+    }
+
+    /// Whether one of the anti-dependencies of a proof is that of a row that a predicate read has left out.
+    pub(crate) fn has_phantom(&self, proof: &Proof) -> bool {
+        let mut missed = proof.cycles().flatten().filter(|edge| edge.kind == Kind::Rw);
+        self.facts.history.has_predicates()
+            && missed.any(|edge| self.facts.absence(edge.from, self.versions(proof, *edge).0).is_some())
+    }
+
+    fn finding(&self, proof: Proof) -> Finding {
+        let has_phantom = self.has_phantom(&proof);
+        let finding = Finding::of(proof, has_phantom);
+        match finding.level {
+            Level(Base::Serializable, Order::Any) if !has_phantom => {
+                Finding { level: self.meant(REPEATABLE_READ), ..finding }
+            }
+            _ => finding,
+        }
+    }
+
     pub(crate) fn visible(&self, level: Level) -> Result<Result<Graph, Finding>, &'static str> {
         Ok(Visibility::new(&self.facts, level, self.budget.memory_bytes)?.check(&self.unplaced))
     }
 
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
-        let (graph, readers) = self.whole();
-        let work = if level == self.level {
+        let (graph, readers) = if level.0 == Base::RepeatableRead { self.of_items() } else { self.whole() };
+        // Cursor stability has no anti-dependencies, except those that the chains stand for.
+        let nobody =
+            (level == cursor::LEVEL).then(|| Groups::of(self.facts.versions.len(), std::iter::empty()));
+        let readers = nobody.as_ref().unwrap_or(readers);
+        let work = if level == self.level && !self.is_side {
             u64::MAX
         } else {
             SIDE_WORK.0 + SIDE_WORK.1 * self.facts.history.ops.items() as u64
@@ -139,9 +203,14 @@ impl<'h> Analysis<'h> {
 
     /// In a serial order, appends that nobody has read may come in any order.
     fn needs_search(&self, base: Base) -> bool {
-        (0..self.unplaced.count()).any(|key| match self.facts.history.is_list(key) {
-            true => base == Base::SnapshotIsolation && self.unplaced.get(key).len() > 1,
-            false => !self.unplaced.get(key).is_empty(),
+        let has_update = |key| self.facts.known(self.facts.root(key)).child != NONE;
+        let is_cursor = base == Base::CursorStability;
+        let has_updates = is_cursor && self.facts.versions.iter().any(|known| known.child != NONE);
+        (0..self.unplaced.count()).any(|key| {
+            match (self.facts.history.is_list(key), self.unplaced.get(key).len()) {
+                (true, open) => open > 1 && (base == Base::SnapshotIsolation || is_cursor && has_update(key)),
+                (false, open) => open > 0 && (!is_cursor || has_updates),
+            }
         })
     }
 
@@ -149,25 +218,64 @@ impl<'h> Analysis<'h> {
         if self.verdict(level) != Verdict::Unknown {
             return;
         }
-        let found = match level.0 {
-            Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal => {
-                self.visible(level).map(Result::err)
-            }
-            Base::SnapshotIsolation | Base::Serializable if self.needs_search(level.0) => {
+        let answer = match self.decide_without_open_reads(level) {
+            Ok(Answer::Holds(_)) if self.facts.history.has_open_reads => {
                 self.has_searched = true;
-                match self.search(level) {
-                    Ok(_) => Ok(None),
-                    Err(Stop::Refuted(proof)) => Ok(Some(proof.into())),
-                    Err(Stop::GaveUp(why)) => Err(why),
-                }
+                Cases::new(self.facts.history, level).decide(&self.budget, level != self.level)
             }
-            _ => Ok(None),
+            answer => answer,
         };
-        match found {
-            Ok(None) => self.held.push(level),
-            Ok(Some(finding)) => self.facts.findings.push(finding),
+        self.record(level, answer);
+    }
+
+    fn record(&mut self, level: Level, answer: Result<Answer, &'static str>) {
+        match answer {
+            Ok(Answer::Holds(versions)) => self.held.push((level, versions)),
+            Ok(Answer::Refuted(finding)) => self.facts.findings.push(finding),
             Err(why) if level == self.level => self.gave_up = Some(why),
             Err(_) => {}
         }
+    }
+
+    /// Decides a level that allows all cycles of the whole graph, as far as these were classified.
+    fn decide_without_open_reads(&mut self, level: Level) -> Result<Answer, &'static str> {
+        let direct = match level.0 {
+            Base::CursorStability => cursor::violation(&self.facts),
+            Base::RepeatableRead => {
+                let cycle =
+                    cycles(&self.of_items().0).into_iter().find(|proof| proof.class().1 == Order::Any);
+                cycle.map(|proof| self.refuted(level, proof))
+            }
+            base if base.is_of_visibility() => self.visible(level)?.err(),
+            _ => None,
+        };
+        let may_search = level.0 == Base::CursorStability || level.0 >= Base::SnapshotIsolation;
+        if direct.is_some() || !may_search || !self.needs_search(level.0) {
+            return Ok(direct.map_or(Answer::Holds(Vec::new()), Answer::Refuted));
+        }
+        self.has_searched = true;
+        match self.search(level) {
+            Ok(_) => Ok(Answer::Holds(Vec::new())),
+            Err(Stop::Refuted(proof)) => Ok(Answer::Refuted(self.refuted(level, proof))),
+            Err(Stop::GaveUp(why)) => Err(why),
+        }
+    }
+
+    /// The finding of a proof that was made for a level.
+    fn refuted(&self, level: Level, proof: Proof) -> Finding {
+        match level.0 {
+            Base::CursorStability => cursor::refuted(proof),
+            Base::RepeatableRead => Finding { level, ..Finding::of(proof, false) },
+            _ => self.finding(proof),
+        }
+    }
+}
+
+/// Without predicate reads, repeatable read is serializability.
+fn meant(history: &Transactions, level: Level) -> Level {
+    if level == REPEATABLE_READ && !history.has_predicates() {
+        Level(Base::Serializable, Order::Any)
+    } else {
+        level
     }
 }

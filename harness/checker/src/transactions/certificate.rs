@@ -8,12 +8,13 @@ use ordalia_history::Outcome;
 use ordalia_history::verdict::{Budget, Verdict};
 use serde::{Deserialize, Serialize};
 
+use super::cases::{Cases, Node};
 use super::edge_kind::Kind;
 use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step};
 use crate::transactions::graph::{Edges, Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
-use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions};
+use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions, cursor};
 
 /// The proof that an isolation level holds in a history, or that it does not.
 #[derive(Debug, Serialize, Deserialize)]
@@ -23,14 +24,30 @@ pub struct Certificate {
     proof: Claim,
 }
 
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-enum Claim {
+pub(crate) enum Claim {
     /// Each committed transaction twice: at its start, and at its commit. The commits give the order of all versions.
     Execution(Vec<Id>),
     Cycle(Proof),
     /// The name of an anomaly that one pass over the history finds, and the level that it violates.
     Anomaly(String, String),
+    /// The versions that the open reads have seen, in their order, and an execution with these.
+    Chosen(Vec<Id>, Vec<Id>),
+    /// A violation for each version that some open reads may have seen.
+    Cases(Vec<Node>),
+}
+
+impl Claim {
+    pub fn of(finding: &Finding) -> Self {
+        match &finding.evidence {
+            Evidence::Cycle(proof) => Self::Cycle(proof.clone()),
+            Evidence::Cases(_, nodes) => Self::Cases(nodes.clone()),
+            Evidence::Direct(_) | Evidence::Visibility(_) => {
+                Self::Anomaly(finding.name.clone(), finding.level.to_string())
+            }
+        }
+    }
 }
 
 /// Why a [`Certificate`] proves nothing about a history.
@@ -56,20 +73,26 @@ fn demand(holds: bool, why: &str) -> Result<(), String> {
 impl Analysis<'_> {
     /// The certificate of the verdict; `None` if the verdict is unknown.
     pub fn certificate(&self) -> Option<Certificate> {
+        let history = self.facts.history;
         let proof = match self.violation(self.level) {
-            Some(Finding { evidence: Evidence::Cycle(proof), .. }) => Claim::Cycle(proof.clone()),
-            Some(Finding { name, level, .. }) => Claim::Anomaly(name.clone(), level.to_string()),
-            None if self.verdict(self.level) == Verdict::Valid && self.doubts().is_empty() => {
-                Claim::Execution(self.execution()?)
+            Some(finding) => Claim::of(finding),
+            None if self.verdict(self.level) != Verdict::Valid || !self.doubts().is_empty() => return None,
+            None if history.has_open_reads => {
+                let (_, versions) = self.held.iter().find(|(held, _)| held.implies(self.level))?;
+                let chosen = Cases::new(history, self.level).chosen(versions)?;
+                Claim::Chosen(
+                    versions.clone(),
+                    Analysis::begin(&chosen, self.level, &self.budget).execution()?,
+                )
             }
-            None => return None,
+            None => Claim::Execution(self.execution()?),
         };
         Some(Certificate { level: self.level.to_string(), proof })
     }
 
     /// The graph of a level below snapshot isolation.
     fn weak_graph(&self) -> Option<Graph> {
-        if self.level.0 > Base::ReadCommitted {
+        if self.level.0.is_of_visibility() {
             return self.visible(self.level).ok()?.ok();
         }
         let mut edges = Edges::dependencies(&self.facts, &self.unplaced);
@@ -77,8 +100,10 @@ impl Analysis<'_> {
         Some(edges.graph())
     }
 
-    fn execution(&self) -> Option<Vec<Id>> {
-        let weak = if self.level.0 < Base::SnapshotIsolation { Some(self.weak_graph()?) } else { None };
+    /// Each committed transaction twice, in an order that shows that the level holds.
+    pub(crate) fn execution(&self) -> Option<Vec<Id>> {
+        let is_weak = self.level.0 < Base::SnapshotIsolation && self.level != cursor::LEVEL;
+        let weak = if is_weak { Some(self.weak_graph()?) } else { None };
         let view = View::new(weak.as_ref().unwrap_or_else(|| &self.whole().0), self.level);
         let vertices =
             if weak.is_some() { view.sorted(|vertex| vertex)? } else { self.search(self.level).ok()? };
@@ -97,6 +122,7 @@ impl Analysis<'_> {
     fn verify_execution(&self, execution: &[Id]) -> Result<(), String> {
         let history = self.facts.history;
         self.doubts().into_iter().next().map_or(Ok(()), Err)?;
+        demand(!history.has_open_reads, "the versions of absent rows are not named")?;
         let mut spans = vec![Vec::new(); history.txns.len()];
         for (at, txn) in execution.iter().enumerate() {
             spans.get_mut(*txn as usize).ok_or("there is no such transaction")?.push(at);
@@ -113,15 +139,21 @@ impl Analysis<'_> {
             respects(history, self.level.1, &spans),
             "the order of sessions or of real time is not respected",
         )?;
+        let span = |version: &Id| &spans[history.writer(*version) as usize];
+        let is_in_order =
+            |[earlier, later]: [&[Id]; 2]| earlier.iter().map(span).max() < later.iter().map(span).min();
+        demand(self.facts.successions().all(is_in_order), "the commit timestamps are not respected")?;
+        demand(self.violation(self.level).is_none(), "the history has an anomaly")?;
         if self.level.0 >= Base::SnapshotIsolation {
-            return execute(history, execution, &spans);
+            return execute(history, execution, &spans, self.level.0 == Base::RepeatableRead);
         }
-        let graph = self
-            .violation(self.level)
-            .is_none()
-            .then(|| self.weak_graph())
-            .flatten()
-            .ok_or("the history has an anomaly")?;
+        if self.level == cursor::LEVEL {
+            demand(
+                cursor::is_stable(&self.facts, execution),
+                "a write comes between the read and the write of an update",
+            )?;
+        }
+        let graph = self.weak_graph().ok_or("the history has an anomaly")?;
         let view = View::new(&graph, Level(self.level.0, Order::Any));
         let is_forward = |txn| view.hops(txn).all(|hop| spans[txn as usize] < spans[hop.to as usize]);
         demand((0..history.count()).all(is_forward), "a transaction comes before one that it depends on")
@@ -147,7 +179,7 @@ impl Analysis<'_> {
         for (id, &Step { earlier, later, ref otherwise }) in &proof.steps {
             demand(heads.contains(&later) && earlier != later, "a step does not name two chains")?;
             let key = history.key_of(later);
-            let is_first = earlier == history.key(key).initial && !history.is_list(key);
+            let is_first = earlier == self.facts.root(key) && self.facts.known(earlier).child != later;
             demand(
                 is_first || heads.contains(&earlier) && history.key_of(earlier) == key,
                 "a step does not name two chains",
@@ -162,7 +194,14 @@ impl Analysis<'_> {
         }
         demand(rests_on(&proof.cycle, &assumed)?.is_empty(), "the cycle rests on an assumption")?;
         let (shape, order) = proof.class();
-        demand(self.level.implies(Level(shape.base(), order)), "this level allows such a cycle")
+        let is_forbidden = match self.level.0 {
+            Base::CursorStability => {
+                order == Order::Any && proof.cycles().flatten().all(|edge| edge.kind != Kind::Rw)
+            }
+            Base::RepeatableRead => order == Order::Any && !self.has_phantom(proof),
+            _ => self.level.implies(Level(shape.base(), order)),
+        };
+        demand(is_forbidden, "this level allows such a cycle")
     }
 
     fn is_justified(&self, proof: &Proof, edge: Edge) -> bool {
@@ -184,10 +223,20 @@ impl Analysis<'_> {
         touches && facts.history.writer(step.later) == edge.to
     }
 
+    /// Verifies a claim that the level is violated, whichever versions the open reads have seen.
+    pub(crate) fn verify_violation(&self, claim: &Claim) -> Result<(), String> {
+        match claim {
+            Claim::Cycle(proof) => self.verify_proof(proof),
+            Claim::Anomaly(name, level) => self.verify_anomaly(name, level.parse()?),
+            _ => Err("a case is no cycle and no anomaly".to_owned()),
+        }
+    }
+
     fn verify_anomaly(&self, name: &str, level: Level) -> Result<(), String> {
         let is_direct = self.violation(level).is_some();
-        let is_weak = (Base::MonotonicAtomicView..=Base::Causal).contains(&level.0);
-        let is_there = is_direct || is_weak && self.visible(level)?.is_err();
+        let is_there = is_direct
+            || level.0.is_of_visibility() && self.visible(level)?.is_err()
+            || level == cursor::LEVEL && cursor::violation(&self.facts).is_some();
         demand(
             is_there && self.level.implies(level),
             &format!("the history has no {name} that this level forbids"),
@@ -210,8 +259,14 @@ fn respects(history: &Transactions, order: Order, spans: &[Vec<usize>]) -> bool 
     })
 }
 
-/// Runs the transactions on a plain store. Each reads at its start, and holds the keys that it writes until its commit.
-fn execute(history: &Transactions, execution: &[Id], spans: &[Vec<usize>]) -> Result<(), String> {
+/// Runs the transactions on a plain store. Each reads at its start, and holds the keys that it writes until its commit. With
+/// `allows_phantoms`, a predicate read may leave out a row because of any committed version.
+fn execute(
+    history: &Transactions,
+    execution: &[Id],
+    spans: &[Vec<usize>],
+    allows_phantoms: bool,
+) -> Result<(), String> {
     // For each key: all its versions, how many of them are committed, and who holds it.
     let mut store = vec![(Vec::new(), 0, NONE); history.keys.len()];
     for (at, &txn) in execution.iter().enumerate() {
@@ -225,6 +280,10 @@ fn execute(history: &Transactions, execution: &[Id], spans: &[Vec<usize>]) -> Re
                     )?;
                     versions.push(op.version);
                 }
+                (true, Access::Absent(_)) if allows_phantoms => demand(
+                    history.seen(op).iter().all(|version| versions[..*committed].contains(version)),
+                    "a predicate read depends on a later transaction",
+                )?,
                 (true, _) => {
                     let (visible, seen) = (
                         if *holder == txn { &versions[..] } else { &versions[..*committed] },
@@ -259,11 +318,17 @@ impl Certificate {
         }
         let proved = match &self.proof {
             Claim::Execution(execution) => analysis.verify_execution(execution).map(|()| Verdict::Valid),
-            Claim::Cycle(proof) => analysis.verify_proof(proof).map(|()| Verdict::Invalid),
-            Claim::Anomaly(name, level) => level
-                .parse()
-                .and_then(|level| analysis.verify_anomaly(name, level))
-                .map(|()| Verdict::Invalid),
+            Claim::Chosen(versions, execution) => Cases::new(history, analysis.level)
+                .chosen(versions)
+                .ok_or_else(|| "the versions do not explain the absent rows".to_owned())
+                .and_then(|chosen| {
+                    Analysis::begin(&chosen, level, &analysis.budget).verify_execution(execution)
+                })
+                .map(|()| Verdict::Valid),
+            Claim::Cases(nodes) => {
+                Cases::new(history, analysis.level).verify(nodes).map(|()| Verdict::Invalid)
+            }
+            claim => analysis.verify_violation(claim).map(|()| Verdict::Invalid),
         };
         proved.map_err(CertificateError::Refuted)
     }

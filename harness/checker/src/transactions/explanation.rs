@@ -1,12 +1,12 @@
 //! An anomaly for people: a sentence, its transactions, and the reason of each edge.
 
-use ordalia_history::verdict::{Message, wording};
+use ordalia_history::verdict::{Message, text, wording};
 use ordalia_history::{Process, fault_windows};
 use serde::{Deserialize, Serialize};
 
 use super::edge_kind::Kind;
 use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step, Subject};
-use crate::transactions::history::{Access, Op};
+use crate::transactions::history::{self, Access, Op};
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Id, NONE};
 
@@ -72,7 +72,7 @@ impl Analysis<'_> {
     pub(crate) fn explain(&self, finding: &Finding) -> Example {
         let history = self.facts.history;
         let (sentence, mut txns, cycle, versions) = match &finding.evidence {
-            Evidence::Direct(case) | Evidence::Visibility(case) => {
+            Evidence::Direct(case) | Evidence::Visibility(case) | Evidence::Cases(case, _) => {
                 (case.sentence.clone(), case.txns.clone(), Vec::new(), Vec::new())
             }
             Evidence::Cycle(proof) => {
@@ -127,7 +127,9 @@ impl Analysis<'_> {
     pub(crate) fn cite(&self, finding: &Finding) -> Message {
         let history = self.facts.history;
         let (Subject { wrong, key, found }, txns) = match &finding.evidence {
-            Evidence::Direct(case) | Evidence::Visibility(case) => (case.subject, case.txns.clone()),
+            Evidence::Direct(case) | Evidence::Visibility(case) | Evidence::Cases(case, _) => {
+                (case.subject, case.txns.clone())
+            }
             Evidence::Cycle(proof) => {
                 (self.subject(proof), proof.cycle.iter().map(|edge| edge.from).collect())
             }
@@ -166,12 +168,17 @@ impl Analysis<'_> {
 
     fn shown(&self, id: Id, matters: impl Fn(Id) -> bool) -> Shown {
         let (history, txn) = (self.facts.history, self.facts.history.txn(id));
-        let operation = |op: &Op| match (history.key_name(op.key), history.result(op)) {
-            (key, value) if op.kind != Access::Write => format!("read {key} → {value}"),
-            (key, value) if history.is_list(op.key) => format!("append {value} to {key}"),
-            (key, value) => format!("write {value} to {key}"),
+        let operation = |step| match step {
+            history::Step::Item(op) => {
+                (self.item_text(op), !matches!(op.kind, Access::Open(_)) && matters(op.version))
+            }
+            history::Step::Query(query, ops) => {
+                let forces = |op: &Op| !matches!(op.kind, Access::Open(_)) && matters(op.version);
+                (self.query_text(query, ops), ops.iter().any(forces))
+            }
         };
-
+        let commit =
+            history.commit(id).map(|at| (format!("commit at {}", text::value(&at.to_value())), false));
         let outcome = ["committed", "aborted", "outcome unknown"][txn.outcome as usize];
         Shown {
             name: history.name(id),
@@ -179,8 +186,30 @@ impl Analysis<'_> {
             node: history.nodes[usize::from(txn.node)].as_ref().map(ToString::to_string),
             outcome: outcome.to_owned(),
             times: Some(txn.times).filter(|times| *times != txn.events.map(u64::from)),
-            operations: history.ops.get(id).iter().map(|op| (operation(op), matters(op.version))).collect(),
+            operations: history.steps(id).into_iter().map(operation).chain(commit).collect(),
         }
+    }
+
+    fn item_text(&self, op: &Op) -> String {
+        let history = self.facts.history;
+        match (history.key_name(op.key), history.result(op)) {
+            (key, value) if op.kind != Access::Write => format!("read {key} → {value}"),
+            (key, _) if history.is_deletion(op.version) => format!("delete {key}"),
+            (key, value) if history.is_list(op.key) => format!("append {value} to {key}"),
+            (key, value) => format!("write {value} to {key}"),
+        }
+    }
+
+    fn query_text(&self, query: Id, ops: &[Op]) -> String {
+        let history = self.facts.history;
+        let rows = ops.iter().filter(|op| op.kind == Access::Row(query));
+        let mut shown: Vec<String> = rows
+            .clone()
+            .take(SAID)
+            .map(|op| format!("{} {}", history.key_name(op.key), history.result(op)))
+            .collect();
+        shown.extend((rows.count() > SAID).then(|| "…".to_owned()));
+        format!("read {} → {{{}}}", history.predicate(query), shown.join(", "))
     }
 
     fn describe_cycle(&self, proof: &Proof, cycle: &[Edge]) -> String {
@@ -198,18 +227,34 @@ impl Analysis<'_> {
                 if edge.kind == Kind::Process { " in the same process" } else { "" }
             );
         }
-        let (key, wrote) = (
-            history.key_of(later),
-            if history.is_list(history.key_of(later)) { "appended" } else { "wrote" },
-        );
-        let (key, earlier, later) = (history.key_name(key), history.text(earlier), history.text(later));
-        match edge.kind {
-            Kind::Wr => format!("{from} {wrote} {later} to key {key}, and {to} read it"),
-            Kind::Ww => format!("{from} {wrote} {earlier} to key {key} before {to} {wrote} {later}"),
-            _ if wrote == "wrote" => {
-                format!("{from} read {earlier} in key {key}, which {to} overwrote with {later}")
+        let (key, is_list) =
+            (history.key_name(history.key_of(later)), history.is_list(history.key_of(later)));
+        let wrote = |version| match history.text(version) {
+            _ if history.is_deletion(version) => format!("deleted key {key}"),
+            value => format!("{} {value} to key {key}", if is_list { "appended" } else { "wrote" }),
+        };
+        let reader = if edge.kind == Kind::Wr { edge.to } else { edge.from };
+        let absence = self.facts.absence(reader, earlier).map(|query| history.predicate(query));
+        let (first, second, is_deleted) =
+            (history.text(earlier), history.text(later), history.is_deletion(later));
+        match (edge.kind, absence) {
+            (Kind::Wr, Some(rows)) => format!("{from} {}, so {to} read {rows} without it", wrote(later)),
+            (Kind::Wr, None) if is_deleted => format!("{from} {}, and {to} found it missing", wrote(later)),
+            (Kind::Wr, None) => format!("{from} {}, and {to} read it", wrote(later)),
+            (Kind::Ww, _) if is_deleted => format!("{from} {} before {to} deleted it", wrote(earlier)),
+            (Kind::Ww, _) => {
+                format!(
+                    "{from} {} before {to} {} {second}",
+                    wrote(earlier),
+                    if is_list { "appended" } else { "wrote" }
+                )
             }
-            _ => format!("{from} read key {key} without the {later} that {to} appended"),
+            (_, Some(rows)) => {
+                format!("{from} read {rows} without key {key}, so before {to} {}", wrote(later))
+            }
+            _ if is_list => format!("{from} read key {key} without the {second} that {to} appended"),
+            _ if is_deleted => format!("{from} read {first} in key {key}, which {to} deleted"),
+            _ => format!("{from} read {first} in key {key}, which {to} overwrote with {second}"),
         }
     }
 
@@ -220,6 +265,15 @@ impl Analysis<'_> {
         }
         if earlier == later || history.is_initial(earlier) {
             return Vec::new();
+        }
+        let is_read = self.facts.shows_order(earlier, later)
+            && (edge.kind == Kind::Rw || history.is_list(history.key_of(later)));
+        if let (false, Some(one), Some(other)) =
+            (is_read, self.facts.timestamp(earlier), self.facts.timestamp(later))
+        {
+            let [one, other] = [one, other].map(|timestamp| text::value(&timestamp.to_value()));
+            let [first, second] = [earlier, later].map(|version| history.name(history.writer(version)));
+            return vec![format!("{first} has the commit timestamp {one}, and {second} has {other}")];
         }
         let (key, (first, second)) =
             (history.key(history.key_of(later)), (history.text(earlier), history.text(later)));
@@ -267,7 +321,7 @@ impl Analysis<'_> {
                     "{order}. Otherwise there is this cycle: {}",
                     self.describe_cycle(proof, otherwise)
                 ));
-            } else if history.is_initial(*earlier) {
+            } else if *earlier == self.facts.root(history.key_of(*earlier)) {
                 sentences.push(format!(
                     "{order}, because no write may come between the read and the write of an update"
                 ));

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::cases::Node;
 use super::edge_kind::Kind;
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
 
@@ -23,6 +24,8 @@ pub(crate) enum Evidence {
     Cycle(Proof),
     /// A read misses a write that is visible to it.
     Visibility(Case),
+    /// Each version that some reads may have seen leads to an anomaly.
+    Cases(Case, Vec<Node>),
 }
 
 /// A sentence about some transactions.
@@ -135,10 +138,12 @@ impl Proof {
     }
 }
 
-impl From<Proof> for Finding {
-    fn from(proof: Proof) -> Self {
+impl Finding {
+    /// The finding of a cycle. `has_phantom` says whether one of its anti-dependencies is that of a predicate read.
+    pub fn of(proof: Proof, has_phantom: bool) -> Self {
         let (shape, order) = proof.class();
-        let name = ["G0", "G1c", "G-single", "G-nonadjacent", "G2-item"][shape as usize].to_owned()
+        let g2 = if has_phantom { "G2" } else { "G2-item" };
+        let name = ["G0", "G1c", "G-single", "G-nonadjacent", g2][shape as usize].to_owned()
             + ["", "-process", "-realtime"][order as usize];
         Self { name, level: Level(shape.base(), order), evidence: Evidence::Cycle(proof) }
     }

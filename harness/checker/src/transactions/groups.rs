@@ -2,6 +2,7 @@
 
 use crate::transactions::Id;
 
+#[derive(Clone)]
 pub(crate) struct Groups<T> {
     starts: Vec<u32>,
     items: Vec<T>,
@@ -34,6 +35,11 @@ impl<T: Copy + Default> Groups<T> {
         self.items.push(item);
     }
 
+    /// The number of items in the list that is not closed yet.
+    pub fn unclosed(&self) -> usize {
+        self.items.len() - self.starts[self.count() as usize] as usize
+    }
+
     pub fn close(&mut self) -> &mut [T] {
         let start = self.starts[self.count() as usize] as usize;
         self.starts.push(self.items.len() as u32);
@@ -54,6 +60,10 @@ impl<T: Copy + Default> Groups<T> {
 
     pub fn get(&self, group: Id) -> &[T] {
         &self.items[self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize]
+    }
+
+    pub fn get_mut(&mut self, group: Id) -> &mut [T] {
+        &mut self.items[self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize]
     }
 
     pub fn pairs(&self) -> impl Iterator<Item = (Id, T)> + Clone {

@@ -2,14 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::{Budget, Checker, Judgement, Message, Verdict, View, message, wording};
 
 use crate::transactions::history::Access;
 use crate::transactions::{Analysis, Builder, Example, Level, Order};
-
-/// The keys without a verdict that are named.
-const NAMED: usize = 5;
 
 /// The checker of an isolation level.
 #[derive(Clone, Copy, Debug)]
@@ -41,15 +37,12 @@ impl Analysis<'_> {
     /// Why no level can be said to hold, even if no anomaly was found.
     pub(crate) fn doubts(&self) -> Vec<String> {
         let history = self.facts.history;
-        let mut doubts: Vec<String> = history.flaws().take(NAMED).collect();
-        doubts.extend(
-            history
-                .flaws()
-                .count()
-                .checked_sub(NAMED + 1)
-                .map(|more| format!("the same for {}", many(more + 1, "further key"))),
-        );
-        if history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
+        if let Some(why) = history.unsupported() {
+            return vec![why];
+        }
+        let mut doubts = history.doubts();
+        doubts.extend(self.facts.coarse_timestamps());
+        if !history.has_predicates() && history.ops.pairs().all(|(_, op)| op.kind == Access::Write) {
             doubts.push("nothing was observed: no committed transaction has a read".to_owned());
         } else {
             doubts.extend(self.facts.unobserved());
@@ -85,28 +78,7 @@ impl Analysis<'_> {
             let is_proved = doubts.is_empty() && !lacks_sessions(level);
             self.verdict(level).max(if is_proved { Verdict::Valid } else { Verdict::Unknown })
         };
-        let with = |wanted| Level::ALL.into_iter().filter(move |(_, level)| verdict(*level) == wanted);
-        for (name, wanted) in
-            [("holds", Verdict::Valid), ("violated", Verdict::Invalid), ("undecided", Verdict::Unknown)]
-        {
-            judgement.detail(name, with(wanted).map(|(name, _)| name).collect::<Vec<_>>());
-        }
-        let is_strongest = |(name, level): &(&str, Level)| {
-            with(Verdict::Valid)
-                .find(|(_, other)| other.implies(*level))
-                .is_some_and(|first| first.0 == *name)
-        };
-        judgement.detail(
-            "strongest",
-            with(Verdict::Valid).filter(is_strongest).map(|(name, _)| name).collect::<Vec<_>>(),
-        );
-        let is_weakest = |(_, level): &(&str, Level)| {
-            with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
-        };
-        judgement.detail(
-            "weakest",
-            with(Verdict::Invalid).filter(is_weakest).map(|(name, _)| name).collect::<Vec<_>>(),
-        );
+        self.list_levels(&mut judgement, &verdict);
         judgement.detail("anomalies", anomalies);
         judgement.detail("level", self.level.to_string());
         judgement.detail("model", history.model());
@@ -114,5 +86,30 @@ impl Analysis<'_> {
         judgement.detail("committed", self.facts.is_committed.iter().filter(|is| **is).count());
         judgement.detail("searched", self.has_searched);
         judgement
+    }
+
+    fn list_levels(&self, judgement: &mut Judgement, verdict: &dyn Fn(Level) -> Verdict) {
+        type Named = (&'static str, Level);
+        let all = Level::ALL.map(|(name, level)| ((name, self.meant(level)), verdict(level)));
+        let with =
+            |wanted| all.iter().filter(move |(_, verdict)| *verdict == wanted).map(|(named, _)| *named);
+        let is_strongest = |(name, level): &Named| {
+            with(Verdict::Valid)
+                .find(|(_, other)| other.implies(*level))
+                .is_some_and(|first| first.0 == *name)
+        };
+        let is_weakest = |(_, level): &Named| {
+            with(Verdict::Invalid).all(|(_, other)| other == *level || !level.implies(other))
+        };
+        let lists: [(&str, Vec<Named>); 5] = [
+            ("holds", with(Verdict::Valid).collect()),
+            ("violated", with(Verdict::Invalid).collect()),
+            ("undecided", with(Verdict::Unknown).collect()),
+            ("strongest", with(Verdict::Valid).filter(is_strongest).collect()),
+            ("weakest", with(Verdict::Invalid).filter(is_weakest).collect()),
+        ];
+        for (head, levels) in lists {
+            judgement.detail(head, levels.into_iter().map(|(name, _)| name).collect::<Vec<_>>());
+        }
     }
 }

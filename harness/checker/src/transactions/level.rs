@@ -3,13 +3,16 @@
 use std::fmt;
 use std::str::FromStr;
 
-/// What transactions may see of each other. Each rules out what those before it do.
+/// What transactions may see of each other. Each rules out what those before it do, with two exceptions: the three after
+/// cursor stability allow lost updates, and repeatable read allows phantoms, which those four before it do not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Base {
     /// The writes of concurrent transactions do not interleave.
     ReadUncommitted,
     /// Reads see only final, committed writes.
     ReadCommitted,
+    /// A transaction that reads a key and then writes it installs the next version. This is Adya's PL-CS.
+    CursorStability,
     /// After a transaction has read from another one, it sees all writes of that one. Biswas and Enea call this read committed.
     MonotonicAtomicView,
     /// A transaction that reads from another one sees all writes of that one, also in its earlier reads.
@@ -18,8 +21,25 @@ pub enum Base {
     Causal,
     /// Each transaction reads one snapshot, and concurrent ones write different keys.
     SnapshotIsolation,
-    /// The transactions seem to run one after the other. Without predicates, this is Adya's repeatable read too.
+    /// Serializable, except for the rows that predicate reads leave out. This is Adya's PL-2.99.
+    RepeatableRead,
+    /// The transactions seem to run one after the other.
     Serializable,
+}
+
+impl Base {
+    /// Whether the level is defined by the writes that are visible to a read.
+    pub(crate) fn is_of_visibility(self) -> bool {
+        matches!(self, Self::MonotonicAtomicView | Self::ReadAtomic | Self::Causal)
+    }
+
+    fn implies(self, other: Self) -> bool {
+        match (self, other) {
+            (_, Self::CursorStability) if self.is_of_visibility() => false,
+            (Self::RepeatableRead, _) => other == self || other <= Self::CursorStability,
+            _ => self >= other,
+        }
+    }
 }
 
 /// Which order of transactions must be respected in addition.
@@ -42,11 +62,11 @@ impl Level {
     pub const STRICT: Self = Self(Base::Serializable, Order::RealTime);
 
     /// All levels with their names. No level implies a different one that is earlier in the list.
-    pub const ALL: [(&str, Self); 18] = [
+    pub const ALL: [(&str, Self); 19] = [
         ("strict-serializable", Self::STRICT),
         ("strong-session-serializable", Self(Base::Serializable, Order::Session)),
         ("serializable", Self(Base::Serializable, Order::Any)),
-        ("repeatable-read", Self(Base::Serializable, Order::Any)),
+        ("repeatable-read", Self(Base::RepeatableRead, Order::Any)),
         ("strong-snapshot-isolation", Self(Base::SnapshotIsolation, Order::RealTime)),
         ("strong-session-snapshot-isolation", Self(Base::SnapshotIsolation, Order::Session)),
         ("snapshot-isolation", Self(Base::SnapshotIsolation, Order::Any)),
@@ -55,6 +75,7 @@ impl Level {
         ("read-atomic", Self(Base::ReadAtomic, Order::Any)),
         ("strong-session-monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Session)),
         ("monotonic-atomic-view", Self(Base::MonotonicAtomicView, Order::Any)),
+        ("cursor-stability", Self(Base::CursorStability, Order::Any)),
         ("strong-read-committed", Self(Base::ReadCommitted, Order::RealTime)),
         ("strong-session-read-committed", Self(Base::ReadCommitted, Order::Session)),
         ("read-committed", Self(Base::ReadCommitted, Order::Any)),
@@ -64,8 +85,8 @@ impl Level {
     ];
 
     /// The names of all levels, in the order of [`Self::ALL`].
-    pub const NAMES: [&str; 18] = {
-        let (mut names, mut at) = ([""; 18], 0);
+    pub const NAMES: [&str; Self::ALL.len()] = {
+        let (mut names, mut at) = ([""; Self::ALL.len()], 0);
         while at < names.len() {
             names[at] = Self::ALL[at].0;
             at += 1;
@@ -75,14 +96,18 @@ impl Level {
 
     /// Whether every history of this level is one of the other too.
     pub fn implies(self, other: Self) -> bool {
-        self.0 >= other.0 && self.1 >= other.1
+        self.0.implies(other.0) && self.1 >= other.1
     }
 
     /// What dbcop, Cobra, Plume and AWDIT mean by its name: for them, sessions always count.
     #[must_use]
     pub fn with_sessions(self) -> Self {
-        let is_plain = self == Self(Base::ReadCommitted, Order::Any);
-        Self(if is_plain { Base::MonotonicAtomicView } else { self.0 }, self.1.max(Order::Session))
+        match self {
+            Self(Base::CursorStability, _) => self,
+            Self(Base::ReadCommitted, Order::Any) => Self(Base::MonotonicAtomicView, Order::Session),
+            Self(Base::RepeatableRead, _) => Self(Base::Serializable, Order::Session),
+            Self(base, order) => Self(base, order.max(Order::Session)),
+        }
     }
 }
 
@@ -96,8 +121,26 @@ impl FromStr for Level {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let name = if text == "strong-serializable" { "strict-serializable" } else { text };
-        let found = Self::ALL.iter().find(|(known, _)| *known == name);
+        let is_it = |name: &str| name.eq_ignore_ascii_case(text.trim_start_matches(':'));
+        let alias = ALIASES.iter().find(|(alias, _)| is_it(alias)).map(|(_, name)| *name);
+        let found = Self::ALL.iter().find(|(name, _)| is_it(name) || alias == Some(name));
         found.map(|(_, level)| *level).ok_or_else(|| format!("expected one of {}", Self::NAMES.join(", ")))
     }
 }
+
+/// Elle's other names for our levels.
+const ALIASES: [(&str, &str); 13] = [
+    ("strong-serializable", "strict-serializable"),
+    ("conflict-serializable", "serializable"),
+    ("PL-SS", "strict-serializable"),
+    ("PL-3", "serializable"),
+    ("PL-2.99", "repeatable-read"),
+    ("PL-SI", "snapshot-isolation"),
+    ("PL-CS", "cursor-stability"),
+    ("PL-2", "read-committed"),
+    ("PL-1", "read-uncommitted"),
+    ("strong-PL-2", "strong-read-committed"),
+    ("strong-PL-1", "strong-read-uncommitted"),
+    ("strong-session-PL-2", "strong-session-read-committed"),
+    ("strong-session-PL-1", "strong-session-read-uncommitted"),
+];

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
-use ordalia_history::{Event, EventType, Value};
+use ordalia_history::Event;
 
 use crate::transactions::finding::{Evidence, Finding};
-use crate::transactions::history::{Access, Op};
+use crate::transactions::part::Part;
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Builder, Id, NONE};
 
@@ -15,14 +15,18 @@ impl Analysis<'_> {
     /// key, if the time is enough to try that. Reads lose the values of the transactions that are left out.
     pub fn minimal(&self) -> Option<Vec<Event>> {
         let (history, finding, begun) = (self.facts.history, self.violation(self.level)?, Instant::now());
+        // A key with duplicates can show only an anomaly of a single read.
+        let duplicated = match &finding.evidence {
+            Evidence::Direct(case) => case.subject.key,
+            _ => NONE,
+        };
+        let part = |txns: &[Id], keys: &[Id]| Part { history, txns, keys, duplicated }.events();
         let shows = |txns: &[Id], keys: &[Id]| {
             let is_same = |found: &Finding| found.name == finding.name && self.level.implies(found.level);
             begun.elapsed() < self.budget.time
-                && Builder::assuming(history.assumptions.clone())
-                    .finish_with(&self.part(txns, keys))
-                    .is_ok_and(|part| {
-                        Analysis::of(&part, self.level, &self.budget).facts.findings.iter().any(is_same)
-                    })
+                && Builder::assuming(history.assumptions.clone()).finish_with(&part(txns, keys)).is_ok_and(
+                    |part| Analysis::of(&part, self.level, &self.budget).facts.findings.iter().any(is_same),
+                )
         };
         let keys_of = |txns: &[Id]| {
             Vec::from_iter(
@@ -30,20 +34,27 @@ impl Analysis<'_> {
             )
         };
         let mut txns = self.involved(finding);
-        let keys = keys_of(&txns);
+        let mut keys = keys_of(&txns);
         if !shows(&txns, &keys) {
             txns = (0..history.count())
                 .filter(|txn| history.ops.get(*txn).iter().any(|op| keys.binary_search(&op.key).is_ok()))
                 .collect();
         }
-        let txns = reduce(txns, |txns| shows(txns, &keys));
-        Some(self.part(&txns, &reduce(keys, |keys| shows(&txns, keys))))
+        // A predicate read needs the writers of all keys that it covers. So fewer keys may need fewer transactions.
+        for _ in 0..1 + usize::from(history.has_predicates()) {
+            txns = reduce(txns, |txns| shows(txns, &keys));
+            keys = reduce(keys, |keys| shows(&txns, keys));
+        }
+        Some(part(&txns, &keys))
     }
 
-    fn involved(&self, finding: &Finding) -> Vec<Id> {
+    /// The transactions that a finding rests on, sorted.
+    pub(crate) fn involved(&self, finding: &Finding) -> Vec<Id> {
         let (history, mut txns) = (self.facts.history, BTreeSet::new());
         match &finding.evidence {
-            Evidence::Direct(case) | Evidence::Visibility(case) => txns.extend(&case.txns),
+            Evidence::Direct(case) | Evidence::Visibility(case) | Evidence::Cases(case, _) => {
+                txns.extend(&case.txns)
+            }
             Evidence::Cycle(proof) => {
                 let of_edges = proof
                     .cycles()
@@ -59,48 +70,6 @@ impl Analysis<'_> {
             }
         }
         txns.into_iter().filter(|txn| *txn != NONE).collect()
-    }
-
-    /// The events of some transactions on some keys. Both lists are sorted.
-    fn part(&self, txns: &[Id], keys: &[Id]) -> Vec<Event> {
-        let (history, mut events) = (self.facts.history, Vec::new());
-        let is_kept = |version: &Id| {
-            history.writer(*version) == NONE || txns.binary_search(&history.writer(*version)).is_ok()
-        };
-        let is_judged = |key| keys.binary_search(&key).is_ok() && history.key(key).flaw.is_none();
-        let micro_op = |op: &Op| {
-            history.micro_op(*op, Some(&history.seen(op).iter().copied().filter(is_kept).collect::<Vec<_>>()))
-        };
-        for &id in txns {
-            let txn = history.txn(id);
-            let ops = history
-                .ops
-                .get(id)
-                .iter()
-                .filter(|op| is_judged(op.key) && (op.kind != Access::Read || is_kept(&op.version)));
-            let event = |end: usize, kind, value: Value| Event {
-                index: txn.events[end].into(),
-                time: txn.times[end],
-                process: history.processes[txn.process as usize],
-                kind,
-                f: "txn".into(),
-                key: None,
-                value,
-                error: None,
-                node: history.nodes[usize::from(txn.node)].clone(),
-                intended: None,
-            };
-            events.extend(history.has_invocations.then(|| {
-                event(0, EventType::Invoke, ops.clone().map(|op| history.micro_op(*op, None)).collect())
-            }));
-            events.push(event(
-                1,
-                [EventType::Ok, EventType::Fail, EventType::Info][txn.outcome as usize],
-                ops.map(micro_op).collect(),
-            ));
-        }
-        events.sort_by_key(|event| event.index);
-        (0..).zip(events).map(|(index, event)| Event { index, ..event }).collect()
     }
 }
 

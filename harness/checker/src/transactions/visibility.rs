@@ -9,6 +9,7 @@ use crate::transactions::facts::Facts;
 use crate::transactions::finding::{Case, Evidence, Finding, Subject};
 use crate::transactions::graph::{Edges, Graph, Hop, Paths, View};
 use crate::transactions::groups::Groups;
+use crate::transactions::history::Access;
 use crate::transactions::{Base, Id, Level, NONE, Order};
 
 /// A reader has read a version, although another writer of its key is visible to it.
@@ -153,11 +154,12 @@ impl<'a> Visibility<'a> {
                 .map(|(at, item)| (at, history.writer(item.1)))
                 .filter(|(_, other)| *other != NONE)
             {
-                let (writes, since) =
-                    (facts.writes.get(other), if self.level.0 == Base::ReadAtomic { 0 } else { at });
+                let writes = facts.writes.get(other);
                 if writes.len() < 2 || std::mem::replace(&mut last_reader[other as usize], reader) == reader {
                     continue;
                 }
+                let since =
+                    if self.level.0 == Base::ReadAtomic { 0 } else { next_step(facts.kinds(reader), at) };
                 let look = |key: Id| {
                     let first = by_key.get(by_key.partition_point(|read| (read.0, read.1) < (key, since)));
                     first
@@ -192,6 +194,12 @@ impl<'a> Visibility<'a> {
             last.extend(self.facts.writes.get(reader).iter().map(|(key, _)| ((txn.process, *key), reader)));
         }
     }
+}
+
+/// The first read of a transaction after this one. The rows of one predicate read have no order among each other.
+fn next_step(kinds: &[Access], at: u32) -> u32 {
+    let Some(query) = kinds.get(at as usize).and_then(|kind| kind.query()) else { return at + 1 };
+    at + kinds[at as usize..].partition_point(|kind| kind.query() == Some(query)) as u32
 }
 
 /// Vector clocks. For each transaction and session: all of that session below this number are in its causal past.

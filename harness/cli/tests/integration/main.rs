@@ -13,6 +13,7 @@ mod effects;
 mod gate;
 mod grpc;
 mod impostors;
+mod isolation;
 mod limits;
 mod locks;
 mod looking;

@@ -8,17 +8,17 @@ use tempfile::TempDir;
 use crate::support::{ROOT, expect_in, results};
 
 /// A directory with a history in the file `h`.
-struct Case(TempDir);
+pub struct Case(TempDir);
 
 impl Case {
-    fn of(text: &str) -> Self {
+    pub fn of(text: &str) -> Self {
         let directory = results();
         fs::write(directory.path().join("h"), text).unwrap();
         Self(directory)
     }
 
     /// Transactions that run one after the other: `PROCESS TYPE STEPS; …`.
-    fn serial(text: &str) -> Self {
+    pub fn serial(text: &str) -> Self {
         let events = text.split("; ").flat_map(|txn| {
             let words: Vec<&str> = txn.splitn(3, ' ').collect();
             ["invoke", words[1]]
@@ -28,7 +28,7 @@ impl Case {
     }
 
     #[track_caller]
-    fn expect(&self, command: &str, status: i32, text: &str) -> String {
+    pub fn expect(&self, command: &str, status: i32, text: &str) -> String {
         expect_in(self.0.path(), command, status, text)
     }
 }
@@ -43,7 +43,7 @@ fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
         .split("\n### ")
         .skip(1)
         .collect();
-    assert_eq!(entries.len(), 18);
+    assert_eq!(entries.len(), 22);
     for entry in entries {
         let (name, level) = (entry.lines().next().unwrap(), entry.split('`').nth(1).unwrap());
         let case = Case::of(entry.split("```").nth(1).unwrap().trim_start_matches("clojure"));
@@ -147,7 +147,8 @@ fn a_long_cycle_needs_no_time_and_a_search_that_gives_up_is_no_pass() {
 
 #[test]
 fn wrong_transactions_and_flags_are_explained() {
-    Case::serial("0 ok [w x 1]; 0 ok [pop x 1]").expect("check h", 255, "h:3");
+    Case::serial("0 ok [w x 1]; 0 ok [pop x 1]").expect("check h", 2, "unsupported step pop");
+    Case::serial("0 ok [w x 1]; 0 ok [w]").expect("check h", 255, "h:3");
     Case::serial("0 ok [w x 1]; 0 ok [append x 2]; 0 ok [r x 1]").expect("check h", 2, "key x");
     let case = Case::serial("0 ok [w x 1]; 1 ok [r x nil]");
     case.expect("check h --level best", 254, "snapshot-isolation");

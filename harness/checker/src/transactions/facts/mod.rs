@@ -1,5 +1,7 @@
 //! What a history shows for certain: who has committed, who has read and written which version, and some of their order.
 
+mod commits;
+mod duplicates;
 mod lists;
 mod replay;
 
@@ -9,7 +11,7 @@ use ordalia_history::{Outcome, Value};
 use super::edge_kind::Kind;
 use crate::transactions::finding::{Case, EXAMPLES, Edge, Evidence, Finding, Subject};
 use crate::transactions::groups::Groups;
-use crate::transactions::history::Access;
+use crate::transactions::history::{Access, Op};
 use crate::transactions::{Base, Id, Level, NONE, Order, Transactions};
 
 /// The number of writing transactions below which a history counts as an example such as write skew, in which no read has
@@ -27,6 +29,10 @@ pub(crate) struct Facts<'h> {
     /// For each transaction, what it has read of others, in its order; and its last write of each key, sorted.
     pub reads: Groups<Item>,
     pub writes: Groups<Item>,
+    /// The operation of each of `reads`, if the history has predicate reads.
+    kinds: Groups<Access>,
+    /// The final versions with one key and one commit timestamp, sorted by these.
+    ties: Groups<Id>,
     pub versions: Vec<Known>,
     /// For each key, whether its lists contradict each other. Their order then gives no edges, which would be artefacts.
     pub is_disordered: Vec<bool>,
@@ -53,6 +59,8 @@ impl<'h> Facts<'h> {
             is_committed: history.txns.iter().map(|txn| txn.outcome == Outcome::Ok).collect(),
             reads: Groups::new(),
             writes: Groups::new(),
+            kinds: Groups::new(),
+            ties: Groups::new(),
             versions: vec![
                 Known { position: NONE, parent: NONE, child: NONE, overwritten_by: NONE };
                 history.versions.len()
@@ -64,6 +72,8 @@ impl<'h> Facts<'h> {
         facts.place_elements();
         facts.replay();
         facts.check_versions();
+        facts.check_duplicated_keys();
+        facts.sort_by_timestamp();
         facts
     }
 
@@ -97,6 +107,40 @@ impl<'h> Facts<'h> {
             let (committed, all) = (count(committed as u64), many(writers.len(), "writing transaction"));
             format!("nothing was observed: {committed} of {all} committed, and no other transaction read their writes")
         })
+    }
+
+    /// The kinds of the reads of a transaction; none if the history has no predicate reads.
+    pub fn kinds(&self, txn: Id) -> &[Access] {
+        if self.history.has_predicates() { self.kinds.get(txn) } else { &[] }
+    }
+
+    /// The reads of a transaction, without those of rows that a predicate has left out.
+    pub fn item_reads_of(&self, txn: Id) -> impl Iterator<Item = Item> + Clone {
+        let is_item =
+            move |(at, _): &(usize, &Item)| !matches!(self.kinds(txn).get(*at), Some(Access::Absent(_)));
+        self.reads.get(txn).iter().enumerate().filter(is_item).map(|(_, item)| *item)
+    }
+
+    /// Each of [`Self::item_reads_of`] with its transaction.
+    pub fn item_reads(&self) -> impl Iterator<Item = (Id, Item)> + Clone {
+        (0..self.reads.count()).flat_map(|txn| self.item_reads_of(txn).map(move |item| (txn, item)))
+    }
+
+    /// The predicate read of a transaction that has left out a version, unless the transaction has read it as an item too.
+    pub fn absence(&self, txn: Id, version: Id) -> Option<Id> {
+        let mut kinds = self.reads.get(txn).iter().zip(self.kinds(txn)).filter(|(item, _)| item.1 == version);
+        let is_absent = |(_, kind): (&Item, &Access)| matches!(kind, Access::Absent(_));
+        kinds.clone().all(is_absent).then(|| kinds.next()?.1.query())?
+    }
+
+    /// The version of a key after which no read shows an order: the last element that was read, or the initial version.
+    pub fn root(&self, key: Id) -> Id {
+        *self.history.key(key).longest.last().unwrap_or(&self.history.key(key).initial)
+    }
+
+    /// For each version, the transactions that have read it as an item.
+    pub fn item_readers(&self) -> Groups<Id> {
+        Groups::of(self.versions.len(), self.item_reads().map(|(txn, (_, version))| (version, txn)))
     }
 
     /// For each version, the transactions that have read it.
@@ -144,10 +188,33 @@ impl<'h> Facts<'h> {
             self.observe(key.witness, &key.longest);
         }
         for (txn, op) in history.ops.pairs() {
-            if matches!(op.kind, Access::Read | Access::Fork(_)) && history.key(op.key).flaw.is_none() {
-                self.observe(txn, history.seen(&op));
+            match op.kind {
+                Access::Write | Access::Prefix(_) | Access::Open(_) => {}
+                _ if history.key(op.key).flaw.is_some() => {}
+                Access::Row(query) | Access::Absent(query) => self.observe_row(txn, &op, query),
+                Access::Read | Access::Fork(_) => self.observe(txn, history.seen(&op)),
             }
         }
+    }
+
+    fn observe_row(&mut self, reader: Id, op: &Op, query: Id) {
+        let (history, subject) = (self.history, Subject::read(self.history, reader, op.version));
+        let (predicate, is_returned) = (history.predicate(query), op.kind == Access::Row(query));
+        if is_returned && predicate.matches(&history.value(op.version)) == Some(false) {
+            let txns = [history.writer(op.version), reader];
+            self.report("predicate-read-mismatch", Base::ReadUncommitted, subject, &txns, |h| {
+                format!("{}, although it asked for {predicate}", h.describe_read(reader, op))
+            });
+        }
+        if is_returned || history.is_initial(op.version) || history.writer(op.version) != NONE {
+            return self.observe(reader, history.seen(op));
+        }
+        self.report("predicate-read-miss", Base::ReadUncommitted, subject, &[reader], |h| {
+            format!(
+                "{}, although that key exists from the start, and all its versions match",
+                h.describe_read(reader, op)
+            )
+        });
     }
 
     fn observe(&mut self, reader: Id, seen: &[Id]) {
@@ -245,8 +312,8 @@ impl<'h> Facts<'h> {
         }
     }
 
-    /// Whether the history shows that one version of a key comes before another.
-    fn shows_order(&self, earlier: Id, later: Id) -> bool {
+    /// Whether the reads show that one version of a key comes before another.
+    pub fn shows_order(&self, earlier: Id, later: Id) -> bool {
         let key = self.history.key_of(earlier);
         match self.history.is_list(key) {
             _ if key != self.history.key_of(later) => false,
@@ -263,8 +330,12 @@ impl<'h> Facts<'h> {
         let written =
             |txn| history.ops.get(txn).iter().filter(|op| op.kind == Access::Write).map(|op| op.version);
         let read = |txn| self.reads.get(txn).iter().map(|item| item.1);
-        let overwritten =
-            |earlier| Some((earlier, written(to).find(|later| self.shows_order(earlier, *later))?));
+        let overwritten = |earlier: Id, is_shown: bool| {
+            let follows = |later: &Id| {
+                is_shown && self.shows_order(earlier, *later) || self.is_stamped_before(earlier, *later)
+            };
+            Some((earlier, written(to).find(follows)?))
+        };
         let if_ordered =
             |holds: bool| (holds && history.txn(from).outcome == Outcome::Ok).then_some((NONE, NONE));
         match kind {
@@ -272,9 +343,13 @@ impl<'h> Facts<'h> {
                 read(to).find(|version| history.writer(*version) == from).map(|version| (version, version))
             }
             Kind::Ww => written(from)
-                .filter(|version| self.is_ordered_list(history.key_of(*version)))
-                .find_map(overwritten),
-            Kind::Rw => read(from).find_map(overwritten),
+                .find_map(|version| overwritten(version, self.is_ordered_list(history.key_of(version)))),
+            // An edge between items violates more levels than one from a predicate, so it is preferred.
+            Kind::Rw => self
+                .item_reads_of(from)
+                .map(|item| item.1)
+                .chain(read(from))
+                .find_map(|version| overwritten(version, true)),
             Kind::Process => if_ordered(from < to && history.txn(from).process == history.txn(to).process),
             Kind::Realtime => if_ordered(from < history.txn(to).after),
             Kind::Onward => None,

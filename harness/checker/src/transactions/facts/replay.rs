@@ -11,15 +11,24 @@ struct Touched {
     txn: Id,
     /// The version of another that it read first.
     read: Id,
-    /// The version that the transaction had read before its first write to the key; `NONE` if it had read none.
+    /// The version of another that it read first as an item.
+    item: Id,
+    /// The item that the transaction had read before its first write to the key; `NONE` if it had read none.
     parent: Id,
     first_write: Id,
     last_write: Id,
     writes: usize,
 }
 
-const UNTOUCHED: Touched =
-    Touched { txn: NONE, read: NONE, parent: NONE, first_write: NONE, last_write: NONE, writes: 0 };
+const UNTOUCHED: Touched = Touched {
+    txn: NONE,
+    read: NONE,
+    item: NONE,
+    parent: NONE,
+    first_write: NONE,
+    last_write: NONE,
+    writes: 0,
+};
 
 impl Facts<'_> {
     pub(super) fn replay(&mut self) {
@@ -33,7 +42,11 @@ impl Facts<'_> {
                 if touched.txn != txn {
                     *touched = Touched { txn, ..UNTOUCHED };
                 }
-                if op.kind == Access::Write { self.write(op, touched) } else { self.read(op, touched) }
+                match op.kind {
+                    Access::Write => self.write(op, touched),
+                    Access::Open(_) => {}
+                    _ => self.read(op, touched),
+                }
             }
             for op in
                 ops.filter(|op| op.kind == Access::Write && keys[op.key as usize].last_write == op.version)
@@ -41,13 +54,16 @@ impl Facts<'_> {
                 self.install(op, &keys[op.key as usize]);
             }
             self.reads.close();
+            if history.has_predicates() {
+                self.kinds.close();
+            }
             self.writes.close().sort_unstable();
         }
     }
 
     fn write(&mut self, op: &Op, touched: &mut Touched) {
         if touched.writes == 0 {
-            (touched.first_write, touched.parent) = (op.version, touched.read);
+            (touched.first_write, touched.parent) = (op.version, touched.item);
         } else {
             self.versions[touched.last_write as usize].overwritten_by = op.version;
             self.check_own_order(op.key, touched.last_write, op.version);
@@ -57,9 +73,7 @@ impl Facts<'_> {
 
     fn read(&mut self, op: &Op, touched: &mut Touched) {
         let (history, txn) = (self.history, touched.txn);
-        let read = || {
-            format!("{} read {} in key {}", history.name(txn), history.result(op), history.key_name(op.key))
-        };
+        let read = || history.describe_read(txn, op);
         let subject = Subject::read(history, txn, op.version);
         let version = match self.before_own_writes(op, touched) {
             Ok(Some(version)) => version,
@@ -96,7 +110,13 @@ impl Facts<'_> {
                 },
             );
         }
+        if touched.item == NONE && !matches!(op.kind, Access::Absent(_)) {
+            touched.item = version;
+        }
         self.reads.push((op.key, version));
+        if history.has_predicates() {
+            self.kinds.push(op.kind);
+        }
     }
 
     /// The version that a read shows under the transaction's own writes, if any. The error is a write that it does not show.
@@ -127,7 +147,7 @@ impl Facts<'_> {
             return;
         }
         let rival = self.history.writer(known.child);
-        self.report("lost-update", Base::SnapshotIsolation, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
+        self.report("lost-update", Base::CursorStability, Subject { wrong: txn, ..Subject::key(op.key) }, &[self.history.writer(parent), rival, txn], |h| {
             let (key, value) = (h.key_name(op.key), h.text(parent));
             format!("{} and {} both read key {key} when its last write was {value}, and both wrote it; neither saw the other's update", h.name(rival), h.name(txn))
         });

@@ -40,6 +40,13 @@ impl<'a> Edges<'a> {
             }
             unplaced.get(key).iter().for_each(|version| edges.add(last, Kind::Ww, history.writer(*version)));
         }
+        for [earlier, later] in facts.successions() {
+            for (earlier, later) in
+                earlier.iter().flat_map(|one| later.iter().map(move |other| (*one, *other)))
+            {
+                edges.add(history.writer(earlier), Kind::Ww, history.writer(later));
+            }
+        }
         facts.reads.pairs().for_each(|(reader, (_, version))| {
             edges.add(facts.installer(version).unwrap_or(NONE), Kind::Wr, reader)
         });
@@ -73,6 +80,9 @@ impl<'a> Edges<'a> {
             }
             self.miss(readers.get(last), unplaced.get(id));
         }
+        for [earlier, later] in facts.successions() {
+            earlier.iter().for_each(|version| self.miss(readers.get(*version), later));
+        }
         let of_registers = facts.writes.pairs().filter(|(_, (key, _))| !history.is_list(*key));
         let pairs = of_registers
             .map(|(_, (_, version))| (facts.known(version).parent, version))
@@ -97,7 +107,8 @@ impl<'a> Edges<'a> {
             if let Some(junction) = junction.filter(|_| !writes_too()) {
                 self.add(reader, Kind::Rw, junction);
             } else {
-                // A second such writer is a lost update, which rules out all levels that these edges could.
+                // A second such writer is a lost update, which rules out all levels that these edges could. If it has read by a
+                // predicate, the search adds the edges that matter.
                 writers
                     .clone()
                     .take(std::mem::replace(&mut reach, 8))

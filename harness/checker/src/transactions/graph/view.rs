@@ -39,6 +39,10 @@ impl<'g> View<'g> {
         Self { graph, kinds, shift: (base == Base::SnapshotIsolation).into() }
     }
 
+    pub fn has_anti_dependencies(self) -> bool {
+        self.kinds & 1 << Kind::Rw as u8 != 0
+    }
+
     pub fn vertices(self) -> Id {
         self.graph.edges.count() << self.shift
     }

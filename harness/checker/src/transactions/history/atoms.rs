@@ -1,7 +1,6 @@
 //! Keys and values as numbers.
 
-use std::collections::HashMap;
-
+use foldhash::HashMap;
 use ordalia_history::Value;
 
 /// An integer stands for itself. The lowest ones stand for nil and for all other values.
@@ -15,9 +14,16 @@ impl Atom {
     pub const NIL: Self = Self(i64::MIN);
     /// Nil in a register that holds another value at first.
     pub const MISSING: Self = Self(FIRST_INTEGER - 1);
+    /// Nil in a register that was deleted.
+    pub const DEAD: Self = Self(FIRST_INTEGER - 2);
+
+    /// An integer of at most 18 digits.
+    pub fn of_short(integer: i64) -> Self {
+        Self(integer)
+    }
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Atoms {
     values: Vec<Value>,
     known: HashMap<Value, Atom>,
@@ -33,7 +39,11 @@ impl Atoms {
         })
     }
 
-    fn find(&self, value: &Value) -> Option<Atom> {
+    pub fn of_integer(&mut self, integer: i64) -> Atom {
+        if integer >= FIRST_INTEGER { Atom(integer) } else { self.of(&integer.into()) }
+    }
+
+    pub fn find(&self, value: &Value) -> Option<Atom> {
         match value.as_i64() {
             Some(number) if number >= FIRST_INTEGER => Some(Atom(number)),
             _ if value.is_null() => Some(Atom::NIL),
@@ -52,7 +62,7 @@ impl Atoms {
 
     pub fn value(&self, atom: Atom) -> Value {
         match atom {
-            Atom::NIL | Atom::MISSING => Value::Null,
+            Atom::NIL | Atom::MISSING | Atom::DEAD => Value::Null,
             Atom(number @ FIRST_INTEGER..) => number.into(),
             Atom(other) => self.values[other.abs_diff(i64::MIN) as usize - 1].clone(),
         }

@@ -3,15 +3,18 @@
 use foldhash::HashMap;
 use ordalia_history::sessions::SessionTxn;
 use ordalia_history::verdict::text;
-use ordalia_history::{Event, EventType, Numbering, Outcome, Process, Value};
+use ordalia_history::{Event, EventType, MicroOp, MicroOps, MicroVerb, Operand, Outcome, Process, Value};
 
-use super::steps::{Verb, compare, micro_op};
-use super::{Access, Assumptions, Atom, Atoms, Flaw, Key, Op, Transactions, Txn, Version};
-use crate::transactions::groups::Groups;
+use super::rows::Rows;
+use super::steps::{Verb, answers, compare, micro_op};
+use super::tables::Tables;
+use super::{Assumptions, Timestamp, Transactions, Txn};
 use crate::transactions::{Id, NONE};
 
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
 const MOST_OPERATIONS: usize = 1 << 27;
+/// The name of the operation that says which rows exist at first.
+pub(crate) const INIT: &str = "init";
 
 /// Why a [`Builder`] refuses an event or a transaction.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -34,58 +37,50 @@ pub enum EventError {
 }
 
 /// Builds [`Transactions`] from events, one at a time.
+#[derive(Default)]
 pub struct Builder {
-    history: Transactions,
-    keys: HashMap<Atom, Id>,
-    versions: HashMap<(Id, Atom), Id>,
+    tables: Tables,
+    rows: Rows,
     /// The number of each process, and its last transaction that was ok.
     processes: HashMap<Process, (Id, Id)>,
-    /// The invocation of each process, and the number of transactions before it.
-    open: HashMap<Process, (Event, Id)>,
+    open: HashMap<Process, Invocation>,
     /// The time of the last completion, and the number of transactions that completed before that time.
     last_completion: (u64, Id),
 }
 
-impl Default for Builder {
-    fn default() -> Self {
-        let history = Transactions {
-            txns: Vec::new(),
-            ops: Groups::new(),
-            keys: Vec::new(),
-            versions: Vec::new(),
-            forks: Groups::new(),
-            processes: Vec::new(),
-            nodes: vec![None],
-            nemesis: Vec::new(),
-            atoms: Atoms::default(),
-            has_invocations: false,
-            has_sessions: true,
-            ignored: 0,
-            numbering: Numbering::default(),
-            assumptions: Assumptions::default(),
-        };
-        Self {
-            history,
-            last_completion: (0, 0),
-            keys: HashMap::default(),
-            versions: HashMap::default(),
-            processes: HashMap::default(),
-            open: HashMap::default(),
-        }
+/// A transaction that has not completed yet.
+struct Invocation {
+    event: Event,
+    /// The micro-operations, if they are not in the event.
+    ops: Option<MicroOps>,
+    /// The number of transactions that completed before.
+    after: Id,
+}
+
+impl Invocation {
+    fn into_event(self) -> (Event, Id) {
+        (with_value(self.event, self.ops.as_ref()), self.after)
     }
+}
+
+fn with_value(mut event: Event, ops: Option<&MicroOps>) -> Event {
+    ops.into_iter().for_each(|ops| event.value = ops.to_value());
+    event
 }
 
 impl Builder {
     /// A builder that reads the events with these assumptions.
     pub fn assuming(assumptions: Assumptions) -> Self {
         let mut builder = Self::default();
-        builder.history.assumptions = assumptions;
+        builder.tables.history.assumptions = assumptions;
         builder
     }
 
-    /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation.
+    /// Whether an event is one of a transaction: by its name, or because its value begins with a micro-operation. An `init`
+    /// with a map of rows is one too.
     pub fn takes(event: &Event) -> bool {
-        event.f == "txn" || event.value.get(0).is_some_and(|op| micro_op(op).is_ok())
+        let is_known = |op| micro_op(op).is_ok_and(|(verb, ..)| verb != Verb::Unknown);
+        event.f == "txn" || event.value.get(0).is_some_and(is_known) || is_init(event)
     }
 
     /// Builds the transactions of these events.
@@ -107,21 +102,23 @@ impl Builder {
 
     /// About the memory that the history and its graph will take.
     pub fn bytes(&self) -> u64 {
-        let Transactions { txns, ops, keys, versions, forks, nemesis, atoms, .. } = &self.history;
+        let Transactions { txns, ops, keys, versions, forks, nemesis, atoms, commits, .. } =
+            &self.tables.history;
         let tables =
             130 * txns.len() + 40 * ops.items() + 120 * keys.len() + 50 * versions.len() + 4 * forks.items();
-        (tables + atoms.bytes + 1000 * (nemesis.len() + self.open.len())) as u64
+        let others = atoms.bytes + self.rows.bytes + 60 * commits.len();
+        (tables + others + 1000 * (nemesis.len() + self.open.len())) as u64
     }
 
     /// Takes the next event.
     ///
     /// # Errors
     /// Fails if the event is malformed, or does not follow from the events before it.
-    pub fn push(&mut self, mut event: Event) -> Result<(), EventError> {
-        let (process, count) = (event.process, self.history.count());
-        let invoked = self.open.remove(&process);
+    pub fn push(&mut self, event: Event) -> Result<(), EventError> {
+        let (process, history) = (event.process, &mut self.tables.history);
+        let invoked = self.open.remove(&process).map(Invocation::into_event);
         if process == Process::Nemesis {
-            self.history.nemesis.push(event);
+            history.nemesis.push(event);
             return Ok(());
         }
         // A read may be invoked without its keys. Then only its completion shows that it is a transaction.
@@ -131,36 +128,41 @@ impl Builder {
                 && !invoked.as_ref().is_some_and(|(open, _)| Self::takes(open))
                 && !Self::takes(&event)
         {
-            self.history.ignored += 1 + u64::from(invoked.is_some());
+            history.ignored += 1 + u64::from(invoked.is_some());
             return Ok(());
         }
         match (event.kind, invoked) {
             (EventType::Invoke, Some(_)) => Err(EventError::AlreadyOpen(process)),
-            (EventType::Invoke, None) if count > 0 && !self.history.has_invocations => {
-                Err(EventError::MixedInvocations)
-            }
-            (EventType::Invoke, None) => {
-                event.value.as_array().into_iter().flatten().try_for_each(|op| micro_op(op).map(drop))?;
-                self.history.has_invocations = true;
-                let (time, earlier) = self.last_completion;
-                let is_tie = self.history.assumptions.ties_are_concurrent && time == event.time;
-                self.open.insert(process, (event, if is_tie { earlier } else { count }));
-                Ok(())
-            }
-            (_, None) if self.history.has_invocations => Err(EventError::NothingOpen(process)),
+            (EventType::Invoke, None) => self.invoke(event, None),
+            (_, None) if history.has_invocations => Err(EventError::NothingOpen(process)),
             (_, None) => self.complete(&event, &event, 0),
-            (kind, Some((mut invocation, after))) => {
-                if kind == EventType::Ok {
-                    compare(&invocation.value, &event.value)?;
-                } else if invocation.value.get(0).is_some() {
-                    event.value = invocation.value.take();
-                }
-                if event.time != self.last_completion.0 {
-                    self.last_completion = (event.time, count);
-                }
-                self.complete(&invocation, &event, after)
-            }
+            (_, Some((invocation, after))) => self.pair(invocation, event, after),
         }
+    }
+
+    /// Takes the next event, whose value is null and stands for these micro-operations. This is a faster way to
+    /// [`push`](Self::push) it.
+    ///
+    /// # Errors
+    /// Fails if the event does not follow from the events before it.
+    pub fn push_micro_ops(&mut self, event: Event, ops: MicroOps) -> Result<(), EventError> {
+        let is_plain = event.process.is_client() && event.key.is_none();
+        let is_asked = |open: &Invocation| open.ops.as_ref().is_some_and(|asked| answers(asked, &ops));
+        let outcome = match (event.kind, self.open.get(&event.process)) {
+            (EventType::Invoke, None) if is_plain => return self.invoke(event, Some(ops)),
+            (EventType::Invoke, _) => None,
+            (_, None) if is_plain && !self.tables.history.has_invocations => {
+                Some(self.begin_with(&event, &event, 0)?)
+            }
+            (_, Some(open)) if is_asked(open) => {
+                let open = self.open.remove(&event.process);
+                open.map(|open| self.begin_with(&open.event, &event, open.after)).transpose()?
+            }
+            _ => None,
+        };
+        let Some(outcome) = outcome else { return self.push(with_value(event, Some(&ops))) };
+        self.add_integers(outcome, ops.iter());
+        Ok(())
     }
 
     /// Takes the next transaction of a format without events.
@@ -170,15 +172,52 @@ impl Builder {
     pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), EventError> {
         let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
         self.begin(Process::Client(txn.session), outcome)?;
-        for op in txn.ops.iter().filter(|op| op.is_write || txn.is_committed) {
-            self.add(if op.is_write { Verb::Write } else { Verb::Read }, &op.key.into(), &op.value.into());
-        }
-        self.history.ops.close();
+        let ops = txn.ops.iter().map(|op| MicroOp {
+            verb: if op.is_write { MicroVerb::Write } else { MicroVerb::Read },
+            key: op.key,
+            operand: op.value.map_or(Operand::Nil, Operand::Integer),
+        });
+        self.add_integers(outcome, ops);
         Ok(())
     }
 
+    fn add_integers<'a>(&mut self, outcome: Outcome, ops: impl Iterator<Item = MicroOp<'a>>) {
+        ops.filter(|op| op.verb != MicroVerb::Read || outcome == Outcome::Ok)
+            .for_each(|op| self.tables.add_integers(op));
+        self.tables.history.ops.close();
+    }
+
+    fn invoke(&mut self, event: Event, ops: Option<MicroOps>) -> Result<(), EventError> {
+        let (history, (time, earlier)) = (&mut self.tables.history, self.last_completion);
+        if history.count() > 0 && !history.has_invocations {
+            return Err(EventError::MixedInvocations);
+        }
+        for op in event.value.as_array().into_iter().flatten() {
+            if let (Verb::Unknown, name, _) = micro_op(op)? {
+                history.unknown_steps.note(name);
+            }
+        }
+        history.has_invocations = true;
+        let is_tie = history.assumptions.ties_are_concurrent && time == event.time;
+        let after = if is_tie { earlier } else { history.count() };
+        self.open.insert(event.process, Invocation { event, ops, after });
+        Ok(())
+    }
+
+    fn pair(&mut self, mut invocation: Event, mut completion: Event, after: Id) -> Result<(), EventError> {
+        if completion.kind == EventType::Ok {
+            compare(&invocation.value, &completion.value)?;
+        } else if let Some(asked) = invocation.value.as_array_mut().filter(|asked| !asked.is_empty()) {
+            let is_commit = |op: &&Value| matches!(micro_op(op), Ok((Verb::Commit, ..)));
+            asked.extend(completion.value.as_array().and_then(|ops| ops.last()).filter(is_commit).cloned());
+            completion.value = invocation.value.take();
+        }
+        self.complete(&invocation, &completion, after)
+    }
+
     fn begin(&mut self, name: Process, outcome: Outcome) -> Result<&mut Txn, EventError> {
-        let (id, history) = (self.history.count(), &mut self.history);
+        let history = &mut self.tables.history;
+        let id = history.count();
         if history.ops.items() + history.txns.len() > MOST_OPERATIONS {
             return Err(EventError::TooLarge);
         }
@@ -199,19 +238,22 @@ impl Builder {
         Ok(&mut history.txns[id as usize])
     }
 
-    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), EventError> {
+    /// Adds the transaction of these events, still without its micro-operations.
+    fn begin_with(
+        &mut self,
+        invocation: &Event,
+        completion: &Event,
+        after: Id,
+    ) -> Result<Outcome, EventError> {
         let outcome = match completion.kind {
-            EventType::Ok if completion.value.is_array() => Outcome::Ok,
-            EventType::Ok => {
-                let found = text::value(&completion.value);
-                return Err(EventError::Malformed(format!(
-                    "expected a list of micro-operations, found {found}"
-                )));
-            }
+            EventType::Ok => Outcome::Ok,
             EventType::Fail => Outcome::Fail,
             EventType::Info | EventType::Invoke => Outcome::Info,
         };
-        let nodes = &mut self.history.nodes;
+        if completion.time != self.last_completion.0 {
+            self.last_completion = (completion.time, self.tables.history.count());
+        }
+        let nodes = &mut self.tables.history.nodes;
         if nodes.len() < 256 && !nodes.contains(&completion.node) {
             nodes.push(completion.node.clone());
         }
@@ -224,161 +266,63 @@ impl Builder {
             times: [invocation.time, completion.time],
             ..*txn
         };
-        for op in completion.value.as_array().into_iter().flatten() {
-            match (micro_op(op)?, &invocation.key) {
-                ((Verb::Read, ..), _) if outcome != Outcome::Ok => {}
-                ((verb, key, value), None) => self.add(verb, key, value),
-                // Independent tests have the same keys in each of their objects.
-                ((verb, key, value), Some(object)) => {
-                    self.add(verb, &serde_json::json!([object, key]), value)
-                }
-            }
+        Ok(outcome)
+    }
+
+    fn complete(&mut self, invocation: &Event, completion: &Event, after: Id) -> Result<(), EventError> {
+        let is_init = is_init(invocation) || is_init(completion);
+        if completion.kind == EventType::Ok && !completion.value.is_array() && !is_init {
+            let found = text::value(&completion.value);
+            return Err(EventError::Malformed(format!("expected a list of micro-operations, found {found}")));
         }
-        self.history.ops.close();
+        let (outcome, object) = (self.begin_with(invocation, completion, after)?, invocation.key.as_ref());
+        self.tables.history.has_objects |= object.is_some();
+        if is_init {
+            self.rows.init(&mut self.tables.history, object, [&invocation.value, &completion.value]);
+        } else {
+            let mut ops = completion.value.as_array().into_iter().flatten();
+            ops.try_for_each(|op| self.add(op, outcome, object))?;
+        }
+        self.tables.history.ops.close();
         Ok(())
     }
 
-    fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
-        let key = self.key(key);
-        let is_initial = verb != Verb::Append && *value == self.history.assumptions.initial;
-        let list = value
-            .as_array()
-            .filter(|_| verb == Verb::Read && !is_initial && self.history.key(key).is_list != Some(false));
-        let is_list = verb == Verb::Append || list.is_some();
-        if !value.is_null()
-            && !is_initial
-            && *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list
-        {
-            self.flaw(key, Flaw::ListAndRegister);
-        }
-        let op = match list {
-            Some(elements) => self.read_list(key, elements),
-            None => {
-                let atom = match value {
-                    _ if is_initial => Atom::NIL,
-                    Value::Null if verb != Verb::Append => Atom::MISSING,
-                    _ => self.history.atoms.of(value),
-                };
-                let version = self.version(key, atom);
-                if verb == Verb::Read {
-                    Op { version, key, kind: Access::Read }
-                } else {
-                    self.write(key, version)
-                }
+    fn add(&mut self, op: &Value, outcome: Outcome, object: Option<&Value>) -> Result<(), EventError> {
+        let history = &mut self.tables.history;
+        match (micro_op(op)?, object) {
+            ((verb, ..), _) if verb.is_read() && outcome != Outcome::Ok => {}
+            ((Verb::Unknown, name, _), _) => history.unknown_steps.note(name),
+            ((Verb::Query, predicate, result), _) => self.rows.query(history, object, predicate, result)?,
+            ((Verb::Commit, timestamp, _), _) => {
+                history.commits.resize(history.txns.len(), None);
+                history.commits[history.txns.len() - 1] = Some(Timestamp::of(timestamp)?);
             }
-        };
-        self.history.ops.push(op);
-    }
-
-    fn write(&mut self, key: Id, version: Id) -> Op {
-        let txn = self.history.count() - 1;
-        let history = &mut self.history;
-        match history.outcome_of(version) {
-            _ if history.is_initial(version) => self.flaw(key, Flaw::InitialAgain),
-            // A client may try again after a failure.
-            None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
-            Some(_) if history.txn(txn).outcome == Outcome::Fail => {}
-            Some(_) => {
-                let writers = [history.writer(version), txn];
-                self.flaw(key, Flaw::Twice { version, writers });
+            ((verb, key, value), None) => self.tables.add(verb, key, value),
+            // Independent tests have the same keys in each of their objects.
+            ((verb, key, value), Some(object)) => {
+                self.tables.add(verb, &serde_json::json!([object, key]), value)
             }
         }
-        Op { version, key, kind: Access::Write }
-    }
-
-    fn read_list(&mut self, key: Id, elements: &[Value]) -> Op {
-        let Transactions { keys, versions, atoms, .. } = &mut self.history;
-        let known = &keys[key as usize].longest;
-        let agrees = known
-            .iter()
-            .zip(elements)
-            .all(|(version, element)| versions[*version as usize].value == atoms.of(element));
-        let new = elements.iter().skip(if agrees { known.len() } else { 0 });
-        let new: Vec<Id> = new
-            .map(|element| {
-                let atom = self.history.atoms.of(element);
-                self.version(key, atom)
-            })
-            .collect();
-        let (txn, Transactions { keys, forks, .. }) = (self.history.count() - 1, &mut self.history);
-        let Key { longest, witness, initial, .. } = &mut keys[key as usize];
-        if !agrees {
-            new.iter().for_each(|version| forks.push(*version));
-            return Op {
-                version: *forks.close().last().unwrap_or(initial),
-                key,
-                kind: Access::Fork(forks.count() - 1),
-            };
-        }
-        if !new.is_empty() {
-            longest.extend(new);
-            *witness = txn;
-        }
-        Op {
-            version: *longest[..elements.len()].last().unwrap_or(initial),
-            key,
-            kind: Access::Prefix(elements.len() as u32),
-        }
-    }
-
-    fn key(&mut self, name: &Value) -> Id {
-        let Transactions { keys, versions, atoms, .. } = &mut self.history;
-        let name = atoms.of(name);
-        *self.keys.entry(name).or_insert_with(|| {
-            let key = keys.len() as Id;
-            keys.push(Key {
-                name,
-                initial: versions.len() as Id,
-                is_list: None,
-                longest: Vec::new(),
-                witness: NONE,
-                flaw: None,
-            });
-            versions.push(Version { value: Atom::NIL, key, writer: NONE });
-            key
-        })
-    }
-
-    fn version(&mut self, key: Id, value: Atom) -> Id {
-        let Transactions { keys, versions, .. } = &mut self.history;
-        match value {
-            Atom::NIL => keys[key as usize].initial,
-            value => *self.versions.entry((key, value)).or_insert_with(|| {
-                versions.push(Version { value, key, writer: NONE });
-                versions.len() as Id - 1
-            }),
-        }
-    }
-
-    fn flaw(&mut self, key: Id, why: Flaw) {
-        self.history.keys[key as usize].flaw.get_or_insert(why);
+        Ok(())
     }
 
     /// The history. The outcome of transactions that are still open is unknown.
     pub fn finish(mut self) -> Transactions {
-        let mut open: Vec<_> = std::mem::take(&mut self.open).into_values().collect();
+        let mut open: Vec<_> =
+            std::mem::take(&mut self.open).into_values().map(Invocation::into_event).collect();
         open.sort_by_key(|(invocation, _)| invocation.index);
         for (invocation, after) in open {
-            // It was checked when it was invoked.
-            let _ = self.complete(&invocation, &invocation, after);
-        }
-        let Transactions { keys, versions, atoms, ops, assumptions, .. } = &mut self.history;
-        // Only now it is known which keys are lists. There nil is the empty list, whatever registers hold at first.
-        for op in
-            ops.items_mut().iter_mut().filter(|op| !assumptions.initial.is_null() && op.kind == Access::Read)
-        {
-            let key = &keys[op.key as usize];
-            if key.is_list == Some(true) && versions[op.version as usize].value == Atom::MISSING {
-                op.version = key.initial;
+            // Only a commit timestamp can be malformed, since the rest was checked when it was invoked.
+            if self.complete(&invocation, &invocation, after).is_err() {
+                let history = &mut self.tables.history;
+                history.unknown_steps.note(&"commit".into());
+                (history.ops.count()..history.count()).for_each(|_| _ = history.ops.close());
             }
         }
-        for Version { key, value, .. } in versions.iter().filter(|version| version.writer == NONE) {
-            let has_twin = atoms.twin(*value).is_some_and(|twin| self.versions.contains_key(&(*key, twin)));
-            let key = &mut keys[*key as usize];
-            if has_twin || atoms.twin(key.name).is_some_and(|twin| self.keys.contains_key(&twin)) {
-                key.flaw.get_or_insert(Flaw::Twins);
-            }
-        }
-        self.history
+        self.rows.finish(self.tables)
     }
+}
+
+fn is_init(event: &Event) -> bool {
+    event.value.is_object() && event.f == INIT
 }

@@ -1,19 +1,31 @@
 //! A history of transactions as tables of numbers. A read of a list takes as little room as that of a register.
 
+mod absence;
 mod atoms;
 mod builder;
+mod doubts;
+mod predicate;
+mod rows;
 mod steps;
+mod tables;
+mod timestamp;
 
 use atoms::{Atom, Atoms};
+pub(crate) use builder::INIT;
 pub use builder::{Builder, EventError};
+pub(crate) use doubts::Flaw;
+use doubts::UnknownSteps;
 use ordalia_history::verdict::text::{self, shorten};
 use ordalia_history::{Event, Name, Numbering, Outcome, Process, Value};
+pub(crate) use predicate::{Predicate, Query, Step};
 use serde_json::json;
+pub(crate) use timestamp::Timestamp;
 
 use crate::transactions::groups::Groups;
 use crate::transactions::{Id, NONE};
 
 /// A history of transactions, in the order of their completion. [`Builder`] makes it.
+#[derive(Clone)]
 pub struct Transactions {
     pub(crate) txns: Vec<Txn>,
     pub(crate) ops: Groups<Op>,
@@ -21,6 +33,22 @@ pub struct Transactions {
     pub(crate) versions: Vec<Version>,
     /// The lists that are no prefix of the longest one of their key.
     pub(crate) forks: Groups<Id>,
+    /// The predicate reads, in the order of their transactions.
+    pub(crate) queries: Vec<Query>,
+    /// Whether rows are created by `init`, deleted, or read by predicates. Only then `installable` is filled.
+    pub(crate) has_rows: bool,
+    /// For each key, its initial version and the final writes of transactions that have not failed.
+    installable: Groups<Id>,
+    has_deletes: bool,
+    /// Whether some operation is [`Access::Open`].
+    pub(crate) has_open_reads: bool,
+    /// Whether some predicate reads lack their absent rows, because there were too many.
+    is_inference_cut: bool,
+    /// Whether each key is a pair of the object of an independent test and a key within it.
+    has_objects: bool,
+    /// The commit timestamps of the transactions, up to the last one that has any.
+    pub(crate) commits: Vec<Option<Timestamp>>,
+    unknown_steps: UnknownSteps,
     pub(crate) processes: Vec<Process>,
     pub(crate) nodes: Vec<Option<Name>>,
     pub(crate) nemesis: Vec<Event>,
@@ -77,11 +105,35 @@ pub(crate) enum Access {
     /// A read of so many elements of the longest list.
     Prefix(u32),
     Fork(Id),
+    /// A row that this query has returned.
+    Row(Id),
+    /// A row that this query has left out, with the only version that explains that.
+    Absent(Id),
+    /// A row that this query has left out, or with `NONE` a read of nil, which several versions explain.
+    Open(Id),
 }
 
+impl Access {
+    /// The read of a row that a query, or with `NONE` a read of its key, did not find.
+    pub fn of_absent(query: Id) -> Self {
+        if query == NONE { Self::Read } else { Self::Absent(query) }
+    }
+
+    /// The predicate read that the operation is a part of.
+    pub fn query(self) -> Option<Id> {
+        match self {
+            Self::Row(query) | Self::Absent(query) | Self::Open(query) if query != NONE => Some(query),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone)]
 pub(crate) struct Key {
     name: Atom,
     pub initial: Id,
+    /// The value that `init` has given to the initial version; nil if there is none.
+    first_value: Atom,
     /// Whether the key holds a list or a register; `None` while only nil was read.
     pub is_list: Option<bool>,
     /// The longest list that was read, and its reader.
@@ -91,20 +143,8 @@ pub(crate) struct Key {
     pub flaw: Option<Flaw>,
 }
 
-/// Why a key cannot be judged.
-#[derive(Clone, Copy)]
-pub(crate) enum Flaw {
-    ListAndRegister,
-    InitialAgain,
-    Twice {
-        version: Id,
-        writers: [Id; 2],
-    },
-    /// A number and its text are both there.
-    Twins,
-}
-
 /// A value of a register, an element of a list, or the initial state of a key.
+#[derive(Clone, Copy)]
 pub(crate) struct Version {
     value: Atom,
     pub key: Id,
@@ -112,6 +152,34 @@ pub(crate) struct Version {
 }
 
 impl Transactions {
+    fn empty() -> Self {
+        Self {
+            txns: Vec::new(),
+            ops: Groups::new(),
+            keys: Vec::new(),
+            versions: Vec::new(),
+            forks: Groups::new(),
+            queries: Vec::new(),
+            has_rows: false,
+            installable: Groups::new(),
+            has_deletes: false,
+            has_open_reads: false,
+            is_inference_cut: false,
+            has_objects: false,
+            commits: Vec::new(),
+            unknown_steps: UnknownSteps::default(),
+            processes: Vec::new(),
+            nodes: vec![None],
+            nemesis: Vec::new(),
+            atoms: Atoms::default(),
+            has_invocations: false,
+            has_sessions: true,
+            ignored: 0,
+            numbering: Numbering::default(),
+            assumptions: Assumptions::default(),
+        }
+    }
+
     /// The number of transactions.
     pub fn count(&self) -> u32 {
         self.txns.len() as u32
@@ -127,20 +195,18 @@ impl Transactions {
         self.keys.iter().any(|key| key.is_list == Some(false))
     }
 
-    /// Why some keys cannot be judged.
-    pub fn flaws(&self) -> impl Iterator<Item = String> {
-        let why = |flaw| match flaw {
-            Flaw::ListAndRegister => "it is used as a list and as a register".to_owned(),
-            Flaw::InitialAgain => "its initial value is written again".to_owned(),
-            Flaw::Twice { version, writers } => {
-                let [first, second] = writers.map(|txn| self.name(txn));
-                format!("{} is written twice, by {first} and {second}", text::value(&self.value(version)))
-            }
-            Flaw::Twins => "a number is also there as a text; --coerce takes them for equal".to_owned(),
+    /// The number of transactions that were ok and wrote, but have no commit timestamp. `None` if no transaction has one.
+    pub fn writers_without_timestamp(&self) -> Option<usize> {
+        let lacks_one = |txn: &Id| {
+            self.txn(*txn).outcome == Outcome::Ok
+                && self.commit(*txn).is_none()
+                && self.ops.get(*txn).iter().any(|op| op.kind == Access::Write)
         };
-        (0..).zip(&self.keys).filter_map(move |(id, key)| {
-            Some(format!("key {} is not judged: {}", self.key_name(id), why(key.flaw?)))
-        })
+        (!self.commits.is_empty()).then(|| (0..self.count()).filter(lacks_one).count())
+    }
+
+    pub(crate) fn commit(&self, txn: Id) -> Option<Timestamp> {
+        *self.commits.get(txn as usize)?
     }
 
     pub(crate) fn txn(&self, txn: Id) -> &Txn {
@@ -176,28 +242,53 @@ impl Transactions {
         match op.kind {
             Access::Prefix(length) => &self.key(op.key).longest[..length as usize],
             Access::Fork(fork) => self.forks.get(fork),
-            Access::Read if !self.is_initial(op.version) => std::slice::from_ref(&op.version),
-            Access::Read | Access::Write => &[],
+            Access::Write | Access::Open(_) => &[],
+            _ if self.is_initial(op.version) => &[],
+            Access::Read | Access::Row(_) | Access::Absent(_) => std::slice::from_ref(&op.version),
         }
     }
 
     pub(crate) fn value(&self, version: Id) -> Value {
         match self.versions[version as usize] {
-            Version { value: Atom::NIL, key, .. } if !self.is_list(key) => self.assumptions.initial.clone(),
+            Version { value: Atom::NIL, key, .. } if !self.is_list(key) => {
+                self.first_value(key).unwrap_or_else(|| self.assumptions.initial.clone())
+            }
             Version { value, .. } => self.atoms.value(value),
         }
+    }
+
+    /// The value that `init` has given to a key.
+    pub(crate) fn first_value(&self, key: Id) -> Option<Value> {
+        Some(self.key(key).first_value)
+            .filter(|value| *value != Atom::NIL)
+            .map(|value| self.atoms.value(value))
+    }
+
+    pub(crate) fn is_deletion(&self, version: Id) -> bool {
+        self.versions[version as usize].value == Atom::DEAD
     }
 
     pub(crate) fn key_value(&self, key: Id) -> Value {
         self.atoms.value(self.key(key).name)
     }
 
-    /// A micro-operation as in a file. A read has these versions, or no result yet.
+    /// The object of a key, if predicate reads need it, and the name of the key within that object.
+    pub(crate) fn scoped(&self, key: Id) -> (Option<Value>, Value) {
+        match self.key_value(key) {
+            Value::Array(mut parts) if self.has_objects && self.has_predicates() && parts.len() == 2 => {
+                (Some(parts.remove(0)), parts.remove(0))
+            }
+            name => (None, name),
+        }
+    }
+
+    /// A micro-operation on one key, as in a file. A read has these versions, or no result yet.
     pub(crate) fn micro_op(&self, op: Op, seen: Option<&[Id]>) -> Value {
-        let (key, is_list) = (self.key_value(op.key), self.is_list(op.key));
+        let (key, is_list) = (self.scoped(op.key).1, self.is_list(op.key));
         match (op.kind, seen) {
+            (Access::Write, _) if self.is_deletion(op.version) => json!(["delete", key]),
             (Access::Write, _) => json!([if is_list { "append" } else { "w" }, key, self.value(op.version)]),
-            (_, None) => json!(["r", key, null]),
+            (Access::Open(_), _) | (_, None) => json!(["r", key, null]),
             (_, Some(seen)) if is_list => {
                 json!(["r", key, seen.iter().map(|version| self.value(*version)).collect::<Value>()])
             }
@@ -220,10 +311,19 @@ impl Transactions {
 
     /// What a read has returned. Of a long list, the end.
     pub(crate) fn result(&self, op: &Op) -> String {
-        if self.is_list(op.key) && op.kind != Access::Write {
-            self.list_text(self.seen(op))
-        } else {
-            self.text(op.version)
+        match op.kind {
+            Access::Open(_) => short(&Value::Null),
+            kind if kind != Access::Write && self.is_list(op.key) => self.list_text(self.seen(op)),
+            _ => self.text(op.version),
+        }
+    }
+
+    /// A read as the beginning of a sentence.
+    pub(crate) fn describe_read(&self, txn: Id, op: &Op) -> String {
+        let (name, key) = (self.name(txn), self.key_name(op.key));
+        match op.kind {
+            Access::Absent(query) => format!("{name} read {} without key {key}", self.predicate(query)),
+            _ => format!("{name} read {} in key {key}", self.result(op)),
         }
     }
 

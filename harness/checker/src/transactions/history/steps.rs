@@ -1,8 +1,8 @@
 //! The micro-operations of a transaction, as events have them.
 
 use foldhash::HashMap;
-use ordalia_history::Value;
 use ordalia_history::verdict::text;
+use ordalia_history::{MicroOp, MicroOps, MicroVerb, Value};
 
 use super::EventError::{self, Malformed};
 
@@ -12,36 +12,84 @@ pub(super) enum Verb {
     Read,
     Write,
     Append,
+    Delete,
+    /// A predicate read. It has the predicate in the place of the key.
+    Query,
+    /// The commit timestamp of the transaction, in the place of the key.
+    Commit,
+    /// A name that we do not know, in the place of the key.
+    Unknown,
+}
+
+const VERBS: [(&str, Verb); 9] = [
+    ("r", Verb::Read),
+    ("append", Verb::Append),
+    ("w", Verb::Write),
+    ("read", Verb::Read),
+    ("write", Verb::Write),
+    ("insert", Verb::Write),
+    ("delete", Verb::Delete),
+    ("rp", Verb::Query),
+    ("commit", Verb::Commit),
+];
+
+impl From<MicroVerb> for Verb {
+    fn from(verb: MicroVerb) -> Self {
+        match verb {
+            MicroVerb::Read => Self::Read,
+            MicroVerb::Write => Self::Write,
+            MicroVerb::Append => Self::Append,
+        }
+    }
+}
+
+impl Verb {
+    fn named(name: &str) -> Self {
+        let name = name.trim_start_matches(':');
+        VERBS
+            .iter()
+            .find(|(known, _)| name.eq_ignore_ascii_case(known))
+            .map_or(Self::Unknown, |known| known.1)
+    }
+
+    pub fn is_read(self) -> bool {
+        matches!(self, Self::Read | Self::Query)
+    }
 }
 
 /// A micro-operation with its key and its value.
-type Step<'a> = (Verb, &'a Value, &'a Value);
+type Parts<'a> = (Verb, &'a Value, &'a Value);
 
-pub(super) fn micro_op(op: &Value) -> Result<Step<'_>, EventError> {
+pub(super) fn micro_op(op: &Value) -> Result<Parts<'_>, EventError> {
     let wrong = || {
         Malformed(format!(
             "expected [r key value], [w key value] or [append key element], found {}",
             text::value(op)
         ))
     };
-    let (name, key, value) = match op.as_array().map(Vec::as_slice) {
-        Some([Value::String(name), key, value]) => (name, key, value),
-        Some([Value::String(name), key]) => (name, key, &Value::Null),
-        None if !op["key"].is_null() => match ["op", "f", "type"].iter().find_map(|name| op.get(name)) {
-            Some(Value::String(name)) => (name, &op["key"], op.get("value").ok_or_else(wrong)?),
-            _ => return Err(wrong()),
-        },
-        _ => return Err(wrong()),
+    let name = op.get(0).or_else(|| ["op", "f", "type"].iter().find_map(|name| op.get(name)));
+    let (name, verb) = name.and_then(|name| Some((name, Verb::named(name.as_str()?)))).ok_or_else(wrong)?;
+    match (verb, op.as_array().map(Vec::as_slice)) {
+        (Verb::Commit, Some([_, timestamp])) => Ok((verb, timestamp, &Value::Null)),
+        (Verb::Unknown | Verb::Commit, _) => Ok((Verb::Unknown, name, &Value::Null)),
+        (_, Some([_, key, value])) => Ok((verb, key, value)),
+        (_, Some([_, key])) => Ok((verb, key, &Value::Null)),
+        (Verb::Delete, None) if !op["key"].is_null() => Ok((verb, &op["key"], &Value::Null)),
+        (_, None) if !op["key"].is_null() => Ok((verb, &op["key"], op.get("value").ok_or_else(wrong)?)),
+        _ => Err(wrong()),
+    }
+}
+
+/// Whether a completion has the micro-operations of its invocation in their order, and differs only in the results of reads.
+pub(super) fn answers(invoked: &MicroOps, completed: &MicroOps) -> bool {
+    let mut completed = completed.iter();
+    let is_same = |asked: MicroOp<'_>| {
+        completed.next().is_some_and(|done| {
+            (asked.verb, asked.key) == (done.verb, done.key)
+                && (asked.verb == MicroVerb::Read || asked.operand == done.operand)
+        })
     };
-    let verbs = [
-        ("r", Verb::Read),
-        ("append", Verb::Append),
-        ("w", Verb::Write),
-        ("read", Verb::Read),
-        ("write", Verb::Write),
-    ];
-    let verb = verbs.iter().find(|(known, _)| name.trim_start_matches(':').eq_ignore_ascii_case(known));
-    Ok((verb.ok_or_else(wrong)?.1, key, value))
+    invoked.iter().all(is_same) && completed.next().is_none()
 }
 
 /// Checks that a committed transaction is the one that was invoked. It has all invoked micro-operations, in any order, and no
@@ -60,15 +108,16 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventErr
     if invoked.is_empty() || invoked.len() == completed.len() && invoked.iter().zip(completed).all(is_same) {
         return Ok(());
     }
-    let mut open: HashMap<Step<'_>, Vec<&Value>> = HashMap::default();
-    for asked in invoked {
+    let is_compared = |op: &&Value| !matches!(micro_op(op), Ok((Verb::Commit | Verb::Unknown, ..)));
+    let mut open: HashMap<Parts<'_>, Vec<&Value>> = HashMap::default();
+    for asked in invoked.iter().filter(is_compared) {
         open.entry(request(micro_op(asked)?)).or_default().push(asked);
     }
-    for done in completed {
+    for done in completed.iter().filter(is_compared) {
         let (verb, key, value) = request(micro_op(done)?);
         let asked =
             [value, &Value::Null].into_iter().find_map(|value| open.get_mut(&(verb, key, value))?.pop());
-        if asked.is_none() && verb != Verb::Read {
+        if asked.is_none() && !verb.is_read() {
             return Err(Malformed(format!(
                 "expected only the writes of its invocation, found {}",
                 text::value(done)
@@ -76,7 +125,7 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventErr
         }
     }
     let is_open = |asked: &&Value| micro_op(asked).is_ok_and(|asked| !open[&request(asked)].is_empty());
-    invoked.iter().find(is_open).map_or(Ok(()), |asked| {
+    invoked.iter().filter(is_compared).find(is_open).map_or(Ok(()), |asked| {
         Err(Malformed(format!(
             "expected all micro-operations of its invocation, but {} is missing",
             text::value(asked)
@@ -85,6 +134,6 @@ pub(super) fn compare(invoked: &Value, completed: &Value) -> Result<(), EventErr
 }
 
 /// A micro-operation without its result.
-fn request((verb, key, value): Step<'_>) -> Step<'_> {
-    (verb, key, if verb == Verb::Read { &Value::Null } else { value })
+fn request((verb, key, value): Parts<'_>) -> Parts<'_> {
+    (verb, key, if verb.is_read() || verb == Verb::Delete { &Value::Null } else { value })
 }

@@ -1,4 +1,4 @@
-//! Finds an order of the versions that no read has ordered, for snapshot isolation and serializability. This is NP-complete.
+//! Finds an order of the versions that no read has ordered, for cursor stability and the levels from snapshot isolation on. This is NP-complete.
 //!
 //! It keeps one order of all transactions, and looks only at pairs of chains that overlap in it. First it orders the pairs
 //! for which one way gives a cycle. Then it guesses. After a cycle it reverses the last guess that the cycle rests on, and
@@ -97,9 +97,12 @@ pub(crate) fn search(
         bytes: 0,
     };
     let chains_of = |key| {
-        // The graph has the edges from the part of a list that was read.
-        let initial = Some(facts.history.key(key).initial).filter(|_| !facts.history.is_list(key));
-        initial.iter().chain(unplaced.get(key)).map(|first| Chain::from(facts, *first)).collect()
+        // The anti-dependencies in the graph say what follows the part of a list that was read. Without them, a chain must.
+        let root =
+            Some(facts.root(key)).filter(|_| !facts.history.is_list(key) || !view.has_anti_dependencies());
+        let is_first = |version: &Id| root.is_none_or(|root| facts.known(root).child != *version);
+        let firsts = root.into_iter().chain(unplaced.get(key).iter().copied().filter(is_first));
+        firsts.map(|first| Chain::from(facts, first)).collect()
     };
     let mut chains: Vec<Vec<Chain>> = (0..unplaced.count()).map(chains_of).collect();
     for may_guess in [false, true] {
@@ -161,7 +164,7 @@ impl<'a> Search<'a> {
                 continue;
             }
             self.check_limits()?;
-            let step = match self.facts.history.is_initial(pair[0].first) {
+            let step = match pair[0].first == self.facts.root(self.facts.history.key_of(pair[0].first)) {
                 true => Some(self.take(pair, Vec::new(), Vec::new())),
                 false => self
                     .forced(pair)

@@ -1,3 +1,4 @@
 //! Tests of the module `transactions`.
 
 mod differential;
+mod micro_ops;

@@ -69,6 +69,7 @@ pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Out
     {
         note!("ordalia: hint: if all keys have a value at first, name it, as in --initial 0");
     }
+    note_timestamps(history, source);
     renumber(&mut judgement, &source.numbering);
     write_files(args, &analysis, &judgement)?;
     if args.display.json {
@@ -78,6 +79,24 @@ pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Out
         account::print(source)?;
     }
     Ok(Some(judgement.valid))
+}
+
+/// Says which commit timestamps are missing, or could be used.
+fn note_timestamps(history: &Transactions, source: &Recorded) {
+    let is_timestamp = |name: &&String| {
+        let name = name.to_lowercase();
+        name.contains("commit") && ["ts", "time", "order", "version"].iter().any(|word| name.contains(word))
+    };
+    match (history.writers_without_timestamp(), source.reading.ignored.iter().find(is_timestamp)) {
+        (Some(count @ 1..), _) => note!(
+            "ordalia: there is no commit timestamp for {}; their writes may come in any order",
+            many(count, "committed writer")
+        ),
+        (None, Some(name)) => {
+            note!("ordalia: hint: if the field {name} orders the writes of each key, use --map commit={name}")
+        }
+        _ => {}
+    }
 }
 
 fn write_files(args: &CheckArgs, analysis: &Analysis<'_>, judgement: &Judgement) -> anyhow::Result<()> {

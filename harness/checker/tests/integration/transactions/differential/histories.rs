@@ -1,6 +1,8 @@
 //! Small histories: all of them, and random ones. Keys from 10 on are lists, and each value is written once in all.
 
-use ordalia_history::{Event, EventType};
+use std::collections::BTreeMap;
+
+use ordalia_history::{Event, EventType, Process, Value};
 use rand::seq::IndexedRandom;
 use rand::{Rng, RngExt};
 use serde_json::json;
@@ -18,6 +20,10 @@ pub struct Txn {
     pub process: u64,
     pub start: u64,
     pub end: u64,
+    pub timestamp: Option<u64>,
+    /// For the positions of the reads that are parts of predicate reads: the number of the predicate read, and whether it has
+    /// returned the row.
+    pub rows: BTreeMap<usize, (usize, bool)>,
 }
 
 pub fn is_list(key: u64) -> bool {
@@ -54,25 +60,20 @@ pub fn events(txns: &[Txn]) -> Vec<Event> {
             json!(["r", key, if is_list(*key) { json!(seen) } else { json!(seen.last()) }])
         }
     };
-    let event = |txn: &Txn, time, kind| {
-        let (process, value) =
-            (ordalia_history::Process::Client(txn.process), txn.ops.iter().map(op).collect());
-        Event {
-            index: time,
-            time,
-            process,
-            kind,
-            f: "txn".into(),
-            key: None,
-            value,
-            error: None,
-            node: None,
-            intended: None,
-        }
+    events_with(txns, |at| txns[at].ops.iter().map(op).collect())
+}
+
+/// The events of transactions, each with the micro-operations that are given for its position.
+pub fn events_with(txns: &[Txn], ops: impl Fn(usize) -> Vec<Value>) -> Vec<Event> {
+    let event = |at: usize, time, kind| {
+        let commit = txns[at].timestamp.filter(|_| kind != EventType::Invoke).map(|at| json!(["commit", at]));
+        let value = ops(at).into_iter().chain(commit).collect();
+        Event::new(time, time, Process::Client(txns[at].process), kind, "txn".into(), value)
     };
     let mut events: Vec<Event> = txns
         .iter()
-        .flat_map(|txn| [event(txn, txn.start, EventType::Invoke), event(txn, txn.end, txn.outcome)])
+        .enumerate()
+        .flat_map(|(at, txn)| [event(at, txn.start, EventType::Invoke), event(at, txn.end, txn.outcome)])
         .collect();
     events.sort_by_key(|event| (event.time, event.kind));
     events
@@ -80,7 +81,15 @@ pub fn events(txns: &[Txn]) -> Vec<Event> {
 
 /// Each transaction overlaps only the next one, and two processes take turns.
 fn timed(at: u64, ops: Vec<Op>) -> Txn {
-    Txn { ops, outcome: EventType::Ok, process: at % 2, start: 10 * at, end: 10 * at + 15 }
+    Txn {
+        ops,
+        outcome: EventType::Ok,
+        process: at % 2,
+        start: 10 * at,
+        end: 10 * at + 15,
+        timestamp: None,
+        rows: BTreeMap::new(),
+    }
 }
 
 /// All histories of so many transactions with one or two operations on two keys, with every result that is made of
@@ -130,7 +139,8 @@ pub fn random(rng: &mut impl Rng, count: u64, keys: &[u64], chance: f64) -> Vec<
         let outcome =
             *[EventType::Fail, EventType::Info].get(rng.random_range(0..20)).unwrap_or(&EventType::Ok);
         let missed: Vec<bool> = (0..at).map(|other| other + 5 >= at && rng.random_bool(chance)).collect();
-        let mut txn = Txn { ops: Vec::new(), outcome, process, start, end };
+        let mut txn =
+            Txn { ops: Vec::new(), outcome, process, start, end, timestamp: None, rows: BTreeMap::new() };
         for value in (10 * at..).take(rng.random_range(1..=4)) {
             let key = *keys.choose(rng).unwrap();
             let writers = txns
@@ -148,6 +158,13 @@ pub fn random(rng: &mut impl Rng, count: u64, keys: &[u64], chance: f64) -> Vec<
         txns.push(txn);
     }
     txns
+}
+
+/// Gives most transactions that are ok a commit timestamp. These mostly rise, and some are equal.
+pub fn stamp(rng: &mut impl Rng, txns: &mut [Txn]) {
+    for (at, txn) in (0..).zip(txns).filter(|(_, txn)| txn.outcome == EventType::Ok) {
+        txn.timestamp = rng.random_bool(0.85).then(|| at + rng.random_range(0..3));
+    }
 }
 
 /// Changes one result or outcome.

@@ -4,13 +4,15 @@
 //! cargo test --release -p ordalia-checker differential -- --ignored --nocapture
 //! ```
 
-mod histories;
+pub mod histories;
 mod oracle;
+mod predicates;
 
 use std::collections::BTreeSet;
 
-use histories::{Txn, events, mutate, random};
+use histories::{Txn, events, mutate, random, stamp};
 use ordalia_checker::transactions::{Analysis, Builder, Certificate, Level};
+use ordalia_history::Event;
 use ordalia_history::verdict::{Budget, Verdict};
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
@@ -19,35 +21,48 @@ use rand_chacha::ChaCha8Rng;
 const KEYS: [&[u64]; 5] = [&[0, 1], &[0, 1, 2], &[10, 11], &[10, 11, 12], &[0, 10]];
 
 fn compare(txns: &[Txn]) -> Vec<Level> {
-    let (history, holding) = (Builder::of(&events(txns)).unwrap(), oracle::holding(txns));
+    let holding = oracle::holding(txns);
+    expect(&events(txns), &holding);
+    holding
+}
+
+fn text(events: &[Event]) -> String {
+    events.iter().map(|event| serde_json::to_string(event).unwrap() + "\n").collect()
+}
+
+/// Checks that exactly these levels hold.
+fn expect(events: &[Event], holding: &[Level]) {
+    let history = Builder::of(events).unwrap();
     let analysis = Analysis::of(&history, Level::STRICT, &Budget::default());
     for (name, level) in Level::ALL {
         let expected = if holding.contains(&level) { Verdict::Valid } else { Verdict::Invalid };
         assert_eq!(
             analysis.verdict(level),
             expected,
-            "{name}: {txns:?}\n{:?}",
+            "{name}:\n{}{:?}",
+            text(events),
             analysis.judgement().reasons()
         );
     }
-    holding
 }
 
 /// Checks the certificate and the minimal history of one level.
-fn prove(txns: &[Txn], level: Level) -> Option<Certificate> {
-    let history = Builder::of(&events(txns)).unwrap();
+fn prove(events: &[Event], level: Level) -> Option<Certificate> {
+    let history = Builder::of(events).unwrap();
     let analysis = Analysis::of(&history, level, &Budget::default());
     let (verdict, certificate) = (analysis.judgement().valid, analysis.certificate());
     assert_eq!(
         certificate.as_ref().map_or(Ok(Verdict::Unknown), |own| own.verify(&history, level)),
         Ok(verdict),
-        "{level}: {txns:?} {certificate:?}"
+        "{level}: {certificate:?}\n{}",
+        text(events)
     );
     if let Some(minimal) = analysis.minimal() {
         assert_eq!(
             Analysis::of(&Builder::of(&minimal).unwrap(), level, &Budget::default()).verdict(level),
             Verdict::Invalid,
-            "{txns:?}"
+            "{level}:\n{}",
+            text(events)
         );
     }
     certificate
@@ -62,7 +77,14 @@ fn exhaust(count: u32, keys: [u64; 2]) {
     eprintln!("{compared} histories of {count} transactions on the keys {keys:?}");
 }
 
-fn sample(histories: u64) {
+/// The certificate of a similar history is a good forgery.
+fn forge(certificate: Option<Certificate>, events: &[Event], level: Level, holding: &[Level]) {
+    let proved = certificate.and_then(|old| old.verify(&Builder::of(events).unwrap(), level).ok());
+    let is_right = |verdict| (verdict == Verdict::Valid) == holding.contains(&level);
+    assert!(proved.is_none_or(is_right), "{level}:\n{}", text(events));
+}
+
+fn sample(histories: u64, has_timestamps: bool) {
     let mut answers = BTreeSet::new();
     for mut rng in (0..histories).map(ChaCha8Rng::seed_from_u64) {
         let (count, keys, chance) = (
@@ -72,18 +94,19 @@ fn sample(histories: u64) {
         );
         let (mut txns, level) =
             (random(&mut rng, count, keys, chance), Level::ALL.choose(&mut rng).unwrap().1);
+        if has_timestamps {
+            stamp(&mut rng, &mut txns);
+        }
         answers.insert(compare(&txns));
-        let certificate = prove(&txns, level);
-        mutate(&mut rng, &mut txns);
+        let certificate = prove(&events(&txns), level);
+        if has_timestamps && rng.random_bool(0.5) {
+            stamp(&mut rng, &mut txns)
+        } else {
+            mutate(&mut rng, &mut txns)
+        }
         let holding = compare(&txns);
-        prove(&txns, level);
-        // The certificate of a similar history is a good forgery.
-        let proved =
-            certificate.and_then(|old| old.verify(&Builder::of(&events(&txns)).unwrap(), level).ok());
-        assert!(
-            proved.is_none_or(|verdict| (verdict == Verdict::Valid) == holding.contains(&level)),
-            "{level}: {txns:?}"
-        );
+        prove(&events(&txns), level);
+        forge(certificate, &events(&txns), level, &holding);
         answers.insert(holding);
     }
     assert!(answers.len() >= 20, "only {} different answers", answers.len());
@@ -96,7 +119,12 @@ fn all_histories_of_two_transactions() {
 
 #[test]
 fn random_and_mutated_histories() {
-    sample(1_500);
+    sample(1_500, false);
+}
+
+#[test]
+fn random_histories_with_commit_timestamps() {
+    sample(300, true);
 }
 
 #[test]
@@ -104,7 +132,7 @@ fn long_searches_end_with_a_certificate() {
     for mut rng in (0..60).map(ChaCha8Rng::seed_from_u64) {
         let chance = *[0.0, 0.02].choose(&mut rng).unwrap();
         let txns = random(&mut rng, 120, &[0, 1, 2, 3, 4, 5, 6, 7], chance);
-        assert!(Level::ALL[..7].iter().all(|(_, level)| prove(&txns, *level).is_some()));
+        assert!(Level::ALL[..7].iter().all(|(_, level)| prove(&events(&txns), *level).is_some()));
     }
 }
 
@@ -119,5 +147,6 @@ fn all_histories_of_four_transactions_on_registers_and_of_three_on_lists() {
 #[test]
 #[ignore = "takes minutes"]
 fn many_random_and_mutated_histories() {
-    sample(200_000);
+    sample(200_000, false);
+    sample(100_000, true);
 }

@@ -1,14 +1,23 @@
 //! The definitions of the levels, by brute force: every choice of commits, every order, every snapshot.
 //!
-//! Sources: Cerone, Bernardi and Gotsman 2015 for snapshots; Biswas and Enea 2019 for visibility.
+//! Sources: Cerone, Bernardi and Gotsman 2015 for snapshots; Biswas and Enea 2019 for visibility; Adya 1999 for cursor
+//! stability and repeatable read.
 
 use ordalia_checker::transactions::{Base, Level, Order};
 use ordalia_history::EventType;
 
 use crate::transactions::differential::histories::{Op, Txn, is_list};
 
-/// A read of what others have written: its key, and the writer of its last value.
-type Read = (u64, Option<usize>);
+/// A read of what others have written.
+#[derive(Clone, Copy)]
+struct Read {
+    key: u64,
+    last: Option<u64>,
+    /// The writer of the last value.
+    from: Option<usize>,
+    /// The predicate read that it is a part of, and whether that has returned the row.
+    row: Option<(usize, bool)>,
+}
 
 /// The levels that some execution satisfies.
 pub fn holding(all: &[Txn]) -> Vec<Level> {
@@ -93,15 +102,24 @@ impl Execution<'_> {
                 keeps_own(key, one) && of(key).all(|other| one.starts_with(other) || other.starts_with(one))
             })
         };
-        reads().all(|(key, seen)| {
-            let state = self.state(self.order.len(), key);
-            seen.iter().filter(|value| state.contains(value)).zip(&state).all(|(a, b)| a == b) || !agree(key)
-        })
+        let follows_timestamps = |(position, txn): (usize, &usize)| {
+            let txn = &self.all[*txn];
+            self.order[..position].iter().map(|earlier| &self.all[*earlier]).all(|earlier| {
+                let is_shared = |op: &Op| matches!(op, Op::Write(key, _) if earlier.written(*key).next().is_some() && agree(*key));
+                txn.timestamp.is_none() || earlier.timestamp <= txn.timestamp || !txn.ops.iter().any(is_shared)
+            })
+        };
+        self.order.iter().enumerate().all(follows_timestamps)
+            && reads().all(|(key, seen)| {
+                let state = self.state(self.order.len(), key);
+                seen.iter().filter(|value| state.contains(value)).zip(&state).all(|(a, b)| a == b)
+                    || !agree(key)
+            })
     }
 
     /// The reads of a transaction without its own writes, each with its last value; whether it saw its own writes; and
     /// whether it saw one before it made it.
-    fn external(&self, txn: usize) -> (Vec<(u64, Option<u64>)>, bool, bool) {
+    fn external(&self, txn: usize) -> (Vec<Read>, bool, bool) {
         let (ops, mut reads, mut sees_own, mut foresees) = (&self.all[txn].ops, Vec::new(), true, false);
         for (at, op) in ops.iter().enumerate().filter(|_| self.all[txn].outcome == EventType::Ok) {
             let Op::Read(key, seen) = op else { continue };
@@ -109,7 +127,9 @@ impl Execution<'_> {
             match seen.strip_suffix(own.as_slice()).map(|others| others.last().copied()) {
                 _ if !is_list(*key) && !own.is_empty() => sees_own &= seen.last() == own.last(),
                 Some(last) if last.and_then(|last| writer(self.all, last)) != Some(txn) => {
-                    reads.push((*key, last))
+                    let (from, row) =
+                        (last.and_then(|last| writer(self.all, last)), self.all[txn].rows.get(&at).copied());
+                    reads.push(Read { key: *key, last, from, row })
                 }
                 Some(_) => foresees = true,
                 None => sees_own = false,
@@ -119,11 +139,7 @@ impl Execution<'_> {
     }
 
     fn reads(&self, txn: usize) -> Vec<Read> {
-        self.external(txn)
-            .0
-            .into_iter()
-            .map(|(key, last)| (key, last.and_then(|last| writer(self.all, last))))
-            .collect()
+        self.external(txn).0
     }
 
     fn reads_committed(&self) -> bool {
@@ -135,7 +151,7 @@ impl Execution<'_> {
                 seen.iter().all(|value| state.contains(value))
             }
         };
-        let was_current = |position, (key, last): (u64, Option<u64>)| {
+        let was_current = |position, Read { key, last, .. }: Read| {
             (0..=position).any(|commits| self.state(commits, key).last().copied() == last)
         };
         self.all.iter().flat_map(Txn::reads).all(exists)
@@ -147,7 +163,7 @@ impl Execution<'_> {
     fn happened_before(&self, one: usize, other: usize) -> bool {
         let is_parent = |parent: &&usize| {
             self.precedes(**parent, other, Order::Session)
-                || self.reads(other).iter().any(|read| read.1 == Some(**parent))
+                || self.reads(other).iter().any(|read| read.from == Some(**parent))
         };
         self.order
             .iter()
@@ -159,15 +175,20 @@ impl Execution<'_> {
     fn satisfies(&self, Level(base, order): Level) -> bool {
         self.order.iter().enumerate().all(|(position, &txn)| {
             let misses_none = |commits: usize| !self.order[commits..].iter().any(|other| self.precedes(*other, txn, order));
+            let is_read = |commits, read: &Read| self.state(commits, read.key).last().copied() == read.last;
             let is_snapshot = |commits: usize| {
                 let is_unchanged = |op: &Op| !matches!(op, Op::Write(key, _) if self.state(commits, *key) != self.state(position, *key));
-                let is_read = |(key, last): (u64, Option<u64>)| self.state(commits, key).last().copied() == last;
-                misses_none(commits) && self.all[txn].ops.iter().all(is_unchanged) && self.external(txn).0.into_iter().all(is_read)
+                misses_none(commits) && self.all[txn].ops.iter().all(is_unchanged) && self.reads(txn).iter().all(|read| is_read(commits, read))
             };
+            let items = || self.reads(txn).into_iter().filter(|read| read.row.is_none_or(|(_, is_returned)| is_returned));
             let (_, sees_own, foresees) = self.external(txn);
             match base {
                 _ if !misses_none(position) || !sees_own || foresees && base > Base::ReadUncommitted => false,
                 Base::ReadUncommitted | Base::ReadCommitted => true,
+                Base::CursorStability => {
+                    items().all(|read| self.all[txn].written(read.key).next().is_none() || is_read(position, &read))
+                }
+                Base::RepeatableRead => items().all(|read| is_read(position, &read)),
                 Base::Serializable => is_snapshot(position),
                 Base::SnapshotIsolation => (0..=position).any(is_snapshot),
                 _ => self.reads_newest(txn, Level(base, order)),
@@ -177,11 +198,15 @@ impl Execution<'_> {
 
     fn reads_newest(&self, txn: usize, Level(base, order): Level) -> bool {
         let reads = self.reads(txn);
-        reads.iter().enumerate().all(|(at, (key, from))| {
+        reads.iter().enumerate().all(|(at, Read { key, from, row, .. })| {
+            let is_earlier =
+                |read: &Read| read.row.is_none() || read.row.map(|row| row.0) != row.map(|row| row.0);
             let is_visible = |other: usize| match base {
-                Base::MonotonicAtomicView => reads[..at].iter().any(|read| read.1 == Some(other)),
+                Base::MonotonicAtomicView => {
+                    reads[..at].iter().any(|read| read.from == Some(other) && is_earlier(read))
+                }
                 Base::ReadAtomic => {
-                    reads.iter().any(|read| read.1 == Some(other)) || self.precedes(other, txn, order)
+                    reads.iter().any(|read| read.from == Some(other)) || self.precedes(other, txn, order)
                 }
                 _ => self.happened_before(other, txn),
             };

@@ -1,0 +1,71 @@
+//! The order of versions that commit timestamps give, as with Elle's `:transaction-order`.
+//!
+//! Timestamps order only the writers of one key. They say nothing about the order of other transactions, nor about what a
+//! transaction has read. Writers with equal timestamps or without one stay unordered.
+
+use ordalia_history::verdict::text::many;
+
+use super::Facts;
+use crate::transactions::Id;
+use crate::transactions::groups::Groups;
+use crate::transactions::history::Timestamp;
+
+/// The most writers of a key with one timestamp. Each has an edge to each writer with the next timestamp.
+const MOST_TIES: usize = 32;
+
+impl Facts<'_> {
+    /// The commit timestamp of the writer of a version, if it orders the version.
+    pub fn timestamp(&self, version: Id) -> Option<Timestamp> {
+        let timestamp = self.history.commit(self.installer(version)?)?;
+        let key = self.history.key_of(version);
+        (self.history.key(key).flaw.is_none() && !self.is_disordered[key as usize]).then_some(timestamp)
+    }
+
+    /// Whether the timestamps put one version of a key before another.
+    pub fn is_stamped_before(&self, earlier: Id, later: Id) -> bool {
+        self.history.key_of(earlier) == self.history.key_of(later)
+            && self
+                .timestamp(earlier)
+                .zip(self.timestamp(later))
+                .is_some_and(|(earlier, later)| earlier < later)
+    }
+
+    pub(super) fn sort_by_timestamp(&mut self) {
+        if self.history.commits.is_empty() {
+            return;
+        }
+        let stamped = |(_, (key, version))| Some((key, self.timestamp(version)?, version));
+        let mut all: Vec<_> = self.writes.pairs().filter_map(stamped).collect();
+        // Versions with one timestamp stay in the order of their writers.
+        all.sort_by_key(|(key, timestamp, _)| (*key, *timestamp));
+        let mut ties = Groups::new();
+        for tie in all.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
+            tie.iter().for_each(|(.., version)| ties.push(*version));
+            ties.close();
+        }
+        self.ties = ties;
+    }
+
+    /// The versions of a key with one timestamp, and those with the next one.
+    pub fn successions(&self) -> impl Iterator<Item = [&[Id]; 2]> {
+        let tie = |at| &self.ties.get(at)[..self.ties.get(at).len().min(MOST_TIES)];
+        self.neighbours().map(move |at| [tie(at - 1), tie(at)])
+    }
+
+    /// The ties that follow another one of their key.
+    fn neighbours(&self) -> impl Iterator<Item = Id> {
+        let key = |at| self.history.key_of(self.ties.get(at)[0]);
+        (1..self.ties.count()).filter(move |at| key(at - 1) == key(*at))
+    }
+
+    /// Why the timestamps are not used in full, if too many are equal.
+    pub fn coarse_timestamps(&self) -> Option<String> {
+        let mut ties = self.neighbours().flat_map(|at| [at - 1, at]).map(|at| self.ties.get(at));
+        let tie = ties.find(|tie| tie.len() > MOST_TIES)?;
+        Some(format!(
+            "{} of key {} have the same commit timestamp, and at most {MOST_TIES} are supported; use a finer timestamp",
+            many(tie.len(), "writer"),
+            self.history.key_name(self.history.key_of(tie[0]))
+        ))
+    }
+}

@@ -1,0 +1,106 @@
+//! What keeps a history from being judged in full.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::Value;
+use ordalia_history::verdict::text::{self, count, many};
+
+use super::absence::MOST_INFERRED;
+use super::{Predicate, Transactions, short};
+use crate::transactions::Id;
+
+/// The keys and the steps without a verdict that are named.
+const NAMED: usize = 5;
+
+/// Why a key cannot be judged.
+#[derive(Clone, Copy)]
+pub(crate) enum Flaw {
+    ListAndRegister,
+    InitialAgain,
+    Twice {
+        version: Id,
+        writers: [Id; 2],
+    },
+    /// A number and its text are both there.
+    Twins,
+    /// Some transaction has a step that we do not know.
+    UnknownStep,
+}
+
+impl Flaw {
+    /// Whether the values of the key are understood, and only their writers are ambiguous.
+    pub fn is_duplicate(self) -> bool {
+        matches!(self, Self::InitialAgain | Self::Twice { .. })
+    }
+}
+
+/// The first names of micro-operations that we do not know.
+#[derive(Clone, Default)]
+pub(crate) struct UnknownSteps(BTreeSet<String>);
+
+impl UnknownSteps {
+    pub fn note(&mut self, name: &Value) {
+        if self.0.len() < NAMED {
+            self.0.insert(short(name));
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+impl Transactions {
+    /// Why a history is not judged at all; `None` if all its steps are known.
+    pub(crate) fn unsupported(&self) -> Option<String> {
+        let names: Vec<&str> = self.unknown_steps.0.iter().map(String::as_str).collect();
+        let subject = if names.len() == 1 { "step" } else { "steps" };
+        (!names.is_empty()).then(|| {
+            format!(
+                "nothing is judged, because the unsupported {subject} {} may change any key; the supported steps are r, w, \
+                 append, insert, delete and rp",
+                names.join(", ")
+            )
+        })
+    }
+
+    /// Why parts of the history are not judged.
+    pub(crate) fn doubts(&self) -> Vec<String> {
+        let mut doubts: Vec<String> = self.flaws().take(NAMED).collect();
+        let further = self.keys.iter().filter(|key| key.flaw.is_some()).count().checked_sub(NAMED + 1);
+        doubts.extend(further.map(|more| format!("the same for {}", many(more + 1, "further key"))));
+        doubts.extend(self.queries.iter().find_map(|query| {
+            let Predicate::Unknown(value) = &query.predicate else { return None };
+            Some(format!(
+                "the predicate {} of {} is not supported, so the rows that it leaves out are not judged; the supported \
+                 predicates are true, [= value] and [mod modulus remainder]",
+                text::value(value),
+                self.name(query.txn)
+            ))
+        }));
+        doubts.extend(self.is_inference_cut.then(|| {
+            format!(
+                "the predicate reads cover too many rows (about {} absent ones are judged); use fewer keys, or independent objects",
+                count(MOST_INFERRED as u64)
+            )
+        }));
+        doubts
+    }
+
+    /// Why some keys cannot be judged.
+    pub fn flaws(&self) -> impl Iterator<Item = String> {
+        let why = |flaw| match flaw {
+            Flaw::ListAndRegister => "it is used as a list and as a register".to_owned(),
+            Flaw::InitialAgain => "its initial value is written again".to_owned(),
+            Flaw::Twice { version, writers } => {
+                let [first, second] = writers.map(|txn| self.name(txn));
+                format!("{} is written twice, by {first} and {second}", text::value(&self.value(version)))
+            }
+            Flaw::Twins => "a number is also there as a text; --coerce takes them for equal".to_owned(),
+            Flaw::UnknownStep => "an unsupported step may change it".to_owned(),
+        };
+        (0..).zip(&self.keys).filter_map(move |(id, key)| {
+            Some(format!("key {} is not judged: {}", self.key_name(id), why(key.flaw?)))
+        })
+    }
+}

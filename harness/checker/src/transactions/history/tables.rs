@@ -1,0 +1,193 @@
+//! Gives numbers to keys and versions, and adds micro-operations to the last transaction.
+
+use foldhash::HashMap;
+use ordalia_history::{MicroOp, Operand, Outcome, Value};
+
+use super::steps::Verb;
+use super::{Access, Atom, Flaw, Key, Op, Transactions, Version};
+use crate::transactions::{Id, NONE};
+
+/// A history, with the indices that are needed only while it grows.
+pub(super) struct Tables {
+    pub history: Transactions,
+    keys: HashMap<Atom, Id>,
+    versions: HashMap<(Id, Atom), Id>,
+}
+
+impl Default for Tables {
+    fn default() -> Self {
+        Self { history: Transactions::empty(), keys: HashMap::default(), versions: HashMap::default() }
+    }
+}
+
+impl Tables {
+    /// Adds a read, a write, an append or a delete.
+    pub fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
+        let key = self.history.atoms.of(key);
+        let key = self.key(key);
+        let Transactions { assumptions, atoms, keys, .. } = &mut self.history;
+        let is_initial = verb != Verb::Append && *value == assumptions.initial;
+        let atom = match value {
+            _ if verb == Verb::Delete => Atom::DEAD,
+            _ if is_initial => Atom::NIL,
+            Value::Null if verb != Verb::Append => Atom::MISSING,
+            Value::Array(elements) if verb == Verb::Read && keys[key as usize].is_list != Some(false) => {
+                let elements: Vec<Atom> = elements.iter().map(|element| atoms.of(element)).collect();
+                return self.read_list(key, elements.into_iter());
+            }
+            _ => atoms.of(value),
+        };
+        self.access(verb, key, atom);
+    }
+
+    /// Does what [`add`](Self::add) does, without looking at a [`Value`].
+    pub fn add_integers(&mut self, MicroOp { verb, key: name, operand }: MicroOp<'_>) {
+        let (verb, key) = (Verb::from(verb), self.history.atoms.of_integer(name));
+        let key = self.key(key);
+        match operand {
+            _ if !self.history.assumptions.initial.is_null() => {
+                self.add(verb, &name.into(), &operand.to_value())
+            }
+            Operand::Nil => self.access(verb, key, Atom::NIL),
+            Operand::Integer(value) => {
+                let atom = self.history.atoms.of_integer(value);
+                self.access(verb, key, atom);
+            }
+            Operand::List(elements) if verb == Verb::Read && self.history.key(key).is_list != Some(false) => {
+                self.read_list(key, elements.iter().map(|element| Atom::of_short(*element)))
+            }
+            Operand::List(_) => self.add(verb, &name.into(), &operand.to_value()),
+        }
+    }
+
+    fn access(&mut self, verb: Verb, key: Id, value: Atom) {
+        if value != Atom::NIL && value != Atom::MISSING {
+            self.use_as(key, verb == Verb::Append);
+        }
+        let version = self.version(key, value);
+        if verb != Verb::Read {
+            self.write(self.history.count() - 1, key, version);
+        }
+        let kind = if verb == Verb::Read { Access::Read } else { Access::Write };
+        self.history.ops.push(Op { version, key, kind });
+    }
+
+    /// Notes that a key is a list, or a register.
+    pub fn use_as(&mut self, key: Id, is_list: bool) {
+        if *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list {
+            self.flaw(key, Flaw::ListAndRegister);
+        }
+    }
+
+    pub fn write(&mut self, txn: Id, key: Id, version: Id) {
+        let history = &mut self.history;
+        match history.outcome_of(version) {
+            _ if history.is_initial(version) => self.flaw(key, Flaw::InitialAgain),
+            // A client may try again after a failure.
+            None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
+            Some(_) if history.txn(txn).outcome == Outcome::Fail => {}
+            Some(_) => {
+                let writers = [history.writer(version), txn];
+                self.flaw(key, Flaw::Twice { version, writers });
+            }
+        }
+    }
+
+    fn read_list(&mut self, key: Id, elements: impl ExactSizeIterator<Item = Atom> + Clone) {
+        self.use_as(key, true);
+        let Transactions { keys, versions, .. } = &mut self.history;
+        let (Key { longest, initial, .. }, length) = (&keys[key as usize], elements.len());
+        let (known, initial) = (longest.len(), *initial);
+        let is_known = |(version, element): (&Id, Atom)| versions[*version as usize].value == element;
+        if !longest.iter().zip(elements.clone()).all(is_known) {
+            for element in elements {
+                let version = self.version(key, element);
+                self.history.forks.push(version);
+            }
+            let Transactions { forks, ops, .. } = &mut self.history;
+            let version = *forks.close().last().unwrap_or(&initial);
+            return ops.push(Op { version, key, kind: Access::Fork(forks.count() - 1) });
+        }
+        for element in elements.skip(known) {
+            let (version, reader) = (self.version(key, element), self.history.count() - 1);
+            let Key { longest, witness, .. } = &mut self.history.keys[key as usize];
+            longest.push(version);
+            *witness = reader;
+        }
+        let version = *self.history.key(key).longest[..length].last().unwrap_or(&initial);
+        self.history.ops.push(Op { version, key, kind: Access::Prefix(length as u32) });
+    }
+
+    pub fn has_key(&self, name: &Value) -> bool {
+        self.history.atoms.find(name).is_some_and(|name| self.keys.contains_key(&name))
+    }
+
+    pub fn key(&mut self, name: Atom) -> Id {
+        let Transactions { keys, versions, .. } = &mut self.history;
+        *self.keys.entry(name).or_insert_with(|| {
+            let key = keys.len() as Id;
+            keys.push(Key {
+                name,
+                initial: versions.len() as Id,
+                first_value: Atom::NIL,
+                is_list: None,
+                longest: Vec::new(),
+                witness: NONE,
+                flaw: None,
+            });
+            versions.push(Version { value: Atom::NIL, key, writer: NONE });
+            key
+        })
+    }
+
+    /// The version of a key with this value. Each deletion is a new one.
+    pub fn version(&mut self, key: Id, value: Atom) -> Id {
+        let Transactions { keys, versions, has_deletes, .. } = &mut self.history;
+        let mut new = || {
+            versions.push(Version { value, key, writer: NONE });
+            versions.len() as Id - 1
+        };
+        match value {
+            Atom::NIL => keys[key as usize].initial,
+            Atom::DEAD => {
+                *has_deletes = true;
+                new()
+            }
+            value => *self.versions.entry((key, value)).or_insert_with(new),
+        }
+    }
+
+    /// Notes why a key cannot be judged. A duplicate is the mildest reason, so any other one replaces it.
+    pub fn flaw(&mut self, key: Id, why: Flaw) {
+        let flaw = &mut self.history.keys[key as usize].flaw;
+        if flaw.is_none_or(|known| known.is_duplicate() && !why.is_duplicate()) {
+            *flaw = Some(why);
+        }
+    }
+
+    /// Notes what shows only when all keys and versions are known.
+    pub fn close(&mut self) {
+        let Transactions { keys, versions, ops, assumptions, .. } = &mut self.history;
+        // In a list nil is the empty list, whatever registers hold at first.
+        let reads = if assumptions.initial.is_null() { &mut [] } else { ops.items_mut() };
+        for op in reads.iter_mut().filter(|op| op.kind == Access::Read) {
+            let key = &keys[op.key as usize];
+            if key.is_list == Some(true) && versions[op.version as usize].value == Atom::MISSING {
+                op.version = key.initial;
+            }
+        }
+        for version in 0..versions.len() {
+            let Transactions { keys, versions, atoms, .. } = &self.history;
+            let Version { key, value, writer: NONE } = versions[version] else { continue };
+            if atoms.twin(value).is_some_and(|twin| self.versions.contains_key(&(key, twin)))
+                || atoms.twin(keys[key as usize].name).is_some_and(|twin| self.keys.contains_key(&twin))
+            {
+                self.flaw(key, Flaw::Twins);
+            }
+        }
+        // A step that we do not know may have changed any key.
+        if !self.history.unknown_steps.is_empty() {
+            self.history.keys.iter_mut().for_each(|key| key.flaw = Some(Flaw::UnknownStep));
+        }
+    }
+}
