@@ -7,17 +7,15 @@
 //! | `commit_offsets` | the last polled offset of each key | the same |
 //! | `list_committed_offsets` | keys | offsets; the client goes on from there, like a new consumer |
 
-mod anomalies;
 mod committed;
 mod logs;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use anomalies::Anomalies;
 use committed::CommittedOffsets;
 use logs::Logs;
-use ordalia_checker::{Checker, CheckerInfo};
+use ordalia_checker::{Checker, CheckerInfo, properties};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings};
 use ordalia_history::{Event, EventType, Value};
@@ -37,19 +35,12 @@ pub(crate) const REQUIRES: &[&str] = &["send", "poll", COMMIT, LIST];
 const COMMIT: &str = "commit_offsets";
 const LIST: &str = "list_committed_offsets";
 
-/// The checkers of this workload.
-pub(crate) static CHECKERS: &[CheckerInfo] = &[
-    CheckerInfo {
-        name: NAME,
-        about: "each offset of a log has one message, and polls neither skip a message nor go back",
-        make: |_| Box::new(Anomalies),
-    },
-    CheckerInfo {
-        name: committed::NAME,
-        about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
-        make: |_| Box::new(CommittedOffsets),
-    },
-];
+/// The checker that only this workload has.
+pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
+    name: committed::NAME,
+    about: "the listed offset of a log is never beyond what was committed, so a new consumer skips no message",
+    make: |_| Box::new(CommittedOffsets),
+}];
 
 type Offsets = BTreeMap<String, i64>;
 type Messages = BTreeMap<String, Vec<(i64, Value)>>;
@@ -184,7 +175,7 @@ impl Workload for Kafka {
             .expecting(["send", "poll", COMMIT, LIST])
             .observing(&["send"], |one| one.f == "poll" && !highest(&one.output).is_empty())
             .sparing([COMMIT, LIST]);
-        with_general(vec![Box::new(Anomalies), Box::new(CommittedOffsets)], stats)
+        with_general(vec![Box::new(properties::Kafka::default()), Box::new(CommittedOffsets)], stats)
     }
 }
 

@@ -10,6 +10,7 @@
 mod bank;
 mod convergence;
 mod counter;
+mod kafka;
 mod long_fork;
 mod monotonic;
 mod registry;
@@ -22,6 +23,7 @@ mod unique_ids;
 pub use bank::Bank;
 pub use convergence::Convergence;
 pub use counter::Counter;
+pub use kafka::Kafka;
 pub use long_fork::LongFork;
 pub use monotonic::Monotonic;
 pub use registry::PROPERTIES;

@@ -3,7 +3,7 @@
 use ordalia_history::Value;
 
 use super::{
-    Bank, Convergence, Counter, Guarantee, LongFork, Monotonic, Sequential, SessionGuarantee, SetFull,
+    Bank, Convergence, Counter, Guarantee, Kafka, LongFork, Monotonic, Sequential, SessionGuarantee, SetFull,
     TotalQueue, UniqueIds,
 };
 use crate::{Checker, CheckerInfo};
@@ -79,6 +79,16 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         name: "convergence",
         about: "after the last write all nodes come to show the same",
         make: |_| Box::new(Convergence::default()),
+    },
+    CheckerInfo {
+        name: "kafka",
+        about: "each offset of a log has one message, and polls neither skip a message nor go back",
+        make: |_| Box::new(Kafka { strict: false }),
+    },
+    CheckerInfo {
+        name: "kafka-strict",
+        about: "kafka, and transactions do not interleave, offsets follow real time, and subscribers do not jump",
+        make: |_| Box::new(Kafka { strict: true }),
     },
 ];
 

@@ -1,0 +1,54 @@
+//! Cycles of transactions, by the names of Adya and Elle.
+//!
+//! A consumer gets only committed messages, so a transaction commits after all whose messages it has polled. The order of the
+//! messages in a log says nothing about the order of commits, so a cycle that needs it is tolerated.
+
+use super::Anomalies;
+use super::graph::Kind::{Realtime, Wr, Ww};
+use super::graph::{Edge, Graph, Kind};
+use super::logs::Logs;
+use crate::wording::{describe, listed, wrong};
+use crate::{Message, message};
+
+/// The names of cycles and their kinds of edges. Each has at least one edge of its first kind.
+const CLASSES: [(&str, &[Kind]); 6] = [
+    ("G1c", &[Wr]),
+    ("G1c-realtime", &[Wr, Realtime]),
+    ("G0", &[Ww]),
+    ("G0-realtime", &[Ww, Realtime]),
+    ("G1c", &[Wr, Ww]),
+    ("G1c-realtime", &[Wr, Ww, Realtime]),
+];
+
+/// Reports the cycles of each class, unless there is one with fewer kinds of edges.
+pub(super) fn check(logs: &Logs<'_>, anomalies: &mut Anomalies) {
+    let (graph, mut found) = (Graph::of(logs), Vec::<&[Kind]>::new());
+    for (name, kinds) in CLASSES {
+        let is_part = |known: &&[Kind]| known[0] == kinds[0] && known.iter().all(|kind| kinds.contains(kind));
+        let cycles = if found.iter().any(is_part) { Vec::new() } else { graph.cycles(kinds) };
+        found.extend(cycles.first().map(|_| kinds));
+        for cycle in &cycles {
+            anomalies.add_unless(kinds.contains(&Ww), name, || explain(logs, cycle));
+        }
+    }
+}
+
+fn explain(logs: &Logs<'_>, cycle: &[Edge]) -> Message {
+    let history = logs.history;
+    let operation = |at: usize| history.all[at].operation;
+    let step = |edge: &Edge| {
+        let (first, second) = (describe(operation(edge.from)), describe(operation(edge.to)));
+        if edge.kind == Realtime {
+            return message!("{} completed before {} began", first, second);
+        }
+        let content = history.show(edge.message);
+        let key = history.keys[history.messages[edge.message].0].as_str().unwrap_or_default();
+        if edge.kind == Wr {
+            message!("{} sent {} to key {key} and {} polled it", first, content, second)
+        } else {
+            message!("{} sent to key {key} just before the message {} of {}", first, content, second)
+        }
+    };
+    let cycle_text = message!("these operations have no order: {}", listed(cycle.iter().map(step)));
+    cycle_text.with(cycle.first().map(|edge| wrong(operation(edge.to))))
+}

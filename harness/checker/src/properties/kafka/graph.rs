@@ -1,0 +1,150 @@
+//! The dependencies between transactions, and their cycles.
+//!
+//! Real time relates almost all pairs of transactions. So it is a row of further vertices, one for each invocation, and the
+//! graph stays linear.
+
+use std::collections::VecDeque;
+
+use foldhash::HashMap;
+
+use super::logs::Logs;
+
+/// Why one transaction comes before another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    /// The second sent the message after one of the first.
+    Ww,
+    /// The second polled a message of the first.
+    Wr,
+    /// The first was ok before the second began.
+    Realtime,
+}
+
+#[derive(Clone, Copy)]
+pub(super) struct Edge {
+    pub from: usize,
+    pub to: usize,
+    pub kind: Kind,
+    /// The message that the second transaction sent or polled; 0 for real time.
+    pub message: usize,
+}
+
+/// The vertices are the positions of the transactions, followed by their invocations.
+pub(super) struct Graph {
+    transactions: usize,
+    outgoing: Vec<Vec<Edge>>,
+    incoming: Vec<Vec<(usize, Kind)>>,
+}
+
+impl Graph {
+    pub fn of(logs: &Logs<'_>) -> Self {
+        let (all, count) = (&logs.history.all, logs.history.all.len());
+        let mut graph = Self {
+            transactions: count,
+            outgoing: vec![Vec::new(); 2 * count],
+            incoming: vec![Vec::new(); 2 * count],
+        };
+        for log in &logs.entries {
+            for (first, second) in log.values().zip(log.values().skip(1)) {
+                graph.add(logs.sender(first.message), Kind::Ww, logs.sender(second.message), second.message);
+            }
+        }
+        for (at, txn) in all.iter().enumerate() {
+            txn.polled().for_each(|record| {
+                graph.add(logs.sender(record.message), Kind::Wr, Some(at), record.message)
+            });
+            let invocation = |at: usize| (at < count).then_some(count + at);
+            let end = txn.operation.complete_index.filter(|_| txn.is_ok());
+            let next = end.map(|end| all.partition_point(|other| other.operation.invoke_index < end));
+            graph.add(Some(at), Kind::Realtime, next.and_then(invocation), 0);
+            graph.add(invocation(at), Kind::Realtime, Some(at), 0);
+            graph.add(invocation(at), Kind::Realtime, invocation(at + 1), 0);
+        }
+        graph
+    }
+
+    fn add(&mut self, from: Option<usize>, kind: Kind, to: Option<usize>, message: usize) {
+        if let Some((from, to)) = from.zip(to).filter(|(from, to)| from != to) {
+            self.outgoing[from].push(Edge { from, to, kind, message });
+            self.incoming[to].push((from, kind));
+        }
+    }
+
+    /// For each strongly connected component of the edges of these kinds, a short cycle that begins with an edge of the first
+    /// kind. The edges of a cycle connect transactions.
+    pub fn cycles(&self, kinds: &[Kind]) -> Vec<Vec<Edge>> {
+        let components = self.components(kinds);
+        let mut is_reported = vec![false; components.len()];
+        let is_first = |edge: &&Edge| {
+            let component = components[edge.from];
+            kinds.first() == Some(&edge.kind)
+                && component == components[edge.to]
+                && !std::mem::replace(&mut is_reported[component], true)
+        };
+        let firsts = self.outgoing.iter().flatten().filter(is_first);
+        let is_inside =
+            |edge: &Edge| kinds.contains(&edge.kind) && components[edge.from] == components[edge.to];
+        firsts.map(|first| self.close(*first, &is_inside)).collect()
+    }
+
+    /// The component of each vertex, named by one of its vertices (Kosaraju's algorithm).
+    fn components(&self, kinds: &[Kind]) -> Vec<usize> {
+        let mut components = vec![usize::MAX; self.outgoing.len()];
+        let mut waiting = Vec::new();
+        for root in self.postorder(kinds).into_iter().rev() {
+            waiting.push(root);
+            while let Some(vertex) = waiting.pop() {
+                if components[vertex] == usize::MAX {
+                    components[vertex] = root;
+                    let before = self.incoming[vertex].iter().filter(|(_, kind)| kinds.contains(kind));
+                    waiting.extend(before.map(|(from, _)| *from));
+                }
+            }
+        }
+        components
+    }
+
+    fn postorder(&self, kinds: &[Kind]) -> Vec<usize> {
+        let (mut is_visited, mut order, mut path) =
+            (vec![false; self.outgoing.len()], Vec::new(), Vec::new());
+        for root in 0..self.outgoing.len() {
+            if !std::mem::replace(&mut is_visited[root], true) {
+                path.push((root, self.outgoing[root].iter()));
+            }
+            while let Some((_, edges)) = path.last_mut() {
+                match edges.find(|edge| kinds.contains(&edge.kind) && !is_visited[edge.to]) {
+                    Some(edge) => {
+                        is_visited[edge.to] = true;
+                        path.push((edge.to, self.outgoing[edge.to].iter()));
+                    }
+                    None => order.extend(path.pop().map(|(vertex, _)| vertex)),
+                }
+            }
+        }
+        order
+    }
+
+    /// The cycle through an edge with the fewest transactions.
+    fn close(&self, first: Edge, is_inside: &dyn Fn(&Edge) -> bool) -> Vec<Edge> {
+        let (mut reached_by, mut waiting) = (HashMap::default(), VecDeque::from([first]));
+        while let Some(edge) = waiting.pop_front().filter(|_| !reached_by.contains_key(&first.from)) {
+            if reached_by.contains_key(&edge.to) {
+                continue;
+            }
+            reached_by.insert(edge.to, edge);
+            for next in self.outgoing[edge.to].iter().filter(|next| is_inside(next)) {
+                if next.to < self.transactions { waiting.push_back(*next) } else { waiting.push_front(*next) }
+            }
+        }
+        let mut cycle: Vec<Edge> = Vec::new();
+        let back = |edge: &&Edge| reached_by.get(&edge.from).filter(|_| edge.to != first.to);
+        for edge in std::iter::successors(reached_by.get(&first.from), back) {
+            match cycle.last_mut().filter(|_| edge.to >= self.transactions) {
+                Some(later) => later.from = edge.from,
+                None => cycle.push(*edge),
+            }
+        }
+        cycle.reverse();
+        cycle
+    }
+}

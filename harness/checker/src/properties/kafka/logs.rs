@@ -1,0 +1,226 @@
+//! What the history shows of each log, and the anomalies of single messages.
+//!
+//! Every poll shows offsets, even one of an aborted transaction, because a consumer must never be given wrong data. A send
+//! shows its offset only if its transaction has committed: it was ok, or its outcome is unknown and one of its messages was
+//! polled.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use ordalia_history::{Operation, Outcome};
+
+use super::Anomalies;
+use super::transactions::{Record, Transaction, Transactions};
+use crate::message;
+use crate::wording::{describe, found, wrong};
+
+/// A message at an offset, and the first operation that showed it there.
+#[derive(Clone, Copy)]
+pub(super) struct Entry<'a> {
+    pub message: usize,
+    pub witness: &'a Operation,
+}
+
+/// What is known about one message.
+#[derive(Clone, Default)]
+struct Trace<'a> {
+    /// The positions of the transactions that sent the message, once for each send.
+    senders: Vec<usize>,
+    /// The first ok transaction that polled the message.
+    reader: Option<&'a Operation>,
+    /// The offsets of the message, in the order in which they were found.
+    offsets: Vec<i64>,
+}
+
+/// The logs of all keys.
+pub(super) struct Logs<'a> {
+    pub history: &'a Transactions<'a>,
+    /// For each key, the first message that was found at each offset.
+    pub entries: Vec<BTreeMap<i64, Entry<'a>>>,
+    traces: Vec<Trace<'a>>,
+    /// Whether each transaction has certainly committed.
+    is_committed: Vec<bool>,
+}
+
+impl<'a> Logs<'a> {
+    /// Puts the logs together, and reports offsets with several messages and messages with several offsets.
+    pub fn of(history: &'a Transactions<'a>, anomalies: &mut Anomalies) -> Self {
+        let mut traces = vec![Trace::default(); history.messages.len()];
+        for (at, txn) in history.all.iter().enumerate() {
+            txn.sends.iter().for_each(|send| traces[send.message].senders.push(at));
+            for record in txn.polled().filter(|_| txn.is_ok()) {
+                traces[record.message].reader.get_or_insert(txn.operation);
+            }
+        }
+        let is_shown =
+            |send: &Record| traces[send.message].reader.is_some() && traces[send.message].senders.len() == 1;
+        let has_committed = |txn: &Transaction<'_>| {
+            txn.is_ok() || txn.operation.outcome == Outcome::Info && txn.sends.iter().any(is_shown)
+        };
+        let is_committed = history.all.iter().map(has_committed).collect();
+        let mut logs =
+            Self { history, entries: vec![BTreeMap::new(); history.keys.len()], traces, is_committed };
+        for (at, txn) in history.all.iter().enumerate() {
+            let sends = if logs.is_committed[at] { txn.sends.as_slice() } else { &[] };
+            sends.iter().for_each(|send| logs.place(txn.operation, send, anomalies));
+        }
+        for txn in &history.all {
+            txn.polled().for_each(|record| logs.place(txn.operation, record, anomalies));
+        }
+        logs
+    }
+
+    fn place(&mut self, witness: &'a Operation, record: &Record, anomalies: &mut Anomalies) {
+        let (history, Record { key, message, offset }) = (self.history, *record);
+        let trace = &mut self.traces[message];
+        let Some(offset) = offset.filter(|offset| !trace.offsets.contains(offset)) else { return };
+        trace.offsets.push(offset);
+        let shows = || {
+            let content = found(history.messages[message].1);
+            message!("{}{} has message {} at offset {offset}", history.of_key(key), wrong(witness), content)
+        };
+        let first = *self.entries[key].entry(offset).or_insert(Entry { message, witness });
+        if first.message != message {
+            anomalies.add("inconsistent-offsets", || {
+                message!(
+                    "{}, but {} has {} there",
+                    shows(),
+                    describe(first.witness),
+                    history.show(first.message)
+                )
+            });
+        }
+        if trace.offsets.len() > trace.senders.len().max(1) {
+            anomalies.add("duplicate", || message!("{}, but it is also at {}", shows(), trace.offsets[0]));
+        }
+    }
+
+    /// The position of the transaction that sent a message; `None` unless it was sent exactly once.
+    pub fn sender(&self, message: usize) -> Option<usize> {
+        let senders = &self.traces[message].senders;
+        senders.first().copied().filter(|_| senders.len() == 1)
+    }
+
+    /// The offset of a polled message, if the poll or another operation shows it.
+    pub fn polled_offset(&self, record: &Record) -> Option<i64> {
+        record.offset.or_else(|| self.only_offset(record.message))
+    }
+
+    /// The offset of a message that the transaction at this position sent, if the message is certainly in the log.
+    pub fn sent_offset(&self, txn: usize, send: &Record) -> Option<i64> {
+        send.offset.filter(|_| self.is_committed[txn]).or_else(|| self.only_offset(send.message))
+    }
+
+    fn only_offset(&self, message: usize) -> Option<i64> {
+        let offsets = &self.traces[message].offsets;
+        self.sender(message).and(offsets.first().copied()).filter(|_| offsets.len() == 1)
+    }
+
+    /// The first message of a key within these offsets.
+    pub fn first_within(&self, key: usize, offsets: Range<i64>) -> Option<(i64, Entry<'a>)> {
+        let (offset, entry) = self.entries[key].range(offsets.start..).next()?;
+        (*offset < offsets.end).then_some((*offset, *entry))
+    }
+
+    /// Reports polled messages that no committed transaction can have sent.
+    pub fn check_polled(&self, anomalies: &mut Anomalies) {
+        let history = self.history;
+        for (at, txn) in history.all.iter().enumerate() {
+            for record in txn.polled() {
+                let returned = || {
+                    let content = found(history.messages[record.message].1);
+                    message!(
+                        "{}{} returned message {}",
+                        history.of_key(record.key),
+                        wrong(txn.operation),
+                        content
+                    )
+                };
+                let sender = |at: usize| history.all[at].operation;
+                match self.traces[record.message].senders[..] {
+                    [] => anomalies.add("garbage-read", || message!("{}, which nobody sent", returned())),
+                    [own] if own == at => anomalies.add("precommitted-read", || {
+                        message!("{}, which it had sent itself and not yet committed", returned())
+                    }),
+                    ref all @ [first, ..]
+                        if txn.is_ok() && all.iter().all(|at| sender(*at).outcome == Outcome::Fail) =>
+                    {
+                        anomalies.add("G1a", || {
+                            message!("{}, but {} failed", returned(), describe(sender(first)))
+                        });
+                    }
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Reports committed messages that were never polled, and says if the history shows too little.
+    pub fn check_sent(&self, anomalies: &mut Anomalies) {
+        let (history, highest) = (self.history, self.highest_polled());
+        let (mut unseen, mut acknowledged) = (Vec::new(), 0);
+        for (_, txn) in history.all.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
+            acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
+            for send in txn.sends.iter().filter(|send| self.traces[send.message].reader.is_none()) {
+                match self.traces[send.message].offsets.iter().max().zip(highest[send.key]) {
+                    Some((offset, (later, reader))) if *offset <= later => anomalies.add("lost-write", || {
+                        message!(
+                            "{}{} sent {} to offset {offset}; no poll returned it, although {} reached offset {later}",
+                            history.of_key(send.key),
+                            wrong(txn.operation),
+                            history.show(send.message),
+                            describe(reader)
+                        )
+                    }),
+                    _ => unseen.extend(txn.is_ok().then_some(txn.operation)),
+                }
+            }
+        }
+        self.check_evidence(&unseen, acknowledged, anomalies);
+    }
+
+    /// For each key, the highest offset that an ok transaction has certainly reached.
+    fn highest_polled(&self) -> Vec<Option<(i64, &'a Operation)>> {
+        let mut highest = vec![None; self.entries.len()];
+        for (trace, (key, _)) in self.traces.iter().zip(&self.history.messages) {
+            if let Some((offset, reader)) = trace.offsets.iter().min().zip(trace.reader)
+                && highest[*key].is_none_or(|(known, _)| known < *offset)
+            {
+                highest[*key] = Some((*offset, reader));
+            }
+        }
+        highest
+    }
+
+    fn check_evidence(&self, unseen: &[&Operation], acknowledged: usize, anomalies: &mut Anomalies) {
+        let (history, findings) = (self.history, &mut anomalies.findings);
+        let polled = self.traces.iter().filter(|trace| trace.reader.is_some()).count();
+        if polled == 0 {
+            findings.unknown("nothing", || "no poll returned a message");
+        }
+        if let Some(first) = unseen.first() {
+            findings.unknown("unseen", || {
+                message!(
+                    "{} of {acknowledged} acknowledged messages were never polled, so they may be lost; the first is {}",
+                    unseen.len(),
+                    describe(first)
+                )
+            });
+        }
+        for (message, trace) in self.traces.iter().enumerate() {
+            let [first, second, ..] = trace.senders[..] else { continue };
+            findings.unknown("repeated-message", || {
+                message!(
+                    "{}message {} is in {} and in {}; only unique messages show whether one is lost or duplicated",
+                    history.of_key(history.messages[message].0),
+                    history.show(message),
+                    describe(history.all[first].operation),
+                    describe(history.all[second].operation)
+                )
+            });
+        }
+        findings.detail("acknowledged", acknowledged);
+        findings.detail("polled", polled);
+        findings.detail("unseen", unseen.len());
+    }
+}
