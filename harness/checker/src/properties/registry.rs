@@ -51,6 +51,11 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         make: |_| Box::new(TotalQueue::default()),
     },
     CheckerInfo {
+        name: "total-queue-at-least-once",
+        about: "total-queue, but a value may be dequeued again",
+        make: |_| Box::new(TotalQueue { at_least_once: true, ..TotalQueue::default() }),
+    },
+    CheckerInfo {
         name: "unique-ids",
         about: "no identifier is generated twice",
         make: |_| Box::new(UniqueIds),

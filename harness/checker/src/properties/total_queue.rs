@@ -1,11 +1,11 @@
 //! `total-queue`: every enqueued value is dequeued exactly once.
 //!
 //! Source: Jepsen's `checker/total-queue`. This checker is stricter: a value that is dequeued twice is a
-//! violation.
+//! violation. `total-queue-at-least-once` allows that, as Jepsen does.
 //!
-//! Assumes: `enqueue` with a value; `dequeue` completes with a value, or fails (with the error `empty`, or
-//! none) if the queue is empty; `drain` completes with a list of values and leaves the queue empty. The order
-//! does not matter. Each key is checked alone. Equal values are counted.
+//! Assumes: `enqueue` with a value; `dequeue` completes with a value, and if the queue is empty it completes with
+//! null or fails (with the error `empty`, or none); `drain` completes with a list of values and leaves the queue empty. The
+//! order does not matter. Each key is checked alone. Equal values are counted.
 //!
 //! An acknowledged value is *lost* if it was never dequeued, although the queue was empty at a later time.
 //! The verdict is unknown if nothing shows that the queue was empty, or if a dequeue with unknown outcome may
@@ -74,6 +74,7 @@ impl<'a> Queue<'a> {
                 history.first_attempt = history.first_attempt.or(Some(operation));
                 history.acknowledged.extend((outcome == Outcome::Ok).then_some(operation));
             }
+            ("dequeue", Outcome::Ok) if operation.output.is_null() => self.last_empty = Some(operation),
             ("dequeue", Outcome::Ok) => self.of(&operation.output).taken.push(operation),
             ("dequeue", Outcome::Fail) => {
                 let empty = operation.error.as_ref().is_none_or(|error| error.kind.contains("empty"));
@@ -96,7 +97,7 @@ impl<'a> Queue<'a> {
 
 impl Checker for TotalQueue {
     fn name(&self) -> &str {
-        "total-queue"
+        if self.at_least_once { "total-queue-at-least-once" } else { "total-queue" }
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
