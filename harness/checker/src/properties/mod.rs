@@ -19,6 +19,7 @@ mod session;
 mod set_full;
 mod total_queue;
 mod unique_ids;
+mod watch;
 
 pub use bank::Bank;
 pub use convergence::Convergence;
@@ -32,3 +33,4 @@ pub use session::{Guarantee, SessionGuarantee};
 pub use set_full::SetFull;
 pub use total_queue::TotalQueue;
 pub use unique_ids::UniqueIds;
+pub use watch::Watch;

@@ -4,7 +4,7 @@ use ordalia_history::Value;
 
 use super::{
     Bank, Convergence, Counter, Guarantee, Kafka, LongFork, Monotonic, Sequential, SessionGuarantee, SetFull,
-    TotalQueue, UniqueIds,
+    TotalQueue, UniqueIds, Watch,
 };
 use crate::{Checker, CheckerInfo};
 
@@ -94,6 +94,11 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         name: "kafka-strict",
         about: "kafka, and transactions do not interleave, offsets follow real time, and subscribers do not jump",
         make: |_| Box::new(Kafka { strict: true }),
+    },
+    CheckerInfo {
+        name: "watch",
+        about: "a watch reports every change of its keys once and in order, and can be resumed from a revision",
+        make: |_| Box::new(Watch),
     },
 ];
 

@@ -15,7 +15,7 @@ const SPECIFIC_TERMS: [&str; 9] =
     ["raft", "bully", "sensor", "sensors", "gauge", "znode", "znodes", "ephemeral", "ephemerals"];
 
 /// Exceptions: a term, the path where it may occur, and the reason.
-const ALLOWED: [(&str, &str, &str); 22] = [
+const ALLOWED: &[(&str, &str, &str)] = &[
     ("echo", "external/", "target files can name the requests of Maelstrom"),
     ("broadcast", "external/src/samples.rs", "the same"),
     ("ring", "external/src/access/tls.rs", "a library of cryptography"),
@@ -37,6 +37,7 @@ const ALLOWED: [(&str, &str, &str); 22] = [
     ("etcd", "history/src/porcupine/", "Porcupine's histories are logs of Jepsen's etcd test"),
     ("etcd", "cli/src/args/check.rs", "the same"),
     ("etcd", "tools/speed/", "the same"),
+    ("etcd", "checker/src/properties/watch/mod.rs", "its tests are the source of the guarantees"),
     ("broadcast", "checker/src/properties/convergence.rs", "the property is that of Maelstrom's workload"),
 ];
 

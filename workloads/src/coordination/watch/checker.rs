@@ -1,4 +1,4 @@
-//! `watch`: a persistent watch reports every change, in order.
+//! `watch-log`: a persistent watch reports every change, in order.
 //!
 //! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and persistent watches of ZooKeeper 3.6.
 //!
@@ -51,7 +51,7 @@ struct Log<'a> {
 
 impl Checker for Watch {
     fn name(&self) -> &str {
-        "watch"
+        "watch-log"
     }
 
     fn scope(&self) -> Scope {
@@ -101,7 +101,7 @@ fn logs_of<'a>(of: &OfKey<'a>, findings: &mut Findings) -> Vec<Log<'a>> {
                 let event = operation.invoke_index;
                 findings.unknown("unsupported", || {
                     message!(
-                        "{}: watch expected watch_log with an owner to complete with a list of versions",
+                        "{}: watch-log expected watch_log with an owner to complete with a list of versions",
                         wording::event(event)
                     )
                 });

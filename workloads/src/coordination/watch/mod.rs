@@ -21,8 +21,8 @@ use crate::shared::settings::{has_elements, key_text, request_key, with_general}
 
 /// The checker of persistent watches.
 pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
-    name: "watch",
-    about: "a persistent watch reports every change, in order",
+    name: "watch-log",
+    about: "the log that an agent keeps of its persistent watch has every change, in order and in time",
     make: |_| Box::new(checker::Watch::default()),
 }];
 

@@ -1,0 +1,99 @@
+//! `watch`: a watch reports every change of its keys once, and in order.
+//!
+//! Source: the guarantees of etcd's watches, as its robustness tests check them (`tests/robustness/validate/watch.go`), and
+//! the workload `watch` of Jepsen's etcd test.
+//!
+//! Assumes: the operations that `input` reads; no key exists at first; the history has all writes.
+//!
+//! | guarantee | what it demands | module |
+//! |---|---|---|
+//! | `filter` | events are about the keys that were asked for | `stream` |
+//! | `ordered` | the revisions of events never fall | `stream`, `values` |
+//! | `unique` | no event comes twice | `stream`, `values` |
+//! | `atomic` | the events of one revision are in one response | `stream` |
+//! | `bookmarkable` | after progress to a revision no event is at or below it, and progress never falls | `stream` |
+//! | `resumable` | a watch from a revision begins with the first change from there on | `replay` |
+//! | `reliable` | no change is missing up to the last revision that the watch has reported | `replay`, `values` |
+//! | `prev-kv` | the previous value in an event is that of the change before it | `replay` |
+//! | `is-create` | an event says that it created its key if and only if the key did not exist | `replay` |
+//!
+//! etcd's tests take the true changes from the logs of the servers. Here they are those that a write or any watch shows
+//! (`changes`), and an event that no write explains is `unexpected`.
+//!
+//! Not checked: that a watch goes on. One that is silent from some time on breaks none of the guarantees.
+
+mod changes;
+mod input;
+mod replay;
+mod stream;
+mod values;
+
+use changes::Changes;
+use input::Input;
+
+use crate::wording::of_key;
+use crate::{Budget, Checker, Findings, Judgement, Message, View, message};
+
+/// The violations that are always counted.
+const KINDS: &[&str] = &[
+    "filter",
+    "ordered",
+    "unique",
+    "atomic",
+    "bookmarkable",
+    "resumable",
+    "reliable",
+    "prev-kv",
+    "is-create",
+    "unexpected",
+];
+
+/// Checks what watches have reported against the writes.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Watch;
+
+impl Checker for Watch {
+    fn name(&self) -> &str {
+        "watch"
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let mut violations = Violations(Findings::of(KINDS));
+        match Input::read(&seen.operations) {
+            Ok(input) => check(&input, &mut violations),
+            Err(why) => violations.0.unknown("unsupported", || why),
+        }
+        violations.0.conclude()
+    }
+}
+
+fn check(input: &Input<'_>, violations: &mut Violations) {
+    if !input.streams.is_empty() {
+        input.streams.iter().for_each(|stream| stream::check(stream, violations));
+        let changes = Changes::of(input, violations);
+        input.streams.iter().for_each(|stream| replay::check(stream, &changes, violations));
+    }
+    values::check(input, violations);
+    let in_streams: usize = input.streams.iter().map(|stream| stream.events().count()).sum();
+    let events = in_streams + input.logs.iter().map(|log| log.values.len()).sum::<usize>();
+    if events == 0 {
+        violations.0.unknown("nothing", || "no watch reported a change");
+    }
+    violations.0.detail("watches", input.streams.len() + input.logs.len());
+    violations.0.detail("events", events);
+}
+
+/// The findings of a check. The sentence of each violation begins with its guarantee.
+struct Violations(Findings);
+
+impl Violations {
+    fn add(
+        &mut self,
+        guarantee: &'static str,
+        key: Option<&ordalia_history::Value>,
+        text: impl FnOnce() -> Message,
+    ) {
+        let key = key.filter(|key| !key.is_null());
+        self.0.broken(guarantee, || message!("{guarantee}: {}{}", of_key(key), text()));
+    }
+}
