@@ -35,7 +35,8 @@ pub use barrier::Barrier;
 pub use checker::Linearizable;
 pub use choice::{ALGORITHMS, UnknownAlgorithm, algorithm};
 pub use decision_procedures::{
-    BagRules, CounterRules, Holds, QueueRules, SetRules, StackRules, VersionRules, Zones,
+    BagRules, CounterRules, Holds, QueueRules, RevisionOrder, SetRules, StackRules, TokenOrder, VersionRules,
+    Zones,
 };
 pub use frontier::Frontier;
 pub use model::{Dependency, Model, Parsed};

@@ -7,10 +7,12 @@ mod fifo_queue;
 mod kv;
 mod lapsing_lock;
 mod leader;
+mod lease;
 mod multi_register;
 mod mutex;
 pub mod persistent;
 mod register;
+mod revision_register;
 mod set;
 mod stack;
 mod unordered_queue;
@@ -26,9 +28,11 @@ pub use fifo_queue::{Fifo, FifoQueue};
 pub use kv::{Datum, Held, Kv, KvOp, Text};
 pub use lapsing_lock::LeaseLock;
 pub use leader::{Leader, Leaders, Leads};
+pub use lease::{Lease, LeaseName, LeaseOp, LeaseState};
 pub use multi_register::{MultiRegister, Registers, Step, Transaction};
 pub use mutex::{Mutex, MutexOp};
 pub use register::{Register, RegisterOp};
+pub use revision_register::{Revised, Revision, RevisionOp, RevisionRegister};
 pub use set::{Elements, Set, SetOp};
 pub use stack::{Lifo, Stack};
 pub use unordered_queue::{Bag, Unordered, UnorderedQueue};
@@ -41,6 +45,7 @@ pub static MODELS: &[ModelInfo] = &[
     register::INFO,
     register::CAS_INFO,
     versioned_register::INFO,
+    revision_register::INFO,
     set::INFO,
     fifo_queue::INFO,
     unordered_queue::INFO,
@@ -51,6 +56,7 @@ pub static MODELS: &[ModelInfo] = &[
     multi_register::INFO,
     mutex::INFO,
     fenced_lock::INFO,
+    lease::INFO,
     leader::INFO,
     barrier::INFO,
 ];

@@ -10,7 +10,8 @@ use ordalia_checker::linearizable::{
     ValueId, Values,
 };
 use ordalia_checker::models::{
-    Counter, FencedLock, FifoQueue, Kv, Leader, MultiRegister, Mutex, Register, Set, Stack, UnorderedQueue,
+    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, Register, RevisionRegister, Set,
+    Stack, UnorderedQueue,
 };
 use ordalia_checker::{Budget, Certificate, History, Verdict};
 use ordalia_history::{Event, Operation, Outcome, Process, Value};
@@ -517,6 +518,27 @@ fn proofs_of_locks() {
 #[test]
 fn proofs_of_fenced_locks() {
     confirm_all(&FencedLock, &fenced_lock(), 1_000);
+}
+
+#[test]
+fn proofs_of_leases() {
+    let mut exchanges = fenced_lock();
+    exchanges.extend((1..4).map(|token| ok("renew", json!(token), json!(token))));
+    confirm_all(&Lease, &exchanges, 250);
+}
+
+#[test]
+fn proofs_of_rising_revisions() {
+    let of = |(value, revision): (u64, u64)| {
+        let (read, cas) = (json!([value, revision]), json!([revision - 2, value]));
+        [
+            ok("read", Value::Null, read),
+            ok("write", json!(value), json!(revision)),
+            ok("cas", cas, json!(revision)),
+        ]
+    };
+    let exchanges: Vec<Exchange> = [(1, 2), (2, 4), (1, 6)].into_iter().flat_map(of).collect();
+    confirm_all(&RevisionRegister::default(), &exchanges, 250);
 }
 
 #[test]

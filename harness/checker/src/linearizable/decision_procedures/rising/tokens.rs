@@ -1,0 +1,71 @@
+//! Leases. The acquires are in the order of their tokens, and each is followed by its release.
+//!
+//! A crashed acquire is needed only to explain a refused one, and any of them serves as well as another. So the greedy pass is
+//! exact, unless a later call uses the lease of a crashed acquire.
+
+use foldhash::{HashMap, HashSet};
+
+use super::{follow, illegal};
+use crate::linearizable::{BudgetTracker, Call, Decision, DecisionProcedure, Limit, Task};
+use crate::models::{Lease, LeaseName, LeaseOp, LeaseState};
+
+/// The decision procedure `tokens`, for histories of a lease.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct TokenOrder;
+
+impl DecisionProcedure<Lease> for TokenOrder {
+    fn name(&self) -> &'static str {
+        "tokens"
+    }
+
+    fn decide(&self, model: &Lease, task: &Task<Lease>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+        let calls = &task.calls;
+        let Some(updates) = updates(calls).filter(|_| task.init == LeaseState::default()) else {
+            return Ok(Decision::Abstain("a lease is used whose acquire did not complete"));
+        };
+        if let Some(order) = follow(model, task, &updates, |_| true, tracker)? {
+            tracker.advance(task.completed() as u64);
+            return Ok(Decision::Legal { order });
+        }
+        // In a history that is cut off, an acquire may have a token and no completion. Then it does not fit everywhere.
+        let is_cut = calls
+            .iter()
+            .any(|call| call.complete.is_none() && matches!(call.op, LeaseOp::Acquire(_, Some(_))));
+        if is_cut && follow(model, task, &updates, |op| *op != LeaseOp::Held, tracker)?.is_some() {
+            return Ok(Decision::Abstain("an acquire without a completion has a token"));
+        }
+        Ok(illegal(calls.len()))
+    }
+}
+
+/// The completed acquires and releases in their only possible order. `None` if a call may use the lease of a crashed acquire.
+fn updates(calls: &[Call<LeaseOp>]) -> Option<Vec<usize>> {
+    let (mut last_tokens, mut uncertain, mut updates) = (HashMap::default(), HashSet::default(), Vec::new());
+    for call in calls.iter().filter(|call| call.complete.is_none()) {
+        if let LeaseOp::Acquire(_, Some(token)) = call.op {
+            uncertain.insert(token);
+        }
+    }
+    let mut has_crashed = HashSet::default();
+    for (at, call) in calls.iter().enumerate() {
+        match (call.op, call.complete) {
+            (LeaseOp::Acquire(process, _), None) => _ = has_crashed.insert(process),
+            (LeaseOp::Acquire(process, token), Some(_)) => {
+                last_tokens.insert(process, token?.number);
+                updates.push((token?.number, false, at));
+            }
+            (LeaseOp::Renew(name) | LeaseOp::Release(name) | LeaseOp::Expired(name), Some(_)) => {
+                let token = match name {
+                    LeaseName::Token(token) => (!uncertain.contains(&token)).then_some(token.number)?,
+                    // A process that has acquired nothing fails wherever it is placed.
+                    LeaseName::Process(process) => (!has_crashed.contains(&process))
+                        .then(|| last_tokens.get(&process).copied().unwrap_or(0))?,
+                };
+                updates.extend(matches!(call.op, LeaseOp::Release(_)).then_some((token, true, at)));
+            }
+            _ => {}
+        }
+    }
+    updates.sort_unstable();
+    Some(updates.into_iter().map(|(.., at)| at).collect())
+}

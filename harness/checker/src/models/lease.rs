@@ -1,0 +1,215 @@
+//! A lease: a lock that may expire at any time (Gray and Cheriton, *Leases*, 1989). `acquire` completes with a fencing token, a
+//! number that increases with every acquisition (Kleppmann, *How to do distributed locking*, 2016). `renew` and `release` are
+//! invoked with the token, or with null by the process that acquired the lease.
+//!
+//! An acquire ends the lease before it. So a successful renew or release shows that nobody else has acquired the lease since.
+//! If one failed with `not-held` or `expired`, the lease is over for good. If an acquire failed with `held` or
+//! `already-held`, somebody had the lease. Other failures show nothing.
+//!
+//! Not checked: that a lease lasts as long as was promised. That depends on the clocks of the system.
+
+use ordalia_history::{Operation, Outcome, Value};
+
+use super::ValueToken;
+use super::words::{ParseContext, found_held};
+use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
+use crate::linearizable::{
+    DecisionProcedure, Dependency, Model, Parsed, TokenOrder, Unsupported, ValueId, Values,
+};
+
+/// The entry of the model `lease` in the list of models.
+pub(super) const INFO: ModelInfo = ModelInfo {
+    name: "lease",
+    about: "a lock that may expire: acquire returns a fencing token that rises, renew, release; begins \"free\"",
+    make: |initial, algorithm| match initial.filter(|state| !state.is_null() && *state != "free") {
+        None => checker(Lease, algorithm),
+        Some(other) => Err(ModelError::initial("lease", "\"free\"", other)),
+    },
+    fits: |words| words.has(&["renew"], &["acquire", "release"]),
+};
+
+/// The model `lease`. Nobody has the lease at first.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Lease;
+
+/// The state of a lease.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct LeaseState {
+    /// The highest token so far.
+    pub last: Option<u64>,
+    /// The process that may still have the lease, and whether it has the token `last` and not an unknown one.
+    pub holder: Option<(ValueId, bool)>,
+}
+
+/// How an operation names its lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum LeaseName {
+    /// The lease with this token. Any process may use it.
+    Token(ValueToken),
+    /// The lease that this process has acquired. Processes are numbered like values.
+    Process(ValueId),
+}
+
+/// An operation on a lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum LeaseOp {
+    /// The process got the lease, with that token unless the outcome is unknown.
+    Acquire(ValueId, Option<ValueToken>),
+    /// The lease was in force.
+    Renew(LeaseName),
+    /// The lease was in force, and has ended.
+    Release(LeaseName),
+    /// A renew or a release was refused, so the lease has ended.
+    Expired(LeaseName),
+    /// An acquire was refused, so some lease was in force.
+    Held,
+}
+
+impl LeaseState {
+    fn is(&self, name: LeaseName) -> bool {
+        self.holder.is_some_and(|(holder, has_token)| match name {
+            LeaseName::Token(token) => has_token && self.last == Some(token.number),
+            LeaseName::Process(process) => holder == process,
+        })
+    }
+}
+
+fn token(value: &Value, values: &mut Values) -> Option<ValueToken> {
+    Some(ValueToken { number: value.as_u64()?, value: values.intern(value) })
+}
+
+fn named(name: LeaseName) -> String {
+    match name {
+        LeaseName::Token(token) => format!("the lease with token {}", token.number),
+        LeaseName::Process(_) => "its lease".to_owned(),
+    }
+}
+
+impl Model for Lease {
+    type State = LeaseState;
+    type Op = LeaseOp;
+
+    fn name(&self) -> &'static str {
+        "lease"
+    }
+
+    fn object(&self) -> &'static str {
+        "lease"
+    }
+
+    fn init(&self, _: &mut Values) -> LeaseState {
+        LeaseState::default()
+    }
+
+    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<LeaseOp>, Unsupported> {
+        let context = ParseContext { model: self.name(), operation };
+        let process = values.intern(&serde_json::json!(operation.process));
+        let mut name = || match &operation.input {
+            Value::Null => Ok(LeaseName::Process(process)),
+            given => token(given, values)
+                .map(LeaseName::Token)
+                .ok_or_else(|| context.input("a token, an integer from 0 to 2⁶⁴ − 1, or null")),
+        };
+        let has_expired = ["not-held", "expired"].iter().any(|kind| operation.has_error(kind));
+        Ok(match (operation.f.as_str(), operation.outcome) {
+            ("renew", Outcome::Ok) => Parsed::Required(LeaseOp::Renew(name()?)),
+            ("release", Outcome::Ok) => Parsed::Required(LeaseOp::Release(name()?)),
+            ("renew" | "release", Outcome::Fail) if has_expired => {
+                Parsed::Required(LeaseOp::Expired(name()?))
+            }
+            ("acquire", Outcome::Ok) => {
+                let token = token(&operation.output, values);
+                let token = token.ok_or_else(|| context.output("a token, an integer from 0 to 2⁶⁴ − 1"))?;
+                Parsed::Required(LeaseOp::Acquire(process, Some(token)))
+            }
+            ("acquire", Outcome::Info) => Parsed::Optional(LeaseOp::Acquire(process, None)),
+            ("acquire", _) if found_held(operation) => Parsed::Required(LeaseOp::Held),
+            // A release with an unknown outcome does nothing that an expiry could not do.
+            ("acquire" | "renew" | "release", _) => Parsed::Ignored,
+            _ => return Err(context.name("acquire, renew or release")),
+        })
+    }
+
+    fn step(&self, state: &LeaseState, op: &LeaseOp) -> Option<LeaseState> {
+        let ended = LeaseState { holder: None, ..*state };
+        match *op {
+            LeaseOp::Acquire(process, Some(ValueToken { number, .. })) => (state.last < Some(number))
+                .then_some(LeaseState { last: Some(number), holder: Some((process, true)) }),
+            LeaseOp::Acquire(process, None) => Some(LeaseState { holder: Some((process, false)), ..*state }),
+            LeaseOp::Renew(name) => state.is(name).then_some(*state),
+            LeaseOp::Release(name) => state.is(name).then_some(ended),
+            LeaseOp::Expired(name) => Some(if state.is(name) { ended } else { *state }),
+            LeaseOp::Held => state.holder.map(|_| *state),
+        }
+    }
+
+    fn is_observation(&self, op: &LeaseOp) -> bool {
+        matches!(op, LeaseOp::Renew(_) | LeaseOp::Held)
+    }
+
+    fn depends_on_state(&self, op: &LeaseOp) -> bool {
+        !matches!(op, LeaseOp::Expired(_) | LeaseOp::Acquire(_, None))
+    }
+
+    fn dependency(&self, op: &LeaseOp) -> Dependency {
+        use LeaseOp::{Acquire, Expired, Held, Release, Renew};
+        match *op {
+            Acquire(_, token) => Dependency::Values(token.iter().map(|token| token.value).collect()),
+            Renew(LeaseName::Token(token))
+            | Release(LeaseName::Token(token))
+            | Expired(LeaseName::Token(token)) => Dependency::Values(vec![token.value]),
+            // It does not name its acquire.
+            Renew(_) | Release(_) | Expired(_) => Dependency::All,
+            Held => Dependency::AllValues,
+        }
+    }
+
+    fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
+        vec![Box::new(TokenOrder)]
+    }
+
+    fn show_state(&self, state: &LeaseState, _: &Values) -> String {
+        let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {last}"));
+        match state.holder {
+            None => format!("free ({token})"),
+            Some((_, true)) => format!("held with {token}"),
+            Some((_, false)) => format!("held by an acquire that crashed (after {token})"),
+        }
+    }
+
+    fn show(&self, op: &LeaseOp, _: &Values) -> String {
+        let with = |verb: &str, name| match name {
+            LeaseName::Token(token) => format!("{verb} {}", token.number),
+            LeaseName::Process(_) => verb.to_owned(),
+        };
+        match *op {
+            LeaseOp::Acquire(_, Some(token)) => format!("acquire → {}", token.number),
+            LeaseOp::Acquire(_, None) => "acquire".to_owned(),
+            LeaseOp::Renew(name) => with("renew", name),
+            LeaseOp::Release(name) => with("release", name),
+            LeaseOp::Expired(name) => with("expired", name),
+            LeaseOp::Held => "refused acquire".to_owned(),
+        }
+    }
+
+    fn claim(&self, op: &LeaseOp, _: &Values) -> String {
+        match *op {
+            LeaseOp::Acquire(_, Some(token)) => format!("acquired the lease with token {}", token.number),
+            LeaseOp::Acquire(_, None) => "acquired the lease".to_owned(),
+            LeaseOp::Renew(name) => format!("renewed {}", named(name)),
+            LeaseOp::Release(name) => format!("released {}", named(name)),
+            LeaseOp::Expired(name) => format!("was refused because {} had ended", named(name)),
+            LeaseOp::Held => "was refused because the lease was held".to_owned(),
+        }
+    }
+
+    fn legal(&self, state: &LeaseState, op: &LeaseOp, values: &Values) -> String {
+        match (op, state.last) {
+            (LeaseOp::Acquire(..) | LeaseOp::Held, Some(last)) => {
+                format!("acquire with a token above {last}")
+            }
+            (LeaseOp::Acquire(..) | LeaseOp::Held, None) => "acquire with any token".to_owned(),
+            _ => format!("a refusal, because the lease was {}", self.show_state(state, values)),
+        }
+    }
+}
