@@ -9,6 +9,7 @@ mod differential;
 mod golden;
 mod histories;
 mod locks;
+mod logs;
 mod oracle;
 mod proof;
 mod properties;
