@@ -5,6 +5,8 @@
 //! [`FaultPhase`]. The first event has `"effects": ["ends-process", "keeps-down"]` (see [`FaultEffect`]), and
 //! `"nodes": ["n2"]` if the fault targets nodes.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -93,34 +95,55 @@ struct Mark {
 /// A window begins with the first event of the fault, and ends with its `healed` event. Nemesis events of
 /// another shape, for example from other tools, are ignored.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
-    let mut windows: Vec<FaultWindow> = Vec::new();
-    for event in events.iter().filter(|event| event.process == Process::Nemesis) {
-        let Ok(mark) = Mark::deserialize(&event.value) else { continue };
-        let known = windows.iter().position(|window| window.fault == mark.fault);
-        let at = known.unwrap_or_else(|| {
-            windows.push(FaultWindow {
-                fault: mark.fault,
-                kind: event.f.to_string(),
-                effects: mark
-                    .effects
-                    .clone()
-                    .unwrap_or_else(|| FaultEffect::of_unrecorded(event.f.as_str()).to_vec()),
-                label: mark.label.clone(),
-                nodes: mark.nodes.clone(),
-                start_ns: event.time,
+    let mut windows = FaultWindows::default();
+    events.iter().for_each(|event| windows.add(event));
+    windows.finish()
+}
+
+/// Finds the windows of faults as [`fault_windows`] does, one event at a time.
+#[derive(Debug, Default)]
+pub struct FaultWindows {
+    windows: Vec<FaultWindow>,
+    /// The position of each window, by the number of its fault.
+    positions: BTreeMap<u64, usize>,
+}
+
+impl FaultWindows {
+    /// Takes the next event of a history.
+    pub fn add(&mut self, event: &Event) {
+        if event.process != Process::Nemesis {
+            return;
+        }
+        let Ok(Mark { fault, phase, label, nodes, effects }) = Mark::deserialize(&event.value) else {
+            return;
+        };
+        let at = *self.positions.entry(fault).or_insert(self.windows.len());
+        if at == self.windows.len() {
+            let (kind, start_ns) = (event.f.to_string(), event.time);
+            let effects = effects.unwrap_or_else(|| FaultEffect::of_unrecorded(&kind).to_vec());
+            self.windows.push(FaultWindow {
+                fault,
+                kind,
+                effects,
+                label: String::new(),
+                nodes,
+                start_ns,
                 end_ns: None,
             });
-            windows.len() - 1
-        });
-        // If a fault targets a role, its label is complete only after the node is known.
-        if !mark.label.is_empty() {
-            windows[at].label = mark.label;
         }
-        if mark.phase == FaultPhase::Healed {
-            windows[at].end_ns = Some(event.time);
+        // If a fault targets a role, its label is complete only after the node is known.
+        if !label.is_empty() {
+            self.windows[at].label = label;
+        }
+        if phase == FaultPhase::Healed {
+            self.windows[at].end_ns = Some(event.time);
         }
     }
-    windows
+
+    /// The windows, in order of their start.
+    pub fn finish(self) -> Vec<FaultWindow> {
+        self.windows
+    }
 }
 
 #[cfg(test)]

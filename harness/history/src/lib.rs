@@ -48,7 +48,7 @@ mod zstd;
 pub use detect::detect;
 pub use event::{Event, EventType, OpError, nanos};
 pub use fault_effect::FaultEffect;
-pub use faults::{FaultPhase, FaultWindow, fault_event_value, fault_windows};
+pub use faults::{FaultPhase, FaultWindow, FaultWindows, fault_event_value, fault_windows};
 pub use format::Format;
 pub use import::{FIELDS, Import, Streamed, coerce, read, read_auto, read_with};
 pub use lines::Lines;

@@ -2,7 +2,7 @@
 
 use ordalia_history::numbers::bounded;
 use ordalia_history::{
-    Event, EventType, FaultEffect, FaultPhase, FaultWindow, Process, fault_event_value, fault_windows,
+    Event, EventType, FaultEffect, FaultPhase, FaultWindow, FaultWindows, Process, fault_event_value,
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -59,6 +59,8 @@ impl FaultRecord {
 
     /// The faults of these records with their nodes, effects and times, as a history shows them.
     pub fn windows(records: &[Self]) -> Vec<FaultWindow> {
-        fault_windows(&records.iter().map(Self::event).collect::<Vec<_>>())
+        let mut windows = FaultWindows::default();
+        records.iter().for_each(|record| windows.add(&record.event()));
+        windows.finish()
     }
 }

@@ -39,8 +39,27 @@ pub fn read_from(reader: impl BufRead, path: &Path) -> Result<Recorded, ReadErro
     parse(reader).map_err(|error| error.of(path))
 }
 
+/// Reads a history from a stream, and hands its events to `take` in order, some thousands at a time. The result has no events.
+/// The path is for messages.
+///
+/// # Errors
+/// Fails if the stream cannot be read, or is not a history. `take` may have got some events by then.
+pub fn stream(
+    reader: impl BufRead,
+    path: &Path,
+    take: &mut dyn FnMut(Vec<Event>),
+) -> Result<Recorded, ReadError> {
+    parse_blocks(reader, take).map_err(|error| error.of(path))
+}
+
 /// Reads a history from a stream.
 pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
+    let mut events = Vec::new();
+    let recorded = parse_blocks(reader, &mut |mut block| events.append(&mut block))?;
+    Ok(Recorded { events, ..recorded })
+}
+
+fn parse_blocks(reader: impl BufRead, take: &mut dyn FnMut(Vec<Event>)) -> Result<Recorded, ParseError> {
     let mut blocks = Blocks::new(reader);
     let mut joined = Joined::default();
     let mut draft = Draft::default();
@@ -60,7 +79,7 @@ pub(crate) fn parse(reader: impl BufRead) -> Result<Recorded, ParseError> {
         }
     };
     let work = |block: Vec<u8>, draft: &mut Draft| read_block(&block, draft);
-    in_order(next, &mut draft, work, |block| joined.add(block))?;
+    in_order(next, &mut draft, work, |block| joined.add(block, take))?;
     match failed {
         Some(failed) => Err(cut(failed, joined.lines + 1)),
         None => Ok(joined.recorded),
@@ -109,13 +128,14 @@ fn read_block(text: &[u8], draft: &mut Draft) -> Block {
 #[derive(Default)]
 struct Joined {
     recorded: Recorded,
+    events: u64,
     lines: u64,
 }
 
 impl Joined {
-    /// Adds the next block.
-    fn add(&mut self, mut block: Block) -> Result<(), ParseError> {
-        let known = self.recorded.events.len() as u64;
+    /// Adds the next block, and hands over its events.
+    fn add(&mut self, block: Block, take: &mut dyn FnMut(Vec<Event>)) -> Result<(), ParseError> {
+        let known = self.events;
         // Line numbers start at 1.
         self.recorded.lines.extend(known, self.lines + 1, &block.event_lines);
         for (expected, event) in (known..).zip(&block.events) {
@@ -124,7 +144,8 @@ impl Joined {
                 return Err(ParseError::Index { line, expected, found: event.index });
             }
         }
-        self.recorded.events.append(&mut block.events);
+        self.events += block.events.len() as u64;
+        take(block.events);
         self.recorded.torn_tail |= block.torn_tail;
         self.lines += block.lines;
         block.refused.map_or(Ok(()), |(refusal, text)| Err(refused(self.lines + 1, &refusal, &text)))

@@ -3,12 +3,14 @@
 //! A consistent system may be unavailable during faults, so the verdict is never invalid. It is unknown if no
 //! operation was ever answered.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
 use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::verdict::{Budget, Checker, Judgement, Verdict, View};
-use crate::{FaultWindow, Operation, Outcome, fault_windows, nanos};
+use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
+use crate::{FaultWindow, Operation, Outcome, nanos};
 
 /// Measures the fraction of operations that were ok, and the gaps in which clients waited and none was
 /// answered. A refusal because of the object's state is an answer.
@@ -49,21 +51,34 @@ impl Checker for Availability {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        self.judge_source(seen)
+    }
+
+    fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {
+        Some(self.judge_source(source))
+    }
+}
+
+impl Availability {
+    fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
+        let (mut all, mut answered, mut ok, mut gaps) = (0, 0, 0, Gaps::new(self.min_gap));
+        source.each_of_clients(&mut |one| {
+            all += 1;
+            answered += usize::from(one.is_answered());
+            ok += usize::from(one.outcome == Outcome::Ok);
+            gaps.add(one);
+        });
         let mut judgement = Judgement::new(Verdict::Valid);
-        let operations = &*seen.operations;
-        let answered = operations.iter().filter(|operation| operation.is_answered()).count();
-        let ok = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
         if answered == 0 {
-            judgement
-                .unknown("nothing-answered", format!("none of {} operations was answered", operations.len()));
+            judgement.unknown("nothing-answered", format!("none of {all} operations was answered"));
         }
-        let faults = fault_windows(seen.events);
-        let gaps = gaps(operations, &faults, self.min_gap);
+
+        let gaps = gaps.finish(&source.faults());
         let min_gap_ns = nanos(self.min_gap);
         let length = Gap::length_ns;
         let calm = gaps.iter().filter(|gap| gap.during_faults.is_empty());
-        judgement.detail("ok_fraction", fraction(ok, operations.len()));
-        judgement.detail("answered_fraction", fraction(answered, operations.len()));
+        judgement.detail("ok_fraction", fraction(ok, all));
+        judgement.detail("answered_fraction", fraction(answered, all));
         judgement.detail("min_gap_ns", min_gap_ns);
         judgement.detail("longest_gap_ns", gaps.iter().map(length).max().unwrap_or(0));
         judgement.detail("unavailable_ns", gaps.iter().map(length).sum::<u64>());
@@ -82,59 +97,85 @@ fn overlaps(fault: &FaultWindow, gap: &Gap) -> bool {
     fault.start_ns < gap.end_ns && fault.end_ns.is_none_or(|end| end > gap.start_ns)
 }
 
-/// The events of waiting clients. At equal times answers come first.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Change {
+/// How a client stops waiting. At equal times answers come first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Ending {
     Answered,
     GaveUp,
-    Invoked,
 }
 
-/// The time spans of at least `min_gap` in which some client waited and none was answered, each with the
-/// faults that were active.
-pub fn gaps(operations: &[Operation], faults: &[FaultWindow], min_gap: Duration) -> Vec<Gap> {
-    let mut gaps = unanswered(operations, nanos(min_gap));
-    for gap in &mut gaps {
-        let overlapping = faults.iter().filter(|fault| overlaps(fault, gap));
-        gap.during_faults = overlapping.map(|fault| fault.fault).collect();
+/// Finds the time spans of a minimum length in which some client waited and none was answered.
+#[derive(Debug)]
+pub struct Gaps {
+    min_gap_ns: u64,
+    /// The completions of the operations that are open at the last invocation, the earliest first.
+    endings: BinaryHeap<Reverse<(u64, Ending)>>,
+    /// The number of clients that wait, including those that never get a completion.
+    waiting: usize,
+    /// When the current span without an answer began.
+    since_ns: Option<u64>,
+    now_ns: u64,
+    gaps: Vec<Gap>,
+}
+
+impl Gaps {
+    /// Starts without operations. Spans that are shorter than `min_gap` are ignored.
+    pub fn new(min_gap: Duration) -> Self {
+        let min_gap_ns = nanos(min_gap).max(1);
+        Self {
+            min_gap_ns,
+            endings: BinaryHeap::new(),
+            waiting: 0,
+            since_ns: None,
+            now_ns: 0,
+            gaps: Vec::new(),
+        }
     }
-    gaps
-}
 
-/// The time spans from the start of waiting to the next answer, if they are long enough.
-fn unanswered(operations: &[Operation], min_gap_ns: u64) -> Vec<Gap> {
-    let mut changes: Vec<(u64, Change)> = Vec::with_capacity(2 * operations.len());
-    for operation in operations {
-        changes.push((operation.invoked_ns, Change::Invoked));
-        if let Some(completed) = operation.completed_ns {
+    /// Adds the next operation of a client, in order of invocation.
+    pub fn add(&mut self, one: &Operation) {
+        self.end_until(one.invoked_ns);
+        self.waiting += 1;
+        self.now_ns = one.invoked_ns;
+        self.since_ns.get_or_insert(one.invoked_ns);
+        if let Some(completed_ns) = one.completed_ns {
             // An answer at the same time as its request comes after it.
-            let at = completed.max(operation.invoked_ns.saturating_add(1));
-            changes.push((at, if operation.is_answered() { Change::Answered } else { Change::GaveUp }));
+            let at_ns = completed_ns.max(one.invoked_ns.saturating_add(1));
+            self.endings
+                .push(Reverse((at_ns, if one.is_answered() { Ending::Answered } else { Ending::GaveUp })));
         }
     }
-    changes.sort_unstable();
-    let mut gaps = Vec::new();
-    let mut close = |since: Option<u64>, end_ns: u64| {
-        if let Some(start_ns) = since.filter(|start| end_ns.saturating_sub(*start) >= min_gap_ns.max(1)) {
-            gaps.push(Gap { start_ns, end_ns, during_faults: Vec::new() });
+
+    /// The gaps in order of time, each with the faults that were active.
+    pub fn finish(mut self, faults: &[FaultWindow]) -> Vec<Gap> {
+        self.end_until(u64::MAX);
+        self.close_span();
+        for gap in &mut self.gaps {
+            let overlapping = faults.iter().filter(|fault| overlaps(fault, gap));
+            gap.during_faults = overlapping.map(|fault| fault.fault).collect();
         }
-    };
-    let (mut open, mut since) = (0usize, None);
-    for (time, change) in &changes {
-        match change {
-            Change::Invoked => {
-                open += 1;
-                since = since.or(Some(*time));
-            }
+        self.gaps
+    }
+
+    /// Takes the completions up to and including this time.
+    fn end_until(&mut self, until_ns: u64) {
+        while let Some(&Reverse((at_ns, ending))) = self.endings.peek().filter(|next| next.0.0 <= until_ns) {
+            self.endings.pop();
+            self.waiting -= 1;
+            self.now_ns = at_ns;
             // A client that gave up was not answered, so the gap continues.
-            Change::GaveUp => open = open.saturating_sub(1),
-            Change::Answered => {
-                open = open.saturating_sub(1);
-                close(since, *time);
-                since = (open > 0).then_some(*time);
+            if ending == Ending::Answered {
+                self.close_span();
+                self.since_ns = (self.waiting > 0).then_some(at_ns);
             }
         }
     }
-    close(since, changes.last().map_or(0, |(time, _)| *time));
-    gaps
+
+    fn close_span(&mut self) {
+        let end_ns = self.now_ns;
+        if let Some(start_ns) = self.since_ns.filter(|start| end_ns.saturating_sub(*start) >= self.min_gap_ns)
+        {
+            self.gaps.push(Gap { start_ns, end_ns, during_faults: Vec::new() });
+        }
+    }
 }

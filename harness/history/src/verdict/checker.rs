@@ -6,7 +6,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::verdict::{History, Judgement, Measured, Metric, OnlineChecker, Scope, Verdict, View};
+use crate::verdict::{
+    History, Judgement, Measured, Metric, OnlineChecker, OperationSource, Scope, Verdict, View,
+};
 
 /// A file in the directory of a run, for a person or for a section of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +75,13 @@ pub trait Checker: Send + Sync {
         None
     }
 
+    /// Judges a history in a few passes, without keeping its operations, and with the result of [`judge`](Self::judge). The
+    /// source has the operations of everyone, whatever the scope. `None` if this checker needs the whole history.
+    fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {
+        let _ = source;
+        None
+    }
+
     /// Whether a finding of this checker says only that the nodes missed a deadline. Such a finding is withdrawn if the
     /// harness itself held them up.
     fn is_about_time(&self, _finding: &crate::verdict::Finding) -> bool {
@@ -86,6 +95,9 @@ pub trait Checker: Send + Sync {
     }
 
     /// The metrics that the checker measures in a run. They do not affect the verdict.
+    ///
+    /// A long run has none if all its checkers are [online](Self::online) or judge [in passes](Self::judge_in_passes),
+    /// because its history is then never in memory.
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         let _ = run;
         Vec::new()

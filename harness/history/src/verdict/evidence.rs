@@ -48,6 +48,10 @@ fn show(
     if history.operations.len() > MAX_DEPICTED {
         visualization.keep_failures();
     }
+    // The indices of a whole history have no gaps.
+    if history.events.last().is_some_and(|last| last.index >= history.events.len() as u64) {
+        visualization.invocations = history.operations.iter().map(|one| one.invoke_index).collect();
+    }
     let minimal = shrunk.and_then(|shrunk| {
         let mut lines = Vec::new();
         let mut events = shrunk.shown().events(&history.operations).into_iter();

@@ -13,16 +13,20 @@ const ENOUGH_KEYS: usize = 3;
 
 /// How to recognize writes, and reads that show one, among the operations with a key.
 #[derive(Clone, Copy)]
-pub(crate) struct Accesses<'a> {
-    pub writes: &'a [&'a str],
+pub(crate) struct Accesses {
+    pub writes: &'static [&'static str],
     pub shows_write: fn(&Operation) -> bool,
 }
 
 /// What happened to one key.
 #[derive(Default)]
 struct Key {
-    /// The invocations of the writes that were not served while no fault was active.
-    rejected: Vec<u64>,
+    /// The number of writes that were not served while no fault was active. They are counted only until one commits.
+    rejected: usize,
+    /// The number of commits on all keys before the first of these writes.
+    commits_before: u64,
+    /// Whether a write of another key committed between two of these writes.
+    others_committed: bool,
     /// The first completion of a write.
     committed: Option<u64>,
     is_read_later: bool,
@@ -30,11 +34,16 @@ struct Key {
 }
 
 impl Key {
-    fn write(&mut self, one: &Operation, is_rejected: bool) {
+    /// `commits` is the number of earlier operations that wrote any key and committed.
+    fn write(&mut self, one: &Operation, commits: u64, is_rejected: impl FnOnce() -> bool) {
         if one.outcome == Outcome::Ok {
             self.committed = self.committed.into_iter().chain(one.complete_index).min();
-        } else if is_rejected {
-            self.rejected.push(one.invoke_index);
+        } else if self.committed.is_none() && is_rejected() {
+            if self.rejected == 0 {
+                self.commits_before = commits;
+            }
+            self.others_committed = commits > self.commits_before;
+            self.rejected += 1;
         }
     }
 
@@ -43,88 +52,116 @@ impl Key {
         self.is_seen |= shows_write;
     }
 
-    /// Whether the key rejected many writes and accepted none, while other keys accepted some. `commits` are sorted invocations.
-    fn is_starved(&self, commits: &[u64]) -> bool {
-        let position = |index: Option<&u64>| commits.partition_point(|commit| Some(commit) < index);
-        self.committed.is_none()
-            && self.rejected.len() >= ENOUGH_WRITES
-            && position(self.rejected.first()) < position(self.rejected.last())
+    /// Whether the key rejected many writes and accepted none, while other keys accepted some.
+    fn is_starved(&self) -> bool {
+        self.committed.is_none() && self.rejected >= ENOUGH_WRITES && self.others_committed
     }
 }
 
-/// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
-pub(crate) fn judge_keys(
-    operations: &[Operation],
-    faults: &[FaultWindow],
-    accesses: Accesses<'_>,
-    judgement: &mut Judgement,
-) {
-    let (keys, commits) = keys(operations, faults, accesses);
-    let with = |is: &dyn Fn(&Key) -> bool| {
-        let mut names: Vec<&Value> = keys.iter().filter(|(_, key)| is(key)).map(|(name, _)| *name).collect();
-        names.sort_by_cached_key(|name| name.to_string());
-        names
-    };
-    let number = |is: fn(&Key) -> bool| keys.values().filter(|key| is(key)).count();
-    let (starved, working) = (with(&|key| key.is_starved(&commits)), number(|key| key.committed.is_some()));
-    if starved.len() >= ENOUGH_KEYS && starved.len() > working {
-        let (count, names) = (starved.len(), values(starved));
-        let why = message!(
-            "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
-            names
-        );
-        judgement.unknown("keys-not-written", why);
-    }
-    let (unseen, seen) = (with(&|key| key.is_read_later && !key.is_seen), number(|key| key.is_seen));
-    if unseen.len() >= ENOUGH_KEYS && unseen.len() > seen {
-        let (count, names) = (unseen.len(), values(unseen));
-        let why = message!(
-            "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",
-            names
-        );
-        judgement.unknown("keys-not-observed", why);
-    }
+/// What happened to each key.
+pub(crate) struct KeyEvidence {
+    accesses: Accesses,
+    faults: Vec<FaultWindow>,
+    keys: HashMap<Value, Key>,
+    /// The number of operations so far that wrote and committed.
+    commits: u64,
 }
 
-/// What happened to each key, and the invocations of all writes that committed.
-fn keys<'a>(
-    operations: &'a [Operation],
-    faults: &[FaultWindow],
-    accesses: Accesses<'_>,
-) -> (HashMap<&'a Value, Key>, Vec<u64>) {
-    let (mut keys, mut commits) = (HashMap::<_, Key>::default(), Vec::new());
-    for one in operations.iter().filter(|one| one.is_client()) {
-        let is_ok = one.outcome == Outcome::Ok;
-        let is_active =
-            |fault: &FaultWindow| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX));
-        let is_calm_failure = !is_ok && !faults.iter().any(is_active);
-        let mut writes = false;
-        if one.f == "txn" {
-            let mut own: Vec<&Value> = Vec::new();
-            for step in one.steps() {
-                let (name, is_own) = (&step[1], own.contains(&&step[1]));
-                if step[0] != "r" && !is_own {
-                    own.push(name);
-                    keys.entry(name).or_default().write(one, is_calm_failure);
-                } else if is_ok && !is_own {
-                    let is_blank = step[2].is_null() || step[2].as_array().is_some_and(Vec::is_empty);
-                    keys.entry(name).or_default().read(one, !is_blank);
-                }
+impl KeyEvidence {
+    pub fn new(accesses: Accesses, faults: Vec<FaultWindow>) -> Self {
+        Self { accesses, faults, keys: HashMap::default(), commits: 0 }
+    }
+
+    /// Adds the next operation of a client, in order of invocation.
+    pub fn add(&mut self, one: &Operation) {
+        let writes = match &one.key {
+            _ if one.f == "txn" => self.add_transaction(one),
+            Some(name) => self.add_single(one, name),
+            None => false,
+        };
+        self.commits += u64::from(writes && one.outcome == Outcome::Ok);
+    }
+
+    /// Returns whether the transaction writes.
+    fn add_transaction(&mut self, one: &Operation) -> bool {
+        let mut own: Vec<&Value> = Vec::new();
+        for step in one.steps() {
+            let (name, is_own) = (&step[1], own.contains(&&step[1]));
+            if step[0] != "r" && !is_own {
+                own.push(name);
+                update(&mut self.keys, name, |key| {
+                    key.write(one, self.commits, || is_calm(one, &self.faults))
+                });
+            } else if one.outcome == Outcome::Ok && !is_own {
+                let is_blank = step[2].is_null() || step[2].as_array().is_some_and(Vec::is_empty);
+                update(&mut self.keys, name, |key| key.read(one, !is_blank));
             }
-            writes = !own.is_empty();
-        } else if let Some(name) = &one.key {
-            let (key, shows_write) = (keys.entry(name).or_default(), is_ok && (accesses.shows_write)(one));
-            writes = accesses.writes.contains(&one.f.as_str());
+        }
+        !own.is_empty()
+    }
+
+    /// Returns whether the operation writes.
+    fn add_single(&mut self, one: &Operation, name: &Value) -> bool {
+        let is_ok = one.outcome == Outcome::Ok;
+        let shows_write = is_ok && (self.accesses.shows_write)(one);
+        let writes = self.accesses.writes.contains(&one.f.as_str());
+        update(&mut self.keys, name, |key| {
             if writes {
-                key.write(one, is_calm_failure && !one.is_answered());
+                key.write(one, self.commits, || !one.is_answered() && is_calm(one, &self.faults));
             }
             if shows_write || is_ok && one.f == "read" {
                 key.read(one, shows_write);
             }
-        }
-        commits.extend((writes && is_ok).then_some(one.invoke_index));
+        });
+        writes
     }
-    (keys, commits)
+
+    /// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
+    pub fn judge(&self, judgement: &mut Judgement) {
+        let (starved, working) = (self.names(Key::is_starved), self.count(|key| key.committed.is_some()));
+        if starved.len() >= ENOUGH_KEYS && starved.len() > working {
+            let (count, names) = (starved.len(), values(starved));
+            let why = message!(
+                "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
+                names
+            );
+            judgement.unknown("keys-not-written", why);
+        }
+        let (unseen, seen) =
+            (self.names(|key| key.is_read_later && !key.is_seen), self.count(|key| key.is_seen));
+        if unseen.len() >= ENOUGH_KEYS && unseen.len() > seen {
+            let (count, names) = (unseen.len(), values(unseen));
+            let why = message!(
+                "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",
+                names
+            );
+            judgement.unknown("keys-not-observed", why);
+        }
+    }
+
+    fn names(&self, is_chosen: fn(&Key) -> bool) -> Vec<&Value> {
+        let mut names =
+            Vec::from_iter(self.keys.iter().filter(|(_, key)| is_chosen(key)).map(|(name, _)| name));
+        names.sort_by_cached_key(|name| name.to_string());
+        names
+    }
+
+    fn count(&self, is_chosen: fn(&Key) -> bool) -> usize {
+        self.keys.values().filter(|key| is_chosen(key)).count()
+    }
+}
+
+/// Changes the entry of a key, and copies the key only if it is new.
+pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, change: impl FnOnce(&mut T)) {
+    match keys.get_mut(name) {
+        Some(key) => change(key),
+        None => change(keys.entry(name.clone()).or_default()),
+    }
+}
+
+/// Whether no fault was active during the operation.
+fn is_calm(one: &Operation, faults: &[FaultWindow]) -> bool {
+    !faults.iter().any(|fault| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX)))
 }
 
 #[cfg(test)]
@@ -152,9 +189,11 @@ mod tests {
             invoke_index: 2 * at,
             complete_index: Some(2 * at + 1),
         };
-        let (operations, mut judgement) =
-            (Vec::from_iter(txns.zip(0..).map(operation)), Judgement::new(Verdict::Valid));
-        judge_keys(&operations, faults, Accesses { writes: &[], shows_write: |_| false }, &mut judgement);
+        let mut evidence =
+            KeyEvidence::new(Accesses { writes: &[], shows_write: |_| false }, faults.to_vec());
+        txns.zip(0..).map(operation).for_each(|one| evidence.add(&one));
+        let mut judgement = Judgement::new(Verdict::Valid);
+        evidence.judge(&mut judgement);
         judgement.findings.into_iter().map(|finding| finding.kind).collect()
     }
 
@@ -175,6 +214,12 @@ mod tests {
             end_ns: Some(200),
         };
         assert_eq!(judged(writes(1), &[fault]), [""; 0]);
+    }
+
+    #[test]
+    fn keys_that_reject_writes_while_all_others_do_too_are_not_starved() {
+        let writes = (0..50).map(|at| (json!([["append", at % 5, at]]), at == 0));
+        assert_eq!(judged(writes, &[]), [""; 0]);
     }
 
     #[test]

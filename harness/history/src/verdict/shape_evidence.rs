@@ -37,31 +37,51 @@ struct Tally {
     committed: u64,
 }
 
-/// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
-pub(crate) fn judge_shapes(operations: &[Operation], judgement: &mut Judgement) {
-    for (what, has_shape) in SHAPES {
-        let (mut shaped, mut others, mut has_committed) = (Tally::default(), Tally::default(), false);
-        for one in operations.iter().filter(|one| one.is_client() && one.f == "txn") {
+/// The transactions since the last commit of one shape.
+#[derive(Clone, Copy, Default)]
+struct SinceCommit {
+    shaped: Tally,
+    others: Tally,
+    has_committed: bool,
+}
+
+/// What happened to the transactions of each shape.
+#[derive(Default)]
+pub(crate) struct ShapeEvidence([SinceCommit; SHAPES.len()]);
+
+impl ShapeEvidence {
+    /// Adds the next operation of a client, in order of invocation.
+    pub fn add(&mut self, one: &Operation) {
+        if one.f != "txn" {
+            return;
+        }
+        for (since, (_, has_shape)) in self.0.iter_mut().zip(SHAPES) {
             let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
-            let tally = if is_shaped { &mut shaped } else { &mut others };
+            let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
             tally.invoked += 1;
             tally.committed += u64::from(one.outcome == Outcome::Ok);
-            if shaped.committed > 0 {
-                (shaped, others, has_committed) = (Tally::default(), Tally::default(), true);
+            if since.shaped.committed > 0 {
+                *since = SinceCommit { has_committed: true, ..SinceCommit::default() };
             }
         }
-        let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
-        let (enough, last) = if has_committed {
-            (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
-        } else {
-            (ENOUGH_EXPECTED_COMMITS, "")
-        };
-        if expected >= enough {
-            let (tried, committed) = (count(shaped.invoked), count(others.committed));
-            let why = format!(
-                "none of the {last}{tried} transactions that {what} committed, but {committed} others did"
-            );
-            return judgement.unknown("shape-not-committed", why);
+    }
+
+    /// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
+    pub fn judge(&self, judgement: &mut Judgement) {
+        for (SinceCommit { shaped, others, has_committed }, (what, _)) in self.0.into_iter().zip(SHAPES) {
+            let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
+            let (enough, last) = if has_committed {
+                (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
+            } else {
+                (ENOUGH_EXPECTED_COMMITS, "")
+            };
+            if expected >= enough {
+                let (tried, committed) = (count(shaped.invoked), count(others.committed));
+                let why = format!(
+                    "none of the {last}{tried} transactions that {what} committed, but {committed} others did"
+                );
+                return judgement.unknown("shape-not-committed", why);
+            }
         }
     }
 }
@@ -98,7 +118,9 @@ mod tests {
             complete_index: Some(2 * at + 1),
         };
         let mut judgement = Judgement::new(Verdict::Valid);
-        judge_shapes(&Vec::from_iter((0..4 * rounds).map(operation)), &mut judgement);
+        let mut evidence = ShapeEvidence::default();
+        (0..4 * rounds).for_each(|at| evidence.add(&operation(at)));
+        evidence.judge(&mut judgement);
         judgement.reasons()
     }
 

@@ -4,12 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::verdict::key_evidence::{Accesses, judge_keys};
-use crate::verdict::late_evidence::judge_late_writes;
-use crate::verdict::shape_evidence::judge_shapes;
+use crate::verdict::key_evidence::{Accesses, KeyEvidence};
+use crate::verdict::late_evidence::LateEvidence;
+use crate::verdict::shape_evidence::ShapeEvidence;
 use crate::verdict::text::{count, many};
-use crate::verdict::{Budget, Checker, Judgement, Scope, Verdict, View, operation_kind};
-use crate::{Operation, Outcome, fault_windows};
+use crate::verdict::{Budget, Checker, Judgement, OperationSource, Scope, Verdict, View, operation_kind};
+use crate::{Name, Operation, Outcome};
 
 /// Counts operations by kind and outcome. The verdict is unknown if a kind was answered too rarely, or if no
 /// [write was seen](Self::observing). It is never invalid.
@@ -83,6 +83,9 @@ struct Count {
     info: u64,
     refused: u64,
     errors: BTreeMap<String, u64>,
+    /// Whether a minimum applies. Operations of nodes have none, unless they are expected.
+    #[serde(skip)]
+    is_demanded: bool,
 }
 
 impl Count {
@@ -92,6 +95,7 @@ impl Count {
             Outcome::Fail => self.fail += 1,
             Outcome::Info => self.info += 1,
         }
+        self.is_demanded |= operation.is_client();
         self.refused += u64::from(operation.is_refused());
         if let Some(error) = &operation.error {
             *self.errors.entry(error.kind.clone()).or_default() += 1;
@@ -113,71 +117,104 @@ impl Checker for Stats {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let mut total = Count::default();
-        let mut by_kind: BTreeMap<&str, Count> =
-            self.expected.iter().map(|kind| (kind.as_str(), Count::default())).collect();
-        let mut demanded: BTreeSet<&str> = self.expected.iter().map(String::as_str).collect();
-        for operation in seen.operations.iter() {
-            // Operations of nodes have no minimum.
-            if operation.is_client() {
-                demanded.insert(&operation.f);
-            }
-            by_kind.entry(&operation.f).or_default().add(operation);
-            total.add(operation);
-        }
-        let mut judgement = Judgement::new(Verdict::Valid);
-        if seen.operations.is_empty() {
-            judgement.unknown("nothing-invoked", "no operation was invoked");
-        }
-        let judged = |kind: &str| demanded.contains(kind) && !self.rare.contains(kind);
-        for (kind, count) in by_kind.iter().filter(|(kind, _)| judged(kind)) {
-            if let Some(reason) = self.too_few(kind, count) {
-                judgement.unknown("too-few", reason);
-            }
-        }
-        self.judge_writes(&seen.operations, &mut judgement);
-        if let Some((writes, shows_write)) = self.writes.filter(|_| judgement.valid == Verdict::Valid) {
-            judge_keys(
-                &seen.operations,
-                &fault_windows(seen.events),
-                Accesses { writes, shows_write },
-                &mut judgement,
-            );
-            judge_shapes(&seen.operations, &mut judgement);
-            if judgement.valid == Verdict::Valid {
-                judge_late_writes(&seen.operations, &mut judgement);
-            }
-        }
-        judgement.detail("count", seen.operations.len());
-        judgement.detail("total", total);
-        judgement.detail("by_f", by_kind);
-        judgement
+        self.judge_source(seen)
+    }
+
+    fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {
+        Some(self.judge_source(source))
     }
 }
 
-impl Stats {
-    fn judge_writes(&self, operations: &[Operation], judgement: &mut Judgement) {
-        let Some((kinds, shows_write)) = self.writes else { return };
-        let mut counts = WriteCounts::default();
-        for one in operations.iter().filter(|one| one.is_client()) {
-            let (writes, is_ok) =
-                (kinds.contains(&operation_kind(&one.f, &one.input)), one.outcome == Outcome::Ok);
-            counts.invoked += u64::from(writes);
-            counts.committed += u64::from(writes && is_ok);
-            counts.seen_by += u64::from(is_ok && shows_write(one));
+/// What shows that a system with state has stored something.
+struct WriteEvidence {
+    accesses: Accesses,
+    counts: WriteCounts,
+    keys: KeyEvidence,
+    shapes: ShapeEvidence,
+    late: LateEvidence,
+}
+
+impl WriteEvidence {
+    fn new(accesses: Accesses, source: &dyn OperationSource) -> Self {
+        Self {
+            accesses,
+            counts: WriteCounts::default(),
+            keys: KeyEvidence::new(accesses, source.faults()),
+            shapes: ShapeEvidence::default(),
+            late: LateEvidence::default(),
         }
+    }
+
+    /// Adds the next operation of a client.
+    fn add(&mut self, one: &Operation) {
+        let writes = self.accesses.writes.contains(&operation_kind(&one.f, &one.input));
+        let is_ok = one.outcome == Outcome::Ok;
+        self.counts.invoked += u64::from(writes);
+        self.counts.committed += u64::from(writes && is_ok);
+        self.counts.seen_by += u64::from(is_ok && (self.accesses.shows_write)(one));
+        self.keys.add(one);
+        self.shapes.add(one);
+        self.late.add(one);
+    }
+
+    /// Applies the rules from the most general one on, as long as the verdict is valid.
+    fn judge(&self, source: &dyn OperationSource, judgement: &mut Judgement) {
+        self.judge_counts(judgement);
+        if judgement.valid == Verdict::Valid {
+            self.keys.judge(judgement);
+            self.shapes.judge(judgement);
+        }
+        if judgement.valid == Verdict::Valid {
+            self.late.judge(source, judgement);
+        }
+    }
+
+    fn judge_counts(&self, judgement: &mut Judgement) {
+        let (counts, invoked) = (self.counts, many(self.counts.invoked, "write"));
         if counts.committed == 0 {
-            let invoked = many(counts.invoked, "write");
             judgement.unknown(
                 "nothing-committed",
                 format!("none of {invoked} committed, so there was nothing to check"),
             );
         } else if counts.seen_by == 0 {
-            let (committed, invoked) = (count(counts.committed), many(counts.invoked, "write"));
+            let committed = count(counts.committed);
             let why = format!("{committed} of {invoked} committed, but no read saw any of them");
             judgement.unknown("nothing-observed", why);
         }
         judgement.detail("writes", counts);
+    }
+}
+
+impl Stats {
+    fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
+        let expected = |kind| (Name::from(kind), Count { is_demanded: true, ..Count::default() });
+        let mut by_kind: BTreeMap<Name, Count> = self.expected.iter().map(expected).collect();
+        let mut total = Count::default();
+        let mut evidence = self
+            .writes
+            .map(|(writes, shows_write)| WriteEvidence::new(Accesses { writes, shows_write }, source));
+        source.each(&mut |one| {
+            by_kind.entry(one.f.clone()).or_default().add(one);
+            total.add(one);
+            if let Some(evidence) = evidence.as_mut().filter(|_| one.is_client()) {
+                evidence.add(one);
+            }
+        });
+
+        let mut judgement = Judgement::new(Verdict::Valid);
+        if source.operation_count() == 0 {
+            judgement.unknown("nothing-invoked", "no operation was invoked");
+        }
+        let judged =
+            by_kind.iter().filter(|(kind, count)| count.is_demanded && !self.rare.contains(kind.as_str()));
+        for reason in judged.filter_map(|(kind, count)| self.too_few(kind, count)) {
+            judgement.unknown("too-few", reason);
+        }
+        evidence.iter().for_each(|evidence| evidence.judge(source, &mut judgement));
+        judgement.detail("count", source.operation_count());
+        judgement.detail("total", total);
+        judgement.detail("by_f", by_kind);
+        judgement
     }
 
     fn too_few(&self, kind: &str, count: &Count) -> Option<String> {

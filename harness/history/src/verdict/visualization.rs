@@ -20,6 +20,10 @@ pub struct Visualization {
     pub object: String,
     /// The result for each key, in the order of their first operations.
     pub keys: Vec<KeyVisualization>,
+    /// If only some keys of a long history were examined: the index of the invocation of each of their operations, in order.
+    /// Positions then refer to this list. It is empty if they refer to the whole history.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub invocations: Vec<u64>,
 }
 
 /// The result for one key. Operations are named by their position in
@@ -63,6 +67,7 @@ impl Visualization {
             model: String::new(),
             object: "object".to_owned(),
             keys: examination.keys.iter().map(KeyVisualization::without_words).collect(),
+            invocations: Vec::new(),
         }
     }
 }

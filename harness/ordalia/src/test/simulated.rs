@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
 use ordalia_generator::Workload;
-use ordalia_history::fault_windows;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
 use ordalia_node::Trigger;
 use ordalia_sim::{Branch, Corpus, Effort, SimRun, SimSettings, Swarm, Variation, Watch, first_difference};
@@ -182,8 +181,7 @@ impl SimTest {
         let (verdict, run, history) = self.judged(Watch { status: true, ..Watch::default() }, budget)?;
         let metrics = metrics(&RunRecord {
             info: &run.info,
-            operations: &history.operations,
-            faults: &fault_windows(&history.events),
+            history: &history,
             status: &run.status,
             links: &run.links,
             disks: &run.disks,

@@ -137,6 +137,7 @@ fn a_page_of_100_000_operations_is_below_five_megabytes() {
         model: "register".to_owned(),
         object: "register".to_owned(),
         keys: vec![key],
+        invocations: Vec::new(),
     };
     let page = LinearizationPage {
         title: "long",

@@ -1,10 +1,10 @@
 //! The latency of operations.
 
-use ordalia_history::verdict::quantile;
-use ordalia_history::{Operation, Outcome};
 use serde::{Deserialize, Serialize};
 
-/// Exact quantiles by nearest rank, in microseconds.
+use crate::metrics::Latencies;
+
+/// Quantiles by nearest rank, in microseconds. They are [exact](Latencies::are_exact), except in a long run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Quantiles {
     /// The median latency, in microseconds.
@@ -28,20 +28,18 @@ pub struct Latency {
     pub intended: Option<Quantiles>,
 }
 
-/// The latency of the ok operations. `None` if there are none.
-pub(crate) fn latency<'a>(operations: impl Iterator<Item = &'a Operation> + Clone) -> Option<Latency> {
-    let ok = operations.filter(|operation| operation.outcome == Outcome::Ok);
-    let since = |operation: &Operation, start: u64| Some(operation.completed_ns?.saturating_sub(start));
-    let invocation = ok.clone().filter_map(|operation| since(operation, operation.invoked_ns)).collect();
-    let intended = ok.filter_map(|operation| since(operation, operation.intended_ns?)).collect();
-    Some(Latency { invocation: quantiles(invocation)?, intended: quantiles(intended) })
+impl Quantiles {
+    /// `None` without latencies.
+    pub(crate) fn of(latencies: &Latencies) -> Option<Self> {
+        let [p50_us, p99_us, p999_us, max_us] =
+            latencies.quantiles([0.5, 0.99, 0.999, 1.0])?.map(|ns| ns as f64 / 1e3);
+        Some(Self { p50_us, p99_us, p999_us, max_us })
+    }
 }
 
-/// The quantiles of latencies in nanoseconds. `None` for an empty list.
-pub fn quantiles(mut latencies: Vec<u64>) -> Option<Quantiles> {
-    latencies.sort_unstable();
-    let at = |q| quantile(&latencies, q).map(|ns| ns as f64 / 1e3);
-    Some(Quantiles { p50_us: at(0.5)?, p99_us: at(0.99)?, p999_us: at(0.999)?, max_us: at(1.0)? })
+/// The exact quantiles of latencies in nanoseconds. `None` for an empty list.
+pub fn quantiles(latencies: Vec<u64>) -> Option<Quantiles> {
+    Quantiles::of(&latencies.into())
 }
 
 #[cfg(test)]

@@ -1,33 +1,83 @@
 //! The part of a run to which the metrics apply: the load without the final phase.
 
-use std::borrow::Cow;
+use ordalia_history::verdict::Gaps;
+use ordalia_history::{Operation, Outcome};
 
-use ordalia_history::Operation;
-
+use crate::metrics::{Latencies, Latency, MIN_GAP, Quantiles};
 use crate::record::RunInfo;
 
-/// The client operations of the load, and its length.
-pub(crate) struct Load<'a> {
-    /// The operations of the load, in order of invocation.
-    pub(crate) operations: Cow<'a, [Operation]>,
-    /// The length of the load in nanoseconds; at least 1.
-    pub(crate) length_ns: u64,
+/// What the client operations of the load add up to. If the phases are unknown because the controller was killed, the whole run
+/// counts as load.
+pub(crate) struct Load {
+    /// The end of the load in nanoseconds, if it is known.
+    end_ns: Option<u64>,
+    limit_ns: u64,
+    /// The last event of these operations.
+    last_ns: u64,
+    pub ok: u64,
+    pub fail: u64,
+    pub info: u64,
+    pub answered: u64,
+    pub gaps: Gaps,
+    from_invocation: Latencies,
+    from_intended: Latencies,
 }
 
-impl<'a> Load<'a> {
-    /// Selects the load of a run. If the phases are unknown because the controller was killed, the whole run counts as load.
-    pub(crate) fn of(info: &RunInfo, operations: &'a [Operation]) -> Self {
-        let phase = info.phases.iter().find(|phase| phase.name == "load");
-        let end_ns = phase.map_or(u64::MAX, |phase| phase.end_ns);
-        let belongs = |operation: &Operation| operation.is_client() && operation.invoked_ns <= end_ns;
-        let operations = match operations.iter().all(belongs) {
-            true => Cow::Borrowed(operations),
-            false => Cow::Owned(operations.iter().filter(|one| belongs(one)).cloned().collect()),
-        };
-        let last = operations.iter().map(|one| one.completed_ns.unwrap_or(one.invoked_ns)).max().unwrap_or(0);
+/// When the load ended, in nanoseconds since its start; `None` if that was not recorded.
+pub(crate) fn end_ns(info: &RunInfo) -> Option<u64> {
+    info.phases.iter().find(|phase| phase.name == "load").map(|phase| phase.end_ns)
+}
+
+impl Load {
+    /// Starts without operations. `operations` is their number in the whole run.
+    pub fn new(info: &RunInfo, operations: usize) -> Self {
+        Self {
+            end_ns: end_ns(info),
+            limit_ns: info.time_limit_ms.saturating_mul(1_000_000),
+            last_ns: 0,
+            ok: 0,
+            fail: 0,
+            info: 0,
+            answered: 0,
+            gaps: Gaps::new(MIN_GAP),
+            from_invocation: Latencies::for_run(operations),
+            from_intended: Latencies::for_run(operations),
+        }
+    }
+
+    /// Adds the next operation of a client, in order of invocation, if it belongs to the load.
+    pub fn add(&mut self, one: &Operation) {
+        if self.end_ns.is_some_and(|end_ns| one.invoked_ns > end_ns) {
+            return;
+        }
+        let last_ns = one.completed_ns.unwrap_or(one.invoked_ns);
+        self.last_ns = self.last_ns.max(last_ns);
+        self.answered += u64::from(one.is_answered());
+        self.gaps.add(one);
+        match one.outcome {
+            Outcome::Ok => {
+                self.ok += 1;
+                self.from_invocation.add(last_ns.saturating_sub(one.invoked_ns));
+                one.intended_ns
+                    .into_iter()
+                    .for_each(|at_ns| self.from_intended.add(last_ns.saturating_sub(at_ns)));
+            }
+            Outcome::Fail => self.fail += 1,
+            Outcome::Info => self.info += 1,
+        }
+    }
+
+    /// The length of the load in nanoseconds; at least 1.
+    pub fn length_ns(&self) -> u64 {
         // After the time limit the load only waits for the operations in progress.
-        let limit_ns = info.time_limit_ms.saturating_mul(1_000_000);
-        let length_ns = phase.map_or(last, |phase| phase.end_ns).min(limit_ns).max(1);
-        Self { operations, length_ns }
+        self.end_ns.unwrap_or(self.last_ns).min(self.limit_ns).max(1)
+    }
+
+    /// The latency of the ok operations. `None` if there are none.
+    pub fn latency(&self) -> Option<Latency> {
+        Some(Latency {
+            invocation: Quantiles::of(&self.from_invocation)?,
+            intended: Quantiles::of(&self.from_intended),
+        })
     }
 }

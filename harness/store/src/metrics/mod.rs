@@ -9,7 +9,9 @@
 
 pub mod comparison;
 pub mod curves;
+mod elections;
 mod faults;
+mod latencies;
 mod latency;
 mod load;
 mod run;
@@ -17,6 +19,7 @@ pub mod statistics;
 mod stored;
 
 pub use faults::{AfterFault, Mark};
+pub use latencies::Latencies;
 pub use latency::{Latency, Quantiles, quantiles};
 pub use run::{MIN_GAP, Metrics, RunRecord, metrics};
 pub use stored::metrics_of;

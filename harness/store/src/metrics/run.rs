@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use ordalia_history::verdict::{Answers, Gap, gaps};
-use ordalia_history::{FaultWindow, Operation, Outcome};
+use ordalia_history::Outcome;
+use ordalia_history::verdict::{Answers, Gap, OperationSource};
 use serde::{Deserialize, Serialize};
 
+use crate::metrics::elections::Elections;
 use crate::metrics::faults::{AfterFault, after};
-use crate::metrics::latency::{Latency, latency};
+use crate::metrics::latency::Latency;
 use crate::metrics::load::Load;
 use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 
@@ -16,14 +17,12 @@ use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 pub const MIN_GAP: Duration = Duration::from_millis(100);
 
 /// The parts of a recorded run from which the metrics are computed.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct RunRecord<'a> {
     /// The settings and phases of the run.
     pub info: &'a RunInfo,
-    /// All operations, in order of invocation. Node events are left out of all metrics.
-    pub operations: &'a [Operation],
-    /// The time spans of the run's faults, in order of their start.
-    pub faults: &'a [FaultWindow],
+    /// The operations and the faults. Node events are left out of all metrics.
+    pub history: &'a dyn OperationSource,
     /// The status of the nodes, in order of time. May be empty.
     pub status: &'a [StatusSample],
     /// The totals of the run's links. Empty if unknown.
@@ -77,30 +76,34 @@ pub struct Metrics {
 
 /// The metrics of a run.
 pub fn metrics(run: &RunRecord<'_>) -> Metrics {
-    let load = Load::of(run.info, run.operations);
-    let operations = &*load.operations;
-    let count = |outcome| operations.iter().filter(|one| one.outcome == outcome).count() as u64;
-    let ok = count(Outcome::Ok);
-    let load_s = load.length_ns as f64 / 1e9;
-    let answered = operations.iter().filter(|one| one.is_answered()).count();
-    let outages = gaps(operations, run.faults, MIN_GAP);
-    let lengths = || outages.iter().map(Gap::length_ns);
+    let (faults, mut load) = (run.history.faults(), Load::new(run.info, run.history.operation_count()));
     // These are of the whole run: the last faults are healed after the load, and the final phase shows the recovery.
-    let of_clients: Vec<Operation> = run.operations.iter().filter(|one| one.is_client()).cloned().collect();
-    let all_ok = of_clients.iter().filter(|one| one.outcome == Outcome::Ok).count();
+    let (mut answers, mut all_ok) = (Answers::after(&faults), 0_u64);
+    run.history.each_of_clients(&mut |one| {
+        load.add(one);
+        answers.add(one);
+        all_ok += u64::from(one.outcome == Outcome::Ok);
+    });
+    let mut elections = Elections::new(run.info);
+    run.status.iter().for_each(|sample| elections.add(sample));
+
+    let (length_ns, latency) = (load.length_ns(), load.latency());
+    let Load { ok, fail, info, answered, gaps, .. } = load;
+    let (load_s, outages) = (length_ns as f64 / 1e9, gaps.finish(&faults));
+    let lengths = || outages.iter().map(Gap::length_ns);
     // A total of 0 means that it was not counted.
     let per_op = |total: u64| (total > 0 && all_ok > 0).then(|| total as f64 / all_ok as f64);
     Metrics {
         ok,
-        fail: count(Outcome::Fail),
-        info: count(Outcome::Info),
+        fail,
+        info,
         load_s,
         ok_per_s: ok as f64 / load_s,
-        latency: latency(operations.iter()),
+        latency,
         unavailable_ms: lengths().sum::<u64>() / 1_000_000,
         longest_outage_ms: lengths().max().unwrap_or(0) / 1_000_000,
-        availability: answered as f64 / operations.len().max(1) as f64,
-        after: after(run.faults, &Answers::new(&of_clients), &outages, load.length_ns),
+        availability: answered as f64 / (ok + fail + info).max(1) as f64,
+        after: after(&faults, &answers, &outages, length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {
             Some(traffic) => traffic.of_servers_per_op(),
@@ -109,17 +112,6 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         bytes_per_op: per_op(run.links.iter().map(|link| link.bytes).sum()),
         fsyncs_per_op: per_op(run.disks.iter().map(|disk| disk.fsyncs).sum()),
         fsyncs_at_least: run.disks.iter().any(|disk| disk.at_least),
-        elections: elections(run.info, run.status),
+        elections: elections.count(),
     }
-}
-
-/// The increase of the highest term during the load, according to the status of the nodes.
-fn elections(info: &RunInfo, status: &[StatusSample]) -> Option<u64> {
-    let end_ns = info.phases.iter().find(|phase| phase.name == "load").map_or(u64::MAX, |phase| phase.end_ns);
-    let of_load = || status.iter().take_while(|sample| sample.time <= end_ns);
-    let term = |sample: &StatusSample| sample.status.as_ref()?.term;
-    // Use the first status of every node: one node may not know the latest term yet.
-    let nodes = usize::from(info.nodes);
-    let at_first = of_load().filter_map(term).take(nodes).max()?;
-    of_load().filter_map(term).max().map(|at_last| at_last - at_first)
 }

@@ -18,16 +18,31 @@ const FIRST_NODE: u64 = 2_000_000_000;
 /// # Errors
 /// Fails if the file cannot be read, or is not a history.
 pub fn read_history(file: &ConfinedPath) -> Result<Recorded, ReadError> {
-    let path = file.path();
+    let mut events = Vec::new();
+    let recorded = stream_history(file, &mut |mut block| events.append(&mut block))?;
+    Ok(Recorded { events, ..recorded })
+}
+
+/// Reads the history of a run, and hands its events to `take` in order, some thousands at a time. The result has no events.
+pub(crate) fn stream_history(
+    file: &ConfinedPath,
+    take: &mut dyn FnMut(Vec<Event>),
+) -> Result<Recorded, ReadError> {
+    let (path, mut late) = (file.path(), None);
     let unreadable = |source| ReadError::Io { path: path.to_owned(), source };
-    let mut recorded = jsonl::read_from(file.open().and_then(decompress).map_err(unreadable)?, path)?;
-    if let Some(late) = recorded.events.iter().find(|event| event.time > MOST) {
-        let line = recorded.lines.of(late.index).unwrap_or_default();
-        let (expected, found) = ("a time up to 2^57 ns".to_owned(), late.time.to_string());
-        return Err(ReadError::Form { path: path.to_owned(), line, expected, found });
-    }
-    type_processes(path, &mut recorded.events);
-    Ok(recorded)
+    let recorded =
+        jsonl::stream(file.open().and_then(decompress).map_err(unreadable)?, path, &mut |mut block| {
+            late = late.or_else(|| {
+                block.iter().find(|event| event.time > MOST).map(|event| (event.index, event.time))
+            });
+            if late.is_none() {
+                type_processes(path, &mut block);
+                take(block);
+            }
+        })?;
+    let Some((index, time)) = late else { return Ok(recorded) };
+    let (line, expected) = (recorded.lines.of(index).unwrap_or_default(), "a time up to 2^57 ns".to_owned());
+    Err(ReadError::Form { path: path.to_owned(), line, expected, found: time.to_string() })
 }
 
 /// The path of a history that the user has named, or of its compressed form if only that exists.

@@ -74,13 +74,23 @@ pub fn read_json_lines<T: DeserializeOwned>(
     path: &ConfinedPath,
     expected: &'static str,
 ) -> Result<Vec<T>, RecordError> {
-    let (mut values, mut left) = (Vec::new(), bytes(most_mib()));
+    let mut values = Vec::new();
+    each_json_line_within_limit(path, expected, |value| values.push(value))?;
+    Ok(values)
+}
+
+/// Does what [`each_json_line`] does, for a reader that keeps something of each line. So the file may not have any size.
+pub(crate) fn each_json_line_within_limit<T: DeserializeOwned>(
+    path: &ConfinedPath,
+    expected: &'static str,
+    mut take: impl FnMut(T),
+) -> Result<(), RecordError> {
+    let mut left = bytes(most_mib());
     each_line(path, |line, text| {
         left = left.checked_sub(text.len() as u64).ok_or_else(|| too_large(path))?;
-        values.extend(parse_line(path, line, text, expected)?);
+        parse_line::<T>(path, line, text, expected)?.into_iter().for_each(&mut take);
         Ok(())
-    })?;
-    Ok(values)
+    })
 }
 
 /// Reads a file with one JSON value a line, and passes each value to `take`. Only one line is in memory at a time, so the

@@ -2,9 +2,12 @@
 //!
 //! Weak models allow any read to be stale, so a store that begins to drop its writes breaks none of them.
 
+mod tails;
+
 use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
+pub(crate) use tails::LateEvidence;
 
 use crate::verdict::wording::{at, describe, node};
 use crate::verdict::{Judgement, WRITING_TXN, message, operation_kind};
@@ -27,6 +30,52 @@ impl Access<'_> {
     }
 }
 
+/// Whether an access reads or writes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Mode {
+    Read,
+    Write,
+}
+
+/// Visits the writes of a client's operation that may have taken effect, and its reads if it succeeded.
+fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+    match (operation.f.as_str(), &operation.key) {
+        _ if operation.outcome == Outcome::Fail => {}
+        ("txn", _) => each_access_of_transaction(operation, visit),
+        ("write", Some(key)) => visit(Mode::Write, Access { operation, key, value: &operation.input }),
+        ("read", Some(key)) if operation.outcome == Outcome::Ok => {
+            // Some reads return a version or a guarantee after the value.
+            let value = operation.output.get(0).unwrap_or(&operation.output);
+            visit(Mode::Read, Access { operation, key, value });
+        }
+        _ => {}
+    }
+}
+
+/// Visits the reads that cannot show a write of the same transaction, and then the last write of each key.
+fn each_access_of_transaction<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
+    let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
+    for step in operation.steps() {
+        let access = Access { operation, key: &step[1], value: &step[2] };
+        if step[0] != "r" {
+            own.retain(|write| write.key != access.key);
+            own.push(access);
+        } else if is_ok && own.iter().all(|write| write.key != access.key) {
+            visit(Mode::Read, access);
+        }
+    }
+    own.into_iter().for_each(|write| visit(Mode::Write, write));
+}
+
+/// The written values that the result of a read shows: the elements of a list, or else the result itself.
+fn shown(result: &Value) -> &[Value] {
+    result.as_array().map_or(std::slice::from_ref(result), Vec::as_slice)
+}
+
+fn is_read_only(one: &Operation) -> bool {
+    operation_kind(&one.f, &one.input) != WRITING_TXN
+}
+
 /// The writes that may have taken effect and the reads that succeeded, in the order of their invocations.
 #[derive(Default)]
 struct Accesses<'a> {
@@ -37,17 +86,11 @@ struct Accesses<'a> {
 impl<'a> Accesses<'a> {
     fn of(operations: &'a [Operation]) -> Self {
         let mut all = Self::default();
-        for operation in operations.iter().filter(|one| one.is_client() && one.outcome != Outcome::Fail) {
-            match (operation.f.as_str(), &operation.key) {
-                ("txn", _) => all.add_transaction(operation),
-                ("write", Some(key)) => all.writes.push(Access { operation, key, value: &operation.input }),
-                ("read", Some(key)) if operation.outcome == Outcome::Ok => {
-                    // Some reads return a version or a guarantee after the value.
-                    let value = operation.output.get(0).unwrap_or(&operation.output);
-                    all.reads.push(Access { operation, key, value });
-                }
-                _ => {}
-            }
+        for operation in operations {
+            each_access(operation, |mode, access| match mode {
+                Mode::Read => all.reads.push(access),
+                Mode::Write => all.writes.push(access),
+            });
         }
         all
     }
@@ -61,21 +104,6 @@ impl<'a> Accesses<'a> {
             *first_end < write.operation.invoke_index
         };
         self.writes.iter().filter(is_overwrite).collect()
-    }
-
-    /// Adds the last write of each key, and the reads that cannot show a write of the same transaction.
-    fn add_transaction(&mut self, operation: &'a Operation) {
-        let (is_ok, mut own) = (operation.outcome == Outcome::Ok, Vec::<Access<'a>>::new());
-        for step in operation.steps() {
-            let access = Access { operation, key: &step[1], value: &step[2] };
-            if step[0] != "r" {
-                own.retain(|write| write.key != access.key);
-                own.push(access);
-            } else if is_ok && own.iter().all(|write| write.key != access.key) {
-                self.reads.push(access);
-            }
-        }
-        self.writes.append(&mut own);
     }
 }
 
@@ -99,8 +127,7 @@ impl<'a> Observations<'a> {
         }
         let mut all = Self { seen: HashSet::default(), reads: HashMap::default() };
         for Access { operation, key, value } in accesses.reads.iter().filter(|read| counts(read.operation)) {
-            let shown = value.as_array().map_or(std::slice::from_ref(*value), Vec::as_slice);
-            all.seen.extend(shown.iter().map(|element| (*key, element)));
+            all.seen.extend(shown(value).iter().map(|element| (*key, element)));
             // A list has no single write: it keeps each element, whatever is appended later.
             let written = ends.get(&(*key, *value)).copied().unwrap_or(0);
             all.reads
@@ -132,7 +159,9 @@ impl<'a> Observations<'a> {
 }
 
 /// Makes the verdict unknown if, from some time on, no read showed the writes that the cluster or one node acknowledged.
-pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
+///
+/// `operations` are those of clients. They may leave out what [`LateEvidence`] has shown not to matter.
+fn judge_late_writes(operations: &[Operation], judgement: &mut Judgement) {
     let accesses = Accesses::of(operations);
     let observations = Observations::of(&accesses, |_| true);
     // Then reads and writes have values of different forms, or another rule has already said that nothing was seen.
@@ -146,7 +175,6 @@ pub(crate) fn judge_late_writes(operations: &[Operation], judgement: &mut Judgem
             by_node.entry(name).or_default().push(write);
         }
     }
-    let is_read_only = |one: &Operation| operation_kind(&one.f, &one.input) != WRITING_TXN;
     let has_other_reads = !accesses.reads.iter().all(|read| is_read_only(read.operation));
     let read_only = has_other_reads.then(|| Observations::of(&accesses, is_read_only));
     let mut cases = vec![(message!("no read showed any write that committed"), &observations, all.clone())];
@@ -181,7 +209,7 @@ mod tests {
 
     use super::*;
     use crate::Process;
-    use crate::verdict::Verdict;
+    use crate::verdict::{History, Verdict};
 
     /// The findings about 60 writes of one key at two nodes in turn. Each is read back, and is stored only if `keeps` it.
     fn findings(verb: &str, keeps: fn(u64) -> bool) -> Vec<(String, Vec<String>)> {
@@ -208,9 +236,65 @@ mod tests {
                 });
             }
         }
-        let mut judgement = Judgement::new(Verdict::Valid);
-        judge_late_writes(&operations, &mut judgement);
-        judgement.findings.into_iter().map(|finding| (finding.kind, finding.facts.nodes)).collect()
+        let findings = in_passes(operations).findings;
+        findings.into_iter().map(|finding| (finding.kind, finding.facts.nodes)).collect()
+    }
+
+    fn in_passes(operations: Vec<Operation>) -> Judgement {
+        let (mut evidence, mut judgement) = (LateEvidence::default(), Judgement::new(Verdict::Valid));
+        operations.iter().for_each(|one| evidence.add(one));
+        evidence.judge(&History { events: Vec::new(), operations }, &mut judgement);
+        judgement
+    }
+
+    /// Overlapping transactions on keys that are replaced over time. From some time on the store drops all writes, those at
+    /// one node, or those to keys with a value, or it hides the writes from read-only transactions.
+    fn random_history(seed: u64) -> Vec<Operation> {
+        let mut state = seed;
+        let mut below = move |end: u64| {
+            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+            (state >> 33) % end
+        };
+        let (bug, from) = (below(5), below(200));
+        let (mut store, mut snapshot) = (BTreeMap::new(), BTreeMap::new());
+        let operation = |at: u64| {
+            let (node, writes) = (below(2), below(2) == 0);
+            let [read, written] = [below(3), below(3)].map(|key| key + at / 70);
+            let visible = if bug == 3 && !writes { &snapshot } else { &store };
+            let mut steps = vec![json!(["r", read, visible.get(&read)])];
+            steps.extend(writes.then(|| json!(["w", written, at])));
+            let drops = [true, node == 1, store.contains_key(&written), false, false][bug as usize];
+            store.extend((writes && !(drops && at >= from)).then_some((written, at)));
+            snapshot.extend((writes && at < from).then_some((written, at)));
+            Operation {
+                process: Process::Client(at),
+                f: "txn".into(),
+                key: None,
+                input: steps.clone().into(),
+                output: steps.into(),
+                outcome: if below(10) == 0 { Outcome::Info } else { Outcome::Ok },
+                error: None,
+                node: Some(format!("n{node}").into()),
+                invoked_ns: at,
+                intended_ns: None,
+                completed_ns: Some(at),
+                invoke_index: 2 * at,
+                complete_index: Some(2 * (at + below(3)) + 1),
+            }
+        };
+        (0..200).map(operation).collect()
+    }
+
+    #[test]
+    fn the_operations_that_are_left_out_do_not_change_the_judgement() {
+        let mut unknown = 0;
+        for seed in 0..150 {
+            let (operations, mut of_all) = (random_history(seed), Judgement::new(Verdict::Valid));
+            judge_late_writes(&operations, &mut of_all);
+            assert_eq!(in_passes(operations), of_all, "seed {seed}");
+            unknown += usize::from(of_all.valid == Verdict::Unknown);
+        }
+        assert!((40..120).contains(&unknown), "{unknown}");
     }
 
     #[test]

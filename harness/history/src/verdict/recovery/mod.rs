@@ -1,16 +1,17 @@
 //! `recovery`: how soon after a fault was healed did the system answer again?
 
-use std::collections::BTreeMap;
+mod answers;
+mod quiet;
+
 use std::time::Duration;
 
+pub use answers::Answers;
+use quiet::QuietTimes;
 use serde::Serialize;
 
 use crate::verdict::text::duration;
-use crate::verdict::{Budget, Checker, Judgement, Verdict, View, operation_kind};
-use crate::{FaultWindow, Operation, Outcome, fault_windows, nanos};
-
-/// The number of failures in a row from which on a kind of operation counts as failing while others are answered.
-const FAILING_ROW: usize = 5;
+use crate::verdict::{Budget, Checker, Judgement, OperationSource, Verdict, View};
+use crate::{FaultWindow, Operation, nanos};
 
 /// Measures the time from each heal to the next answer to an operation that was *invoked after the heal*. If
 /// faults overlap, the time starts when no fault is active any more. If one kind of operation keeps failing while
@@ -62,29 +63,41 @@ impl Checker for Recovery {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        let faults = fault_windows(seen.events);
-        let answers = Answers::new(&seen.operations);
-        let mut recoveries = recoveries(&faults, &answers);
-        let mut by_kind: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
-        for one in seen.operations.iter() {
-            by_kind.entry(operation_kind(&one.f, &one.input)).or_default().push(one);
-        }
-        recoveries.iter_mut().for_each(|recovery| recovery.wait_for_each_kind(&by_kind, &faults));
-        recoveries.iter_mut().for_each(|recovery| recovery.leave_out_idle_time(&seen.operations));
-        let mut judgement = Judgement::new(Verdict::Valid);
-        self.judge_the_end(&faults, &seen.operations, &answers, &mut judgement);
-        judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
-        judgement.detail("recoveries", recoveries);
-        judgement
+        self.judge_source(seen)
+    }
+
+    fn judge_in_passes(&self, source: &dyn OperationSource) -> Option<Judgement> {
+        Some(self.judge_source(source))
     }
 }
 
 impl Recovery {
+    fn judge_source(&self, source: &dyn OperationSource) -> Judgement {
+        let faults = source.faults();
+        let (mut answers, mut quiet) = (Answers::after(&faults), QuietTimes::of(&faults));
+        let mut tried = Tried::after_last_heal(&faults);
+        source.each_of_clients(&mut |one| {
+            answers.add(one);
+            quiet.add(one);
+            tried.add(one);
+        });
+        let mut recoveries = recoveries(&faults, &answers);
+        for recovery in &mut recoveries {
+            recovery.wait_for_each_kind(&quiet, &faults);
+            recovery.leave_out_idle_time(&quiet);
+        }
+        let mut judgement = Judgement::new(Verdict::Valid);
+        self.judge_the_end(&faults, tried.length_ns(), &answers, &mut judgement);
+        judgement.detail("worst_ns", recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max());
+        judgement.detail("recoveries", recoveries);
+        judgement
+    }
+
     /// Checks whether the system recovered after the last heal.
     fn judge_the_end(
         &self,
         faults: &[FaultWindow],
-        operations: &[Operation],
+        tried_ns: u64,
         answers: &Answers,
         judgement: &mut Judgement,
     ) {
@@ -97,7 +110,6 @@ impl Recovery {
         if answers.first_from(healed).is_some() {
             return;
         }
-        let tried_ns = tried_ns(operations, healed);
         let (fault, tried) = (name(last), duration(tried_ns));
         if u128::from(tried_ns) >= self.bound.as_nanos() {
             let reason = format!(
@@ -119,37 +131,29 @@ const IDLE_NS: u64 = 1_000_000_000;
 
 impl FaultRecovery {
     /// Does not count a long time after the heal in which no client asked for anything.
-    fn leave_out_idle_time(&mut self, operations: &[Operation]) {
+    fn leave_out_idle_time(&mut self, quiet: &QuietTimes) {
         let Some((clear_ns, recovery_ns)) =
             self.clear_ns.zip(self.recovery_ns).filter(|(_, ns)| *ns > IDLE_NS)
         else {
             return;
         };
-        let (earlier, later) =
-            operations.split_at(operations.partition_point(|one| one.invoked_ns < clear_ns));
-        let busy_ns = earlier.iter().map(|one| one.completed_ns.unwrap_or(u64::MAX)).fold(clear_ns, u64::max);
-        let idle_ns = later.first().map_or(0, |first| first.invoked_ns.saturating_sub(busy_ns));
+        let idle_ns = quiet.idle_ns(clear_ns);
         if idle_ns > IDLE_NS {
             self.recovery_ns = Some(recovery_ns.saturating_sub(idle_ns));
         }
     }
 
-    /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing. The operations of
-    /// each kind must be in order of invocation.
-    fn wait_for_each_kind(&mut self, by_kind: &BTreeMap<&str, Vec<&Operation>>, faults: &[FaultWindow]) {
+    /// Moves the recovery from the first answer to the time at which no kind of operation keeps failing.
+    fn wait_for_each_kind(&mut self, quiet: &QuietTimes, faults: &[FaultWindow]) {
         let Some((clear_ns, answered_ns)) = self.clear_ns.zip(self.first_ok_ns) else { return };
         let next = next_fault(faults, clear_ns);
         let next_ns = next.map_or(u64::MAX, |next| next.start_ns);
         let mut recovered_ns = answered_ns;
-        for (kind, operations) in by_kind {
-            let later = &operations[operations.partition_point(|one| one.invoked_ns < clear_ns)..];
-            let success = later.iter().find(|one| one.outcome == Outcome::Ok);
-            let failures = later.iter().take_while(|one| one.outcome != Outcome::Ok);
-            let row = failures.filter(|one| (answered_ns..next_ns).contains(&one.invoked_ns));
-            if row.take(FAILING_ROW).count() == FAILING_ROW {
-                recovered_ns = recovered_ns.max(success.and_then(|one| one.completed_ns).unwrap_or(u64::MAX));
-            } else if success.is_none() {
-                self.unconfirmed.push((*kind).to_owned());
+        for (kind, attempts) in quiet.attempts(clear_ns) {
+            if attempts.keep_failing_from(answered_ns) {
+                recovered_ns = recovered_ns.max(attempts.success_ns.unwrap_or(u64::MAX));
+            } else if attempts.success_ns.is_none() {
+                self.unconfirmed.push(kind.to_owned());
             }
         }
         self.first_ok_ns = Some(recovered_ns).filter(|ns| *ns <= next_ns && *ns < u64::MAX);
@@ -167,12 +171,30 @@ fn name(fault: &FaultWindow) -> &str {
     if fault.label.is_empty() { &fault.kind } else { &fault.label }
 }
 
-/// How long clients tried: from the first invocation after the heal to the last event of any client.
-fn tried_ns(operations: &[Operation], healed_ns: u64) -> u64 {
-    let after = || operations.iter().filter(|operation| operation.invoked_ns >= healed_ns);
-    let first = after().map(|operation| operation.invoked_ns).min();
-    let last = after().map(|operation| operation.completed_ns.unwrap_or(operation.invoked_ns)).max();
-    first.zip(last).map_or(0, |(first, last)| last.saturating_sub(first))
+/// The time in which clients tried: from the first invocation after the last heal to the last event of such an operation.
+struct Tried {
+    healed_ns: u64,
+    span_ns: Option<(u64, u64)>,
+}
+
+impl Tried {
+    fn after_last_heal(faults: &[FaultWindow]) -> Self {
+        Self {
+            healed_ns: faults.iter().filter_map(|fault| fault.end_ns).max().unwrap_or(u64::MAX),
+            span_ns: None,
+        }
+    }
+
+    fn add(&mut self, one: &Operation) {
+        if one.invoked_ns >= self.healed_ns {
+            let (_, last_ns) = self.span_ns.get_or_insert((one.invoked_ns, one.invoked_ns));
+            *last_ns = one.completed_ns.unwrap_or(one.invoked_ns).max(*last_ns);
+        }
+    }
+
+    fn length_ns(&self) -> u64 {
+        self.span_ns.map_or(0, |(first_ns, last_ns)| last_ns - first_ns)
+    }
 }
 
 /// The recovery from each fault up to the first answer of any kind, in the order in which the faults started.
@@ -213,36 +235,11 @@ fn clear_from(time: u64, faults: &[FaultWindow]) -> Option<u64> {
     Some(clear)
 }
 
-/// The answered operations by invocation, each with the earliest answer to it or to a later one.
-#[derive(Clone, Debug, Default)]
-pub struct Answers {
-    by_invocation: Vec<(u64, u64)>,
-}
-
-impl Answers {
-    /// The answered operations in a history.
-    pub fn new(operations: &[Operation]) -> Self {
-        let answered = operations.iter().filter(|operation| operation.is_answered());
-        let mut by_invocation: Vec<(u64, u64)> =
-            answered.filter_map(|operation| Some((operation.invoked_ns, operation.completed_ns?))).collect();
-        by_invocation.sort_unstable();
-        for at in (1..by_invocation.len()).rev() {
-            by_invocation[at - 1].1 = by_invocation[at - 1].1.min(by_invocation[at].1);
-        }
-        Self { by_invocation }
-    }
-
-    /// The first answer to an operation that was invoked at that time or later; `None` if there was none.
-    pub fn first_from(&self, time: u64) -> Option<u64> {
-        let at = self.by_invocation.partition_point(|(invoked, _)| *invoked < time);
-        self.by_invocation.get(at).map(|(_, answered)| *answered)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Process, Value};
+    use crate::verdict::History;
+    use crate::{Event, EventType, FaultPhase, Outcome, Process, Value, fault_event_value};
 
     fn operation(f: &str, invoked_ns: u64, outcome: Outcome) -> Operation {
         Operation {
@@ -262,6 +259,16 @@ mod tests {
         }
     }
 
+    /// What the checker says about the recovery from a fault that starts at 0.
+    fn judged(healed_ns: u64, operations: Vec<Operation>) -> Value {
+        let event = |(time, phase)| {
+            let value = fault_event_value(0, phase, "");
+            Event::new(0, time, Process::Nemesis, EventType::Info, "kill".into(), value)
+        };
+        let events = [(0, FaultPhase::Start), (healed_ns, FaultPhase::Healed)].map(event).into();
+        Recovery::default().judge_source(&History { events, operations }).details["recoveries"][0].clone()
+    }
+
     /// The recovery in milliseconds from a fault that ends at 1,000 ms. Each read has its start, its end and its outcome.
     fn recovery_ms(reads: &[(u64, u64, Outcome)]) -> Option<u64> {
         const MS: u64 = 1_000_000;
@@ -269,19 +276,7 @@ mod tests {
             completed_ns: Some(end * MS),
             ..operation("read", start * MS, *outcome)
         };
-        let reads: Vec<Operation> = reads.iter().map(read).collect();
-        let faults = [FaultWindow {
-            fault: 0,
-            kind: "kill".into(),
-            effects: Vec::new(),
-            label: String::new(),
-            nodes: Vec::new(),
-            start_ns: 0,
-            end_ns: Some(1_000 * MS),
-        }];
-        let mut recovery = measure(&faults[0], &faults, &Answers::new(&reads));
-        recovery.leave_out_idle_time(&reads);
-        recovery.recovery_ns.map(|ns| ns / MS)
+        judged(1_000 * MS, reads.iter().map(read).collect())["recovery_ns"].as_u64().map(|ns| ns / MS)
     }
 
     #[test]
@@ -297,22 +292,11 @@ mod tests {
     /// The recovery from a fault that ends at 100, with a read that succeeds at 110 and writes at 120, 130, … with these
     /// outcomes.
     fn recovery(writes: &[Outcome]) -> (Option<u64>, Vec<String>) {
-        let read = operation("read", 109, Outcome::Ok);
-        let writes: Vec<_> =
-            (119..).step_by(10).zip(writes).map(|(at, outcome)| operation("write", at, *outcome)).collect();
-        let mut recovery = FaultRecovery {
-            fault: 0,
-            kind: "kill".to_owned(),
-            label: String::new(),
-            healed_ns: Some(100),
-            clear_ns: Some(100),
-            first_ok_ns: Some(110),
-            recovery_ns: Some(10),
-            interrupted_by: None,
-            unconfirmed: Vec::new(),
-        };
-        recovery.wait_for_each_kind(&[("read", vec![&read]), ("write", writes.iter().collect())].into(), &[]);
-        (recovery.recovery_ns, recovery.unconfirmed)
+        let first = [operation("write", 50, Outcome::Ok), operation("read", 109, Outcome::Ok)];
+        let writes = (119..).step_by(10).zip(writes).map(|(at, outcome)| operation("write", at, *outcome));
+        let recovery = judged(100, first.into_iter().chain(writes).collect());
+        let unconfirmed = serde_json::from_value(recovery["unconfirmed"].clone()).unwrap_or_default();
+        (recovery["recovery_ns"].as_u64(), unconfirmed)
     }
 
     #[test]

@@ -6,17 +6,18 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 
-use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, TestVerdict};
+use ordalia_history::verdict::{Budget, Checker, EvidenceFile, Judgement, TestVerdict};
 use ordalia_history::{PairError, ReadError};
 use ordalia_nemesis::Schedule;
 use thiserror::Error;
 
 use super::conclude;
-use super::recorded::Recorded;
+use super::online::follow;
+use super::recorded::Replayed;
 use crate::record::directory::write_whole;
 use crate::record::{
-    FaultRecord, RecordError, RunDirectory, RunInfo, merge_node_events, read_history, read_json,
-    read_json_lines, write_json,
+    RecordError, RunDirectory, RunInfo, StoredHistory, merge_node_events, read_fault_records, read_json,
+    write_json,
 };
 
 /// Why a stored run could not be judged or measured.
@@ -40,6 +41,8 @@ pub enum JudgeError {
 
 /// Judges a stored run with the checkers of its workload. Writes `verdict.json`, and the evidence files of the checkers.
 ///
+/// A long history is loaded only if a checker needs all of it at once.
+///
 /// # Errors
 /// Fails if the run is still under way, or if one of its files is missing or damaged.
 pub fn judge_directory(
@@ -50,27 +53,37 @@ pub fn judge_directory(
     let directory = &directory.locked()?;
     let info: RunInfo = read_json(&directory.run_json(), "the settings of a run")?;
     let schedule: Schedule = read_json(&directory.schedule(), "a fault schedule")?;
-    let faults: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did")?;
+    let faults = read_fault_records(&directory.faults())?;
     // The runner has done this already, unless it was killed.
     let merged = merge_node_events(directory, &info.deaths)?.unwrap_or_default();
-    let recorded = read_history(&directory.history())?;
-    let unpaired = |source: PairError| {
-        let location = recorded.lines.location(directory.history().path(), source.index());
-        JudgeError::Pairing { location, source }
-    };
-    let history = History::new(recorded.events).map_err(unpaired)?;
-    let is_torn = recorded.torn_tail || merged.torn_history;
-    let run = Recorded { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
-    let mut evidence = Vec::new();
-    let mut check = |one: &dyn Checker| {
-        let (judgement, files) = one.check_with_evidence(&history, budget);
+    let history = StoredHistory::open(&directory.history())?;
+    let is_torn = history.is_torn() || merged.torn_history;
+    let run = Replayed { info: &info, schedule: &schedule, faults: &faults, history: &history, is_torn };
+
+    let (mut judgements, mut evidence) = (BTreeMap::new(), Vec::new());
+    for checker in checkers {
+        let (judgement, files) = check(checker.as_ref(), &history, budget);
+        judgements.insert(checker.name().to_owned(), judgement);
         evidence.extend(files);
-        (one.name().to_owned(), judgement)
-    };
-    let verdict = conclude(&run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect());
+    }
+    let verdict = conclude(&run, history.in_memory(), checkers, judgements);
+    history.confirm_passes()?;
     keep(directory, evidence)?;
     write_json(&directory.verdict(), &verdict)?;
     Ok(verdict)
+}
+
+/// Checks a history without loading it, if it is not in memory yet and the checker can do that.
+fn check(checker: &dyn Checker, history: &StoredHistory, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {
+    if history.in_memory().is_none() {
+        if let Some(judgement) = checker.judge_in_passes(history) {
+            return (judgement, Vec::new());
+        }
+        if let Some(online) = checker.online(budget) {
+            return follow(online, checker.scope(), history);
+        }
+    }
+    checker.check_with_evidence(history.whole(), budget)
 }
 
 /// Writes the evidence of the checkers, and removes the evidence of an earlier verdict. If two checkers write a file of the
@@ -85,4 +98,105 @@ fn keep(directory: &RunDirectory, files: Vec<EvidenceFile>) -> Result<(), Record
         Some(content) => write_whole(&directory.file(name), |writer| writer.write_all(&content)),
         None => directory.file(name).remove().map_err(RecordError::at(&directory.file(name))),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_history::verdict::{
+        Availability, OnlineChecker, OnlineStatus, Recovery, Reread, Stats, Verdict, View,
+    };
+    use ordalia_history::{Event, Operation};
+    use serde_json::json;
+
+    use super::*;
+    use crate::record::{ConfinedPath, write_history};
+
+    /// A write of `a` during a fault, a read of `b`, an event of a node, and a read of `a` without a completion.
+    fn stored(directory: &tempfile::TempDir, most_loaded: usize) -> StoredHistory {
+        let fault = |phase| json!({"process": "nemesis", "type": "info", "f": "kill", "value": {"fault": 0, "phase": phase}});
+        let lines = [
+            json!({"process": 0, "type": "invoke", "f": "write", "key": "a", "value": 1}),
+            fault("start"),
+            json!({"process": 1, "type": "invoke", "f": "read", "key": "b"}),
+            json!({"process": "node:0", "type": "invoke", "f": "lead"}),
+            json!({"process": 1, "type": "ok", "f": "read", "key": "b"}),
+            fault("healed"),
+            json!({"process": 0, "type": "ok", "f": "write"}),
+            json!({"process": 1, "type": "invoke", "f": "read", "key": "a"}),
+        ];
+        let event = |(index, mut line): (u64, serde_json::Value)| -> Event {
+            (line["index"], line["time"]) = (index.into(), (index * 1_000_000_000).into());
+            serde_json::from_value(line).unwrap()
+        };
+        let file = ConfinedPath::new(directory.path()).join("history.jsonl");
+        write_history(&file, &Vec::from_iter((0..).zip(lines).map(event))).unwrap();
+        StoredHistory::open_with_limit(&file, most_loaded).unwrap()
+    }
+
+    #[test]
+    fn the_general_checkers_judge_a_long_history_as_a_short_one_without_loading_it() {
+        let directory = tempfile::tempdir().unwrap();
+        let (short, long) = (stored(&directory, 8), stored(&directory, 7));
+        let stats = Stats::default().observing(&["write"], |_| true);
+        for checker in [&stats as &dyn Checker, &Availability::default(), &Recovery::default()] {
+            let judged = |history| check(checker, history, &Budget::default()).0.of_property(checker.name());
+            assert_eq!(judged(&long), judged(&short));
+        }
+        assert!(short.in_memory().is_some() && long.in_memory().is_none());
+    }
+
+    /// Notes the indices of the operations that it is told of, and of the events that it reads again.
+    #[derive(Default)]
+    struct Notes {
+        is_online: bool,
+        told: Vec<String>,
+    }
+
+    impl Checker for Notes {
+        fn name(&self) -> &str {
+            "notes"
+        }
+
+        fn judge(&self, _: &View<'_>, _: &Budget) -> Judgement {
+            Judgement::new(Verdict::Valid)
+        }
+
+        fn online(&self, _: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+            self.is_online.then(|| Box::new(Self::default()) as _)
+        }
+    }
+
+    impl OnlineChecker for Notes {
+        fn invoked(&mut self, operation: &Operation) {
+            self.told.push(format!("+{}", operation.invoke_index));
+        }
+
+        fn completed(&mut self, operation: &Operation) {
+            self.told.push(format!("-{}", operation.invoke_index));
+        }
+
+        fn status(&mut self) -> OnlineStatus {
+            OnlineStatus::default()
+        }
+
+        fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+            let (mut judgement, events) =
+                (Judgement::new(Verdict::Valid), reread(&[Some("a".into())]).unwrap().events);
+            judgement.detail("told", self.told.join(" "));
+            judgement.detail("reread", Vec::from_iter(events.iter().map(|event| event.index)));
+            (judgement, Vec::new())
+        }
+    }
+
+    #[test]
+    fn a_long_history_is_loaded_only_for_a_checker_that_is_not_online() {
+        let directory = tempfile::tempdir().unwrap();
+        let (history, budget) = (stored(&directory, 0), Budget::default());
+        let (judgement, _) = check(&Notes { is_online: true, ..Notes::default() }, &history, &budget);
+        assert_eq!(judgement.details["told"], "+0 +2 -2 -0 +7 -7");
+        assert_eq!(judgement.details["reread"], json!([0, 1, 5, 6, 7]));
+        assert!(history.in_memory().is_none());
+        check(&Notes::default(), &history, &budget);
+        assert!(history.in_memory().is_some());
+    }
 }

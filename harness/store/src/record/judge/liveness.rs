@@ -1,12 +1,11 @@
 //! Liveness: after all faults are healed, the cluster must make progress again.
 
-use std::collections::HashMap;
-
+use ordalia_history::Operation;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{describe, listed, of_key, span};
-use ordalia_history::verdict::{History, Judgement, Verdict, message, objects_read};
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::verdict::{Judgement, Message, OperationSource, Verdict, message};
 
+use super::final_phase::FinalPhase;
 use super::names::LIVENESS;
 use super::probe::{ERROR_LENGTH, judge_probe};
 use crate::record::{HealInfo, RunInfo};
@@ -18,7 +17,11 @@ pub(super) const SETTLED_LATE: &str = "settled-late";
 
 /// Judges whether the cluster recovered within the time limit after the last heal. `None` for runs of earlier versions,
 /// which recorded no limit.
-pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgement> {
+pub(super) fn judge_liveness(
+    info: &RunInfo,
+    final_phase: &FinalPhase,
+    history: &dyn OperationSource,
+) -> Option<Judgement> {
     let limit_ms = info.liveness_ms?;
     let mut judgement = Judgement::new(Verdict::Valid);
     judgement.detail("limit_ms", limit_ms);
@@ -33,9 +36,9 @@ pub(super) fn judge_liveness(info: &RunInfo, history: &History) -> Option<Judgem
     judgement.detail("settled_ms", heal.took_ms);
     judge_heal(heal, limit_ms, &mut judgement);
     if heal.problems.is_empty() {
-        judge_answers(info, limit_ms, history, &mut judgement);
+        judge_answers(info, limit_ms, final_phase, &mut judgement);
         if judgement.valid == Verdict::Valid {
-            judge_final_reads(info, history, &mut judgement);
+            judge_final_reads(final_phase, &mut judgement);
         }
     }
     if let Some(probed) = &info.probe {
@@ -64,23 +67,9 @@ fn judge_heal(heal: &HealInfo, limit_ms: u64, judgement: &mut Judgement) {
 
 /// Checks that no final read failed every time that it was tried. What it would have shown is then unknown, even if other
 /// keys work.
-fn judge_final_reads(info: &RunInfo, history: &History, judgement: &mut Judgement) {
-    let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else { return };
-    let mut attempts: HashMap<Vec<Value>, Vec<&Operation>> = HashMap::new();
-    for one in history.operations.iter().filter(|one| one.is_client() && one.invoked_ns >= phase.start_ns) {
-        if let Some(keys) = objects_read(&one.f, one.key.as_ref(), &one.input) {
-            attempts.entry(keys).or_default().push(one);
-        }
-    }
-    // A refusal says that a key is absent, but an aborted transaction shows nothing.
-    let shows_state = |one: &&Operation| one.is_answered() && (one.f != "txn" || one.outcome == Outcome::Ok);
-    let failed = attempts.values().filter(|all| !all.iter().any(shows_state));
-    let Some((last, times)) =
-        failed.filter_map(|all| Some((*all.last()?, all.len()))).min_by_key(|(last, _)| last.invoke_index)
-    else {
-        return;
-    };
-    let (key, times) = (of_key(last.key.as_ref()), many(times, "attempt"));
+fn judge_final_reads(final_phase: &FinalPhase, judgement: &mut Judgement) {
+    let Some((last, times)) = final_phase.failed_read() else { return };
+    let (key, times) = (of_key(last.key.as_ref()), many(*times, "attempt"));
     let error = last.error.as_ref().map_or("no answer", |error| &error.kind);
     let why = message!(
         "{}a final read failed in {times}, so the data may be lost; the last was {}: {error}",
@@ -91,17 +80,14 @@ fn judge_final_reads(info: &RunInfo, history: &History, judgement: &mut Judgemen
 }
 
 /// Checks that operations of the final phase, in which there are no faults, were answered in time.
-fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &mut Judgement) {
+fn judge_answers(info: &RunInfo, limit_ms: u64, final_phase: &FinalPhase, judgement: &mut Judgement) {
     let Some(phase) = info.phases.iter().find(|phase| phase.is_final()) else {
         return judgement.unknown("ended-early", "the run ended before its final phase");
     };
-    let of_phase = |op: &&Operation| op.is_client() && op.invoked_ns >= phase.start_ns;
-    let mut operations = history.operations.iter().filter(of_phase).peekable();
     // A workload may wait before its first operation. That is not the cluster's time.
-    let Some(asked_ns) = operations.peek().map(|op| op.invoked_ns) else { return };
-    let first_ns = operations.filter(|op| op.is_answered()).filter_map(|op| op.completed_ns).min();
+    let Some(asked_ns) = final_phase.asked_ns else { return };
     let limit_ns = limit_ms.saturating_mul(1_000_000);
-    let took_ns = first_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
+    let took_ns = final_phase.answered_ns.map(|at_ns| at_ns.saturating_sub(asked_ns));
     judgement.detail("answered_ms", took_ns.map(|ns| ns / 1_000_000));
     let waited_ns = phase.end_ns.saturating_sub(phase.start_ns);
     let waited_ms = waited_ns / 1_000_000;
@@ -114,24 +100,32 @@ fn judge_answers(info: &RunInfo, limit_ms: u64, history: &History, judgement: &m
                 took_ns / 1_000_000
             ),
         ),
-        None if waited_ns < limit_ns => judgement.unknown("too-short",
-            format!("the final phase ended after {waited_ms} ms without an answer; the limit is {limit_ms} ms"),
-        ),
+        None if waited_ns < limit_ns => {
+            let why = format!("the final phase ended after {waited_ms} ms without an answer");
+            judgement.unknown("too-short", format!("{why}; the limit is {limit_ms} ms"));
+        }
         None => {
-let mut why = message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
-// The error of another program often has the cause, such as a status of HTTP.
-if let Some(last) = history.operations.iter().rfind(of_phase).filter(|_| !info.simulated) && let Some(error) = &last.error {
-let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
-why.push(message!("; the last was {} ({error})", describe(last)));
-}
-judgement.broken("not-answered", why);
-}
+            let last = final_phase.last_unanswered.as_ref().filter(|_| !info.simulated);
+            judgement.broken("not-answered", not_answered(waited_ms, last));
+        }
     }
+}
+
+fn not_answered(waited_ms: u64, last: Option<&Operation>) -> Message {
+    let mut why =
+        message!("with all nodes up and no fault in force, no operation was answered for {waited_ms} ms");
+    // The error of another program often has the cause, such as a status of HTTP.
+    if let Some((last, error)) = last.and_then(|last| Some((last, last.error.as_ref()?))) {
+        let error = shorten(&one_line(&error.to_string()), ERROR_LENGTH);
+        why.push(message!("; the last was {} ({error})", describe(last)));
+    }
+    why
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use ordalia_history::verdict::History;
+    use serde_json::{Value, json};
 
     use super::*;
     use crate::record::Phase;
@@ -149,7 +143,9 @@ mod tests {
         let phases = vec![Phase { name: Phase::FINAL.to_owned(), start_ns: 2, end_ns: 100 }];
         let (info, mut judgement) =
             (RunInfo { phases, ..RunInfo::default() }, Judgement::new(Verdict::Valid));
-        judge_final_reads(&info, &History::new(events.collect()).unwrap(), &mut judgement);
+        let mut final_phase = FinalPhase::of(&info);
+        History::new(events.collect()).unwrap().each(&mut |one| final_phase.add(one));
+        judge_final_reads(&final_phase, &mut judgement);
         judgement.findings.into_iter().map(|one| (one.valid, one.kind, one.facts.key)).collect()
     }
 
@@ -158,5 +154,6 @@ mod tests {
         let unread = [(Verdict::Unknown, "final-read-failed".to_owned(), Some(json!("b")))];
         assert_eq!(findings(&[("b", "ok"), ("a", "ok"), ("b", "info"), ("b", "info")]), unread);
         assert!(findings(&[("c", "info"), ("a", "ok"), ("b", "info"), ("b", "ok")]).is_empty());
+        assert!(findings(&[("c", "info"), ("b", "ok"), ("b", "info")]).is_empty());
     }
 }

@@ -7,8 +7,10 @@
 mod answers;
 mod blame;
 mod directory;
+mod final_phase;
 mod liveness;
 mod names;
+mod online;
 mod probe;
 mod recorded;
 mod run;
@@ -17,24 +19,28 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 pub use directory::{JudgeError, judge_directory};
+use final_phase::FinalPhase;
 use names::ANSWERS;
 pub use names::{ASSERTIONS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY};
-use ordalia_history::fault_windows;
-use ordalia_history::verdict::{Budget, Checker, Judgement, Measured, Metric, TestVerdict, Verdict};
+use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Metric, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
+use recorded::Replayed;
 
 use crate::record::{RunInfo, judge_faults};
 
 /// Judges a run: its history with the checkers of the workload, and whether the run itself went as planned.
 pub fn judge(run: &Recorded<'_>, checkers: &[Box<dyn Checker>], budget: &Budget) -> TestVerdict {
-    let check = |one: &dyn Checker| (one.name().to_owned(), one.check(run.history, budget));
-    conclude(run, checkers, checkers.iter().map(|one| check(one.as_ref())).collect())
+    let Recorded { info, schedule, faults, history, is_torn } = *run;
+    let check = |one: &dyn Checker| (one.name().to_owned(), one.check(history, budget));
+    let run = Replayed { info, schedule, faults, history, is_torn };
+    conclude(&run, Some(history), checkers, checkers.iter().map(|one| check(one.as_ref())).collect())
 }
 
-/// Adds what the record says of the run itself to what the checkers found.
+/// Adds what the record says of the run itself to what the checkers found. `whole` is its history, if that is in memory.
 fn conclude(
-    run: &Recorded<'_>,
+    run: &Replayed<'_>,
+    whole: Option<&History>,
     checkers: &[Box<dyn Checker>],
     judgements: BTreeMap<String, Judgement>,
 ) -> TestVerdict {
@@ -45,15 +51,20 @@ fn conclude(
         );
     }
     let mut verdict = TestVerdict::compose(judgements);
-    if let Some(judgement) = answers::judge_malformed(run.history) {
+    let (mut malformed, mut final_phase) = (answers::Malformed::default(), FinalPhase::of(run.info));
+    run.history.each(&mut |one| {
+        malformed.add(one);
+        final_phase.add(one);
+    });
+    if let Some(judgement) = malformed.judge(run.history) {
         verdict.add(ANSWERS, judgement);
     }
-    verdict.metrics = metrics(run, checkers);
+    verdict.metrics = metrics(run.info, whole, checkers);
     let mut faults = judge_faults(run.info, run.schedule, run.faults);
     judge_traffic(run, &verdict, &mut faults);
     verdict.add("faults", faults);
     verdict.add("run", run::judge_run(run.info, run.is_torn));
-    if let Some(judgement) = liveness::judge_liveness(run.info, run.history) {
+    if let Some(judgement) = liveness::judge_liveness(run.info, &final_phase, run.history) {
         verdict.add(LIVENESS, judgement);
     }
     for invariant in &run.info.invariants {
@@ -71,7 +82,7 @@ fn conclude(
 
 /// Nodes that show each other's writes without ever sending a message share them in another way, such as a file. Faults of
 /// links cannot have touched them.
-fn judge_traffic(run: &Recorded<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
+fn judge_traffic(run: &Replayed<'_>, verdict: &TestVerdict, faults: &mut Judgement) {
     let is_silent = run.info.traffic.is_some_and(|sent| sent.between_nodes == 0 && sent.with_services == 0);
     let has_state = verdict.checkers.get("stats").is_some_and(|stats| stats.details.contains_key("writes"));
     let hits_links = run.schedule.faults.iter().any(|one| one.fault.kind().is_of_links());
@@ -82,12 +93,13 @@ fn judge_traffic(run: &Recorded<'_>, verdict: &TestVerdict, faults: &mut Judgeme
 }
 
 /// What the checkers measure.
-fn metrics(run: &Recorded<'_>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
-    let RunInfo { nodes, messages, traffic, phases, .. } = run.info;
+fn metrics(info: &RunInfo, whole: Option<&History>, checkers: &[Box<dyn Checker>]) -> Vec<Metric> {
+    let RunInfo { nodes, messages, traffic, phases, .. } = info;
     let Some(load) = phases.iter().find(|phase| phase.name == "load") else { return Vec::new() };
     let measured =
-        Measured { history: run.history, nodes: *nodes, load_ns: load.end_ns, messages: *messages };
-    let of_checkers = checkers.iter().flat_map(|checker| checker.metrics(&measured));
+        whole.map(|history| Measured { history, nodes: *nodes, load_ns: load.end_ns, messages: *messages });
+    let of_checkers =
+        measured.iter().flat_map(|run| checkers.iter().flat_map(|checker| checker.metrics(run)));
     let all = traffic.iter().flat_map(crate::record::Traffic::metrics).chain(of_checkers);
     all.filter(|metric| metric.value.is_finite()).collect()
 }
@@ -113,8 +125,8 @@ fn mark_expected(info: &RunInfo, verdict: &mut TestVerdict) {
 }
 
 /// Adds what only the run knows to all findings: the number of its clients, and the faults that can have caused a violation.
-fn add_context(run: &Recorded<'_>, verdict: &mut TestVerdict) {
-    let windows = LazyCell::new(|| fault_windows(&run.history.events));
+fn add_context(run: &Replayed<'_>, verdict: &mut TestVerdict) {
+    let windows = LazyCell::new(|| run.history.faults());
     for finding in verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings) {
         finding.concurrency = Some(run.info.concurrency as u64);
         if finding.valid == Verdict::Invalid {
@@ -136,8 +148,6 @@ fn add_findings(info: &RunInfo, verdict: &mut TestVerdict) {
 
 #[cfg(test)]
 mod tests {
-    use ordalia_history::verdict::History;
-
     use super::*;
 
     #[test]
@@ -165,7 +175,7 @@ mod tests {
             let (schedule, history) =
                 (serde_json::from_str(&schedule).unwrap(), History::new(Vec::new()).unwrap());
             let run =
-                Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
+                Replayed { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
             let (mut stats, mut faults) = (Judgement::new(Verdict::Valid), Judgement::new(Verdict::Valid));
             stats.detail(if has_state { "writes" } else { "count" }, 1);
             judge_traffic(&run, &TestVerdict::compose([("stats".to_owned(), stats)].into()), &mut faults);

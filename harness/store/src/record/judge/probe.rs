@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use ordalia_history::verdict::text::{many, one_line, shorten};
 use ordalia_history::verdict::wording::{at, describe, listed, node, span};
 use ordalia_history::verdict::{
-    Attempts, History, Judgement, Message, Probed, ProbedNode, Verdict, message, operation_kind,
+    Attempts, Judgement, Message, OperationSource, Probed, ProbedNode, Verdict, message, operation_kind,
 };
 use ordalia_history::{Operation, Outcome};
 
@@ -16,7 +16,7 @@ use ordalia_history::{Operation, Outcome};
 pub(super) const ERROR_LENGTH: usize = 120;
 
 /// Adds the findings of the probe, and the detail `failing_kinds`: the kinds of operation that succeeded at no node.
-pub(super) fn judge_probe(probed: &Probed, history: &History, judgement: &mut Judgement) {
+pub(super) fn judge_probe(probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
     let failing: Vec<&str> = probed.failing_kinds().collect();
     let (proven, untried): (Vec<&str>, Vec<&str>) =
         failing.iter().partition(|kind| probed.of_kind(kind).always_failed());
@@ -47,7 +47,7 @@ pub(super) fn judge_probe(probed: &Probed, history: &History, judgement: &mut Ju
 }
 
 /// Judges a kind of operation that always failed.
-fn judge_kind(kind: &str, probed: &Probed, history: &History, judgement: &mut Judgement) {
+fn judge_kind(kind: &str, probed: &Probed, history: &dyn OperationSource, judgement: &mut Judgement) {
     let tried = failures(&probed.of_kind(kind), probed);
     let is_of_kind = |one: &Operation| operation_kind(&one.f, &one.input) == kind;
     match last_success(history, is_of_kind) {
@@ -77,7 +77,12 @@ struct Shortfall<'a> {
 
 impl<'a> Shortfall<'a> {
     /// `failing` are the kinds that no node serves. They are not held against a single node.
-    fn of(node: &ProbedNode, probed: &'a Probed, failing: &[&str], history: &History) -> Option<Self> {
+    fn of(
+        node: &ProbedNode,
+        probed: &'a Probed,
+        failing: &[&str],
+        history: &dyn OperationSource,
+    ) -> Option<Self> {
         let kind = if probed.followers_refuse {
             (!node.replied()).then_some(None)?
         } else if probed.kinds.is_empty() {
@@ -93,7 +98,13 @@ impl<'a> Shortfall<'a> {
         Some(Self { kind, refuses: attempts.refused > 0, has_stopped })
     }
 
-    fn report(&self, nodes: &[&ProbedNode], probed: &Probed, history: &History, judgement: &mut Judgement) {
+    fn report(
+        &self,
+        nodes: &[&ProbedNode],
+        probed: &Probed,
+        history: &dyn OperationSource,
+        judgement: &mut Judgement,
+    ) {
         let Some(first) = nodes.first() else { return };
         let what = self.kind.map_or("operation".to_owned(), |kind| format!("{kind} operation"));
         let names = listed(nodes.iter().map(|one| node(&one.name)));
@@ -139,11 +150,18 @@ fn failures(attempts: &Attempts, probed: &Probed) -> Message {
 
 /// Cites the last of the chosen operations of clients that succeeded, and the next one, which did not. `None` if none
 /// succeeded.
-fn last_success(history: &History, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
-    let chosen = || history.operations.iter().filter(|one| one.is_client() && is_chosen(one));
-    let last = chosen().rfind(|one| one.outcome == Outcome::Ok)?;
-    let mut text = message!("The last success was {} at {}", describe(last), at(last.invoked_ns));
-    if let Some(next) = chosen().find(|one| one.invoke_index > last.invoke_index) {
+fn last_success(history: &dyn OperationSource, is_chosen: impl Fn(&Operation) -> bool) -> Option<Message> {
+    let (mut last, mut next) = (None, None);
+    history.each_of_clients(&mut |one| {
+        if one.outcome == Outcome::Ok && is_chosen(one) {
+            (last, next) = (Some(one.clone()), None);
+        } else if next.is_none() && is_chosen(one) {
+            next = Some(one.clone());
+        }
+    });
+    let last = last?;
+    let mut text = message!("The last success was {} at {}", describe(&last), at(last.invoked_ns));
+    if let Some(next) = &next {
         text.push(message!(", and the first failure after it was {}", describe(next)));
     }
     Some(text)

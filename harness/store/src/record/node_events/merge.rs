@@ -3,7 +3,9 @@
 //! Each node writes its events to a file of its own, with times of the system's monotonic clock. They are merged when
 //! the cluster has stopped, or, if the controller of the run was killed, when the run is judged. Merging is idempotent.
 
-use ordalia_history::{Event, Name, OpError, Process};
+use std::io;
+
+use ordalia_history::{Event, Name, OpError, Process, jsonl};
 
 use ordalia_node::wire::NodeEventLine;
 use ordalia_node::{NodeEventKind, NodeId, Value};
@@ -11,9 +13,11 @@ use serde::{Deserialize, Serialize};
 
 use super::slots::event_type;
 use super::{Actor, Slots, StoredEvent};
+use crate::record::directory::write_whole;
+use crate::record::history::stream_history;
 use crate::record::{
-    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunDirectory, each_line, read_history, read_json,
-    read_json_lines, write_history, write_json,
+    ConfinedPath, FaultRecord, NodeDeath, RecordError, RunDirectory, each_line, read_fault_records,
+    read_json, write_json,
 };
 use ordalia_history::numbers::MOST;
 
@@ -76,7 +80,9 @@ pub fn merge_node_events(
     for node in nodes(directory)? {
         let incarnations =
             read_incarnations(&directory.node_events(node), info.load_start_ns, &mut merged.torn)?;
-        stored_events.extend(with_ends(node, incarnations, &kills(directory, node)?, deaths));
+        if !incarnations.is_empty() {
+            stored_events.extend(with_ends(node, incarnations, &kills(directory, node)?, deaths));
+        }
     }
     if stored_events.is_empty() && merged.torn == 0 {
         // There is nothing to merge, now or later.
@@ -97,17 +103,36 @@ pub fn merge_node_events(
         events.extend(converted.into_iter().map(|event| Event { time, ..event }));
     }
     merged.events = events.len() as u64;
-    let recorded = read_history(&directory.history())?;
-    merged.torn_history = recorded.torn_tail;
-    let is_other = |event: &Event| !matches!(event.process, Process::Node(_));
-    events.extend(recorded.events.into_iter().filter(is_other));
-    events.sort_by_key(|event| event.time);
-    for (index, event) in (0..).zip(&mut events) {
-        event.index = index;
-    }
-    write_history(&directory.history(), &events)?;
+    merged.torn_history = insert(&directory.history(), events)?;
     write_json(&info_file, &NodeEventsInfo { merged: Some(merged), ..info })?;
     Ok(Some(merged))
+}
+
+/// Replaces the events of nodes in a history by these, which are in order of time. At equal times they come first. Returns
+/// whether the last line of the history was cut off.
+fn insert(history: &ConfinedPath, of_nodes: Vec<Event>) -> Result<bool, RecordError> {
+    let (mut of_nodes, mut read) = (of_nodes.into_iter().peekable(), Ok(false));
+    let written = write_whole(history, |writer| {
+        let (mut index, mut written) = (0, Ok(()));
+        let mut write = |event: Event| {
+            if written.is_ok() {
+                written = jsonl::write_event(writer, &Event { index, ..event });
+            }
+            index += 1;
+        };
+        let recorded = stream_history(history, &mut |block| {
+            for event in block.into_iter().filter(|event| !matches!(event.process, Process::Node(_))) {
+                std::iter::from_fn(|| of_nodes.next_if(|next| next.time <= event.time)).for_each(&mut write);
+                write(event);
+            }
+        });
+        of_nodes.for_each(write);
+        read = recorded.map(|recorded| recorded.torn_tail);
+        // Any error keeps the old file.
+        if read.is_ok() { written } else { Err(io::ErrorKind::InvalidData.into()) }
+    });
+    let is_torn = read?;
+    written.map(|()| is_torn)
 }
 
 /// The nodes that have a directory, in order.
@@ -195,7 +220,7 @@ fn with_ends(
 
 /// When faults began to kill a node, in order.
 fn kills(directory: &RunDirectory, node: NodeId) -> Result<Vec<u64>, RecordError> {
-    let records: Vec<FaultRecord> = read_json_lines(&directory.faults(), "what a fault did")?;
+    let records = read_fault_records(&directory.faults())?;
     let (name, faults) = (node.to_string(), FaultRecord::windows(&records));
     let kills = faults.iter().filter(|fault| fault.kills_at_start() && fault.nodes.contains(&name));
     Ok(kills.map(|fault| fault.start_ns).collect())
@@ -209,6 +234,7 @@ mod tests {
     use ordalia_history::verdict::History;
 
     use super::*;
+    use crate::record::read_history;
 
     /// A run whose load began at 1000 ns. A client's operation took from 50 to 60 ns, and n1 was killed at 300 ns.
     fn run(events: &[(u16, &str)]) -> (tempfile::TempDir, RunDirectory) {

@@ -1,11 +1,12 @@
 //! The causes of missing answers that lie outside of the system, and the evidence for each.
 
+use std::cell::OnceCell;
 use std::collections::BTreeSet;
 
-use ordalia_history::Operation;
 use ordalia_history::verdict::text::many;
 use ordalia_history::verdict::wording::{listed, node, span};
-use ordalia_history::verdict::{Finding, History, Interval, Message, Verdict, message};
+use ordalia_history::verdict::{Facts, Finding, Interval, Message, OperationSource, Verdict, message};
+use ordalia_history::{Name, Operation};
 
 use crate::record::{CLIENT_ENDED, Retry, RunInfo};
 
@@ -28,19 +29,68 @@ pub(super) enum Cause {
     Survivor,
 }
 
-/// What the record of a run shows about these causes.
+/// The causes that a single operation can have. Of equally common ones, the last counts.
+const OF_OPERATIONS: [Cause; 3] = [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall];
+
+/// Some operations of clients that got no answer.
+#[derive(Default)]
+pub(super) struct Unanswered {
+    pub count: usize,
+    pub timed_out: usize,
+    /// The number of operations with each of [`OF_OPERATIONS`].
+    explained: [usize; OF_OPERATIONS.len()],
+}
+
+impl Unanswered {
+    /// The most common cause, if most of the operations have one.
+    pub fn usual_cause(&self) -> Option<Cause> {
+        let (cause, _) = OF_OPERATIONS.into_iter().zip(self.explained).max_by_key(|(_, count)| *count)?;
+        (2 * self.explained.iter().sum::<usize>() > self.count).then_some(cause)
+    }
+}
+
+/// What the record of a run shows about these causes. The history is read only if a finding needs it.
 pub(super) struct Evidence<'a> {
     info: &'a RunInfo,
-    /// The operations of clients that got no answer.
-    pub unanswered: Vec<&'a Operation>,
-    answered_kinds: BTreeSet<&'a str>,
+    history: &'a dyn OperationSource,
+    answered_kinds: OnceCell<BTreeSet<Name>>,
 }
 
 impl<'a> Evidence<'a> {
-    pub fn new(info: &'a RunInfo, history: &'a History) -> Self {
-        let of_clients = history.operations.iter().filter(|op| op.is_client());
-        let (answered, unanswered): (Vec<_>, _) = of_clients.partition(|op| op.is_answered());
-        Self { info, unanswered, answered_kinds: answered.into_iter().map(|op| &*op.f).collect() }
+    pub fn new(info: &'a RunInfo, history: &'a dyn OperationSource) -> Self {
+        Self { info, history, answered_kinds: OnceCell::new() }
+    }
+
+    /// The unanswered operations from some time on that a finding is about: those at its nodes and of the kinds that it cites,
+    /// if it names any.
+    pub fn unanswered(&self, facts: &Facts, from_ns: u64) -> Unanswered {
+        let kinds = self.kinds(|op| !op.is_answered() && facts.operations.contains(&op.invoke_index));
+        let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
+        let mut all = Unanswered::default();
+        self.history.each_of_clients(&mut |op| {
+            let is_meant =
+                (facts.nodes.is_empty() || is_at_node(op)) && (kinds.is_empty() || kinds.contains(&op.f));
+            if is_meant && !op.is_answered() && op.invoked_ns >= from_ns {
+                let cause = self.explain(op);
+                all.count += 1;
+                all.timed_out += usize::from(self.timed_out(op));
+                for (count, known) in all.explained.iter_mut().zip(OF_OPERATIONS) {
+                    *count += usize::from(cause == Some(known));
+                }
+            }
+        });
+        all
+    }
+
+    /// The names of the chosen operations of clients.
+    fn kinds(&self, is_chosen: impl Fn(&Operation) -> bool) -> BTreeSet<Name> {
+        let mut kinds = BTreeSet::new();
+        self.history.each_of_clients(&mut |op| kinds.extend(is_chosen(op).then(|| op.f.clone())));
+        kinds
+    }
+
+    fn was_answered(&self, f: &str) -> bool {
+        self.answered_kinds.get_or_init(|| self.kinds(Operation::is_answered)).contains(f)
     }
 
     /// The end of the last phase, in nanoseconds since the start of the load.
@@ -52,7 +102,7 @@ impl<'a> Evidence<'a> {
         self.info.client_timeout_ms.saturating_mul(MS)
     }
 
-    pub fn timed_out(&self, op: &Operation) -> bool {
+    fn timed_out(&self, op: &Operation) -> bool {
         op.latency_ns().is_some_and(|latency_ns| latency_ns >= self.timeout_ns())
     }
 
@@ -94,15 +144,6 @@ impl<'a> Evidence<'a> {
         (!self.info.survivors.is_empty()).then_some(Cause::Survivor)
     }
 
-    /// The most common cause of these unanswered operations, if most of them have one.
-    pub fn explain_most(&self, operations: &[&Operation]) -> Option<Cause> {
-        let causes: Vec<Cause> = operations.iter().filter_map(|op| self.explain(op)).collect();
-        let count = |cause: &Cause| causes.iter().filter(|other| *other == cause).count();
-        let most_common =
-            [Cause::ClientEnded, Cause::ShortTimeout, Cause::Stall].into_iter().max_by_key(count);
-        most_common.filter(|_| 2 * causes.len() > operations.len())
-    }
-
     fn explain(&self, op: &Operation) -> Option<Cause> {
         if has_client_ended(op) {
             return Some(Cause::ClientEnded);
@@ -111,14 +152,13 @@ impl<'a> Evidence<'a> {
         if self.stalled_much(Interval { start_ns: op.invoked_ns, end_ns }) {
             return Some(Cause::Stall);
         }
-        // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
-        // the timeout was ever long enough.
-        let was_never_enough = !self.answered_kinds.contains(&*op.f);
         let at_node = || self.info.retries.iter().filter(|retry| op.node.as_deref() == Some(&retry.node));
         let retry = at_node().find(|retry| op.f == retry.f)?;
         let is_slow =
             self.is_late_answer(retry) || at_node().any(|retry| retry.early && self.is_late_answer(retry));
-        (was_never_enough || is_slow).then_some(Cause::ShortTimeout)
+        // Requests that time out pile up in a slow server, so its retry may time out too. Only an earlier answer shows that
+        // the timeout was ever long enough.
+        (is_slow || !self.was_answered(&op.f)).then_some(Cause::ShortTimeout)
     }
 
     /// Whether each of these nodes, of which there is at least one, answered a retry late.
@@ -159,8 +199,9 @@ impl<'a> Evidence<'a> {
                 )
             }
             Cause::ClientEnded => {
-                let requests =
-                    many(self.unanswered.iter().filter(|op| has_client_ended(op)).count(), "request");
+                let mut ended = 0_u64;
+                self.history.each_of_clients(&mut |op| ended += u64::from(has_client_ended(op)));
+                let requests = many(ended, "request");
                 (
                     CLIENT_ENDED,
                     message!("the client program ended during {requests}; see nodes/*/clients.log"),
@@ -189,8 +230,7 @@ impl<'a> Evidence<'a> {
                 timeout
             ),
             None => {
-                let kinds =
-                    retries.map(|retry| retry.f.as_str()).filter(|f| !self.answered_kinds.contains(f));
+                let kinds = retries.map(|retry| retry.f.as_str()).filter(|f| !self.was_answered(f));
                 let kinds = listed(kinds.collect::<BTreeSet<_>>());
                 message!(
                     "no {} was ever answered within {}; if the system is slow, raise --client-timeout",

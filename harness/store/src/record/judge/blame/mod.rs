@@ -8,14 +8,13 @@ mod cause;
 #[cfg(test)]
 mod tests;
 
-use cause::{Cause, Evidence};
-use ordalia_history::Operation;
+use cause::{Cause, Evidence, Unanswered};
 use ordalia_history::verdict::wording::span;
 use ordalia_history::verdict::{Checker, Finding, Interval, Judgement, TestVerdict, Verdict, message};
 
 use super::liveness::{NOT_SETTLED, SETTLED_LATE};
 use super::names::{LIVENESS, REQUIRED_AVAILABILITY};
-use super::recorded::Recorded;
+use super::recorded::Replayed;
 use super::run::NETWORK_NOT_HEALED;
 
 /// What a finding about time rests on.
@@ -31,7 +30,7 @@ enum Basis {
 
 /// Replaces each finding about time that the record explains. The simulator has no stalls and no external clients.
 pub(super) fn withdraw_explained(
-    run: &Recorded<'_>,
+    run: &Replayed<'_>,
     checkers: &[Box<dyn Checker>],
     verdict: &mut TestVerdict,
 ) {
@@ -62,9 +61,13 @@ fn review(
     let (mut causes, mut has_hint) = (Vec::new(), false);
     judgement.findings.retain_mut(|finding| {
         let Some(basis) = basis(finding) else { return true };
-        let cause = explain(finding, basis, evidence);
+        let (cause, clients_gave_up) = explain(finding, basis, evidence);
         causes.extend(cause.filter(|cause| !causes.contains(cause)));
-        has_hint = has_hint || cause.is_none() && name_the_timeout(finding, basis, evidence);
+        if clients_gave_up && !has_hint {
+            let hint = message!("; clients gave up after {} (--client-timeout)", span(evidence.timeout_ns()));
+            finding.message.extend(hint.parts);
+            has_hint = true;
+        }
         cause.is_none()
     });
     if !causes.is_empty() {
@@ -76,57 +79,36 @@ fn review(
     }
 }
 
-fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> Option<Cause> {
+/// The cause of a finding outside of the system. If there is none, also whether most of its clients gave up.
+fn explain(finding: &Finding, basis: Basis, evidence: &Evidence<'_>) -> (Option<Cause>, bool) {
     match basis {
-        Basis::Heal => evidence.explain_heal(finding.kind == SETTLED_LATE),
+        Basis::Heal => (evidence.explain_heal(finding.kind == SETTLED_LATE), false),
         Basis::Deadline => {
             let evident_ns = finding.facts.interval.map_or(evidence.end_ns(), |interval| interval.end_ns);
-            evidence.stalled_shortly_before(evident_ns).then_some(Cause::Stall)
+            (evidence.stalled_shortly_before(evident_ns).then_some(Cause::Stall), false)
         }
         Basis::Answers { from_ns } => {
             let window = window(finding, from_ns, evidence);
-            let by_operations = || evidence.explain_most(&unanswered(finding, window, evidence));
             let is_in_probe = finding.property == LIVENESS && evidence.stalled_in_probe();
-            // The requests of the probe are not in the history.
-            let by_retries = || {
-                let has_no_proof =
-                    finding.valid == Verdict::Unknown || unanswered(finding, window, evidence).is_empty();
-                (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
-            };
-            let stall = (is_in_probe || evidence.stalled_much(window)).then_some(Cause::Stall);
-            stall.or_else(by_operations).or_else(by_retries)
+            if is_in_probe || evidence.stalled_much(window) {
+                return (Some(Cause::Stall), false);
+            }
+            let unanswered = evidence.unanswered(&finding.facts, window.start_ns);
+            let cause =
+                unanswered.usual_cause().or_else(|| explain_by_retries(finding, &unanswered, evidence));
+            (cause, cause.is_none() && 2 * unanswered.timed_out > unanswered.count)
         }
     }
 }
 
-/// Adds to a finding that stands that clients gave up, if most of them did. Returns whether it has.
-fn name_the_timeout(finding: &mut Finding, basis: Basis, evidence: &Evidence<'_>) -> bool {
-    let Basis::Answers { from_ns } = basis else { return false };
-    let unanswered = unanswered(finding, window(finding, from_ns, evidence), evidence);
-    let is_relevant = 2 * unanswered.iter().filter(|op| evidence.timed_out(op)).count() > unanswered.len();
-    if is_relevant {
-        let hint = message!("; clients gave up after {} (--client-timeout)", span(evidence.timeout_ns()));
-        finding.message.extend(hint.parts);
-    }
-    is_relevant
+/// The requests of the probe are not in the history, so only retries can explain what it found.
+fn explain_by_retries(finding: &Finding, unanswered: &Unanswered, evidence: &Evidence<'_>) -> Option<Cause> {
+    let has_no_proof = finding.valid == Verdict::Unknown || unanswered.count == 0;
+    (has_no_proof && evidence.are_slow(&finding.facts.nodes)).then_some(Cause::ShortTimeout)
 }
 
 /// From the beginning of a finding, but not later than `from_ns`, to the end of the run.
 fn window(finding: &Finding, from_ns: u64, evidence: &Evidence<'_>) -> Interval {
     let start_ns = finding.facts.interval.map_or(from_ns, |interval| interval.start_ns.min(from_ns));
     Interval { start_ns, end_ns: evidence.end_ns() }
-}
-
-/// The unanswered operations that a finding is about: those at its nodes and of the kinds that it cites, if it names any.
-fn unanswered<'a>(finding: &Finding, window: Interval, evidence: &Evidence<'a>) -> Vec<&'a Operation> {
-    let facts = &finding.facts;
-    let cited = evidence.unanswered.iter().filter(|op| facts.operations.contains(&op.invoke_index));
-    let kinds: Vec<&str> = cited.map(|op| &*op.f).collect();
-    let is_at_node = |op: &Operation| facts.nodes.iter().any(|node| op.node.as_deref() == Some(node));
-    let is_meant = |op: &&Operation| {
-        op.invoked_ns >= window.start_ns
-            && (facts.nodes.is_empty() || is_at_node(op))
-            && (kinds.is_empty() || kinds.contains(&&*op.f))
-    };
-    evidence.unanswered.iter().copied().filter(is_meant).collect()
 }
