@@ -8,8 +8,8 @@
 //!
 //! [`draw_campaign`] draws the page of a campaign from its summary.
 //!
-//! The crate runs nothing. `load` reads the files; statistics (`quantiles`, `throughput`, `terms`, …) are pure
-//! functions of what was read; each plot and each section of the page has its own file. A workload can add a
+//! The crate runs nothing. `load` reads the files; `statistics` are collected in one pass over the history, so a long one
+//! is never in memory; each plot and each section of the page has its own file. A workload can add a
 //! [`Section`], drawn with [`drawing`], [`palette`] and [`format`](mod@format). Text from nodes and histories reaches the page only
 //! through maud, which escapes it.
 
@@ -19,6 +19,7 @@ mod comparison;
 mod debug_text;
 pub mod drawing;
 mod error;
+mod excerpt;
 mod finding;
 pub mod format;
 mod isolation;
@@ -37,6 +38,7 @@ mod scatter;
 mod section;
 mod spacetime;
 mod statistics;
+mod status;
 mod summary;
 mod terms;
 mod texts;
@@ -67,7 +69,20 @@ impl Reporter<'_> {
     /// # Errors
     /// Fails if the report cannot be written, or if a plot cannot be drawn.
     pub fn draw(&self, run: &RunDirectory) -> Result<PathBuf, ReportError> {
-        let mut loaded = Loaded::read(run);
+        self.draw_loaded(run, Loaded::read(run))
+    }
+
+    /// [Draws](Self::draw) the report of a stored run and returns its [summary](Self::summary). The run is read only once.
+    ///
+    /// # Errors
+    /// Fails if the report cannot be written, or if a plot cannot be drawn.
+    pub fn draw_with_summary(&self, run: &RunDirectory) -> Result<String, ReportError> {
+        let loaded = Loaded::read(run);
+        let summary = summary::text(&loaded, self, &run.report().join("index.html"));
+        self.draw_loaded(run, loaded).map(|_| summary)
+    }
+
+    fn draw_loaded(&self, run: &RunDirectory, mut loaded: Loaded) -> Result<PathBuf, ReportError> {
         let plots = plots::all(&loaded)?;
         let sections = section::Shown::all(&loaded, self.sections)?;
         let directory = run.report();
@@ -80,9 +95,9 @@ impl Reporter<'_> {
         }
         if let Some(visualization) = &loaded.visualization {
             let page = LinearizationPage {
-                title: &markup::title(&loaded),
+                title: &excerpt::title(&loaded),
                 visualization,
-                operations: &loaded.operations,
+                operations: loaded.depicted(),
                 faults: &loaded.windows,
                 clients: loaded.info.as_ref().map(|info| info.concurrency),
                 numbering: None,

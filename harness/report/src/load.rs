@@ -1,19 +1,23 @@
 //! Reads the files of a run, and notes which are missing or damaged.
 
-use std::collections::{BTreeSet, HashSet};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 use std::os::unix::fs::FileExt;
 
-use ordalia_history::verdict::{TestVerdict, Visualization};
-use ordalia_history::{Event, FaultWindow, Operation, Process, fault_windows, pair};
+use ordalia_history::verdict::{History, OperationSource, TestVerdict, Visualization};
+use ordalia_history::{FaultWindow, Operation};
 use ordalia_node::NodeId;
 use ordalia_store::record::{
     ConfinedPath, FaultRecord, Happened, LinkTotals, RecordError, RunDirectory, RunInfo, StatusSample,
-    read_history, read_json, read_json_lines,
+    StoredHistory, read_fault_records, read_json, read_json_lines,
 };
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use crate::excerpt::{self, Excerpt};
 use crate::names::Names;
+use crate::statistics::Statistics;
+use crate::status;
 
 /// The data of a run.
 #[derive(Debug, Default)]
@@ -22,15 +26,19 @@ pub(crate) struct Loaded {
     pub root: ConfinedPath,
     /// The settings, if they could be read.
     pub info: Option<RunInfo>,
-    /// All operations in order of invocation: those of clients, and the events of nodes and external services.
-    pub operations: Vec<Operation>,
-    /// Only the clients' operations; `None` if there are no others.
-    pub clients: Option<Vec<Operation>>,
+    /// The operations of clients, and the events of nodes and external services. A long history is not in memory.
+    pub history: StoredHistory,
+    /// The counts and latencies of the operations.
+    pub statistics: Statistics,
+    /// Of a history that is not in memory, the operations that the verdict cites, in order of invocation.
+    pub cited: OnceCell<Vec<Operation>>,
+    /// Of a long history, the part that `visualization` is about.
+    pub excerpt: Option<Excerpt>,
     /// The faults with their times, in order of their start.
     pub windows: Vec<FaultWindow>,
     /// The records of the faults, in time order.
     pub faults: Vec<FaultRecord>,
-    /// The status samples of the nodes, in time order.
+    /// The status samples that show a change of a node, and the last ones, in time order.
     pub status: Vec<StatusSample>,
     /// The totals of the links; empty if there are none.
     pub links: Vec<LinkTotals>,
@@ -62,20 +70,36 @@ impl Loaded {
         }
         loaded.minimal = Some(run.minimal()).filter(ConfinedPath::is_file);
         loaded.links = loaded.single(&run.links(), "a list of link totals").unwrap_or_default();
-        loaded.faults = loaded.lines(&run.faults(), "a fault's record");
-        loaded.status = loaded.lines(&run.status(), "a node's status");
-        let events = loaded.read_history(&run.history());
-        loaded.windows = loaded.fault_windows(&events);
-        loaded.end_ns = loaded.last_time(&events).max(1);
-        if !loaded.operations.iter().all(Operation::is_client) {
-            loaded.clients = Some(loaded.operations.iter().filter(|one| one.is_client()).cloned().collect());
-        }
-        loaded
+        loaded.faults = loaded.read_lines(&run.faults(), read_fault_records);
+        loaded.status = loaded.read_lines(&run.status(), status::changes);
+        let history = loaded.open_history(&run.history());
+        loaded.with_history(history)
     }
 
-    /// The clients' operations. Latency and throughput count only these.
-    pub(crate) fn clients(&self) -> &[Operation] {
-        self.clients.as_deref().unwrap_or(&self.operations)
+    /// Adds the history and all that is computed from it. The other files must be there already.
+    pub(crate) fn with_history(mut self, history: StoredHistory) -> Self {
+        self.windows = history.faults();
+        if self.windows.is_empty() {
+            self.windows = FaultRecord::windows(&self.faults);
+        }
+        self.end_ns = self.last_time().max(history.end_ns()).max(1);
+        self.statistics = Statistics::of(&history, self.end_ns, self.names().concurrency);
+        let is_partial =
+            |shown: &&mut Visualization| history.in_memory().is_none() || !shown.invocations.is_empty();
+        self.excerpt = self
+            .visualization
+            .as_mut()
+            .filter(is_partial)
+            .map(|shown| Excerpt::of_failing_keys(shown, &history));
+        self.missing.extend(
+            history.confirm_passes().err().map(|error| format!("The history cannot be read: {error}")),
+        );
+        Self { history, ..self }
+    }
+
+    /// The operations that the positions in `visualization` refer to.
+    pub(crate) fn depicted(&self) -> &[Operation] {
+        self.excerpt.as_ref().map_or_else(|| &self.history.whole().operations, |excerpt| &excerpt.operations)
     }
 
     /// The nodes of the run, from the settings; without settings, from the other files.
@@ -92,16 +116,13 @@ impl Loaded {
         Names { concurrency: self.info.as_ref().map(|info| info.concurrency as u64) }
     }
 
-    /// The operation whose invocation has that index in the history.
+    /// An operation that the verdict cites, by the index of its invocation in the history.
     pub(crate) fn operation(&self, invoke_index: u64) -> Option<&Operation> {
-        let at = self.operations.binary_search_by_key(&invoke_index, |one| one.invoke_index).ok()?;
-        self.operations.get(at)
-    }
-
-    /// How many clients have invoked something.
-    pub(crate) fn active_clients(&self) -> usize {
-        let processes: HashSet<Process> = self.clients().iter().map(|one| one.process).collect();
-        processes.into_iter().map(|process| self.names().client(process)).collect::<HashSet<_>>().len()
+        let operations = match self.history.in_memory() {
+            Some(history) => &history.operations,
+            None => self.cited.get_or_init(|| excerpt::cited(self.verdict.as_ref(), &self.history)),
+        };
+        operations.get(operations.binary_search_by_key(&invoke_index, |one| one.invoke_index).ok()?)
     }
 
     /// When the load began on the clock of the trace. The first operation of a client, or else the first fault, has a time
@@ -109,8 +130,8 @@ impl Loaded {
     pub(crate) fn load_start(&self) -> u64 {
         let first =
             |is: fn(&Happened) -> bool| self.trace.iter().find(|event| is(&event.what)).map(|event| event.at);
-        let by_client = first(|what| matches!(what, Happened::Asked { .. }))
-            .zip(self.clients().first().map(|one| one.invoked_ns));
+        let by_client =
+            first(|what| matches!(what, Happened::Asked { .. })).zip(self.statistics.first_request_ns);
         let by_fault = || {
             first(|what| matches!(what, Happened::Fault { .. }))
                 .zip(self.faults.first().map(|fault| fault.time))
@@ -135,6 +156,14 @@ impl Loaded {
         path: &ConfinedPath,
         expected: &'static str,
     ) -> Vec<T> {
+        self.read_lines(path, |path| read_json_lines(path, expected))
+    }
+
+    fn read_lines<T>(
+        &mut self,
+        path: &ConfinedPath,
+        read: impl FnOnce(&ConfinedPath) -> Result<Vec<T>, RecordError>,
+    ) -> Vec<T> {
         if !path.exists() {
             self.missing.push(format!("{} is missing.", self.short(path)));
             return Vec::new();
@@ -142,7 +171,7 @@ impl Loaded {
         if ends_within_a_line(path) {
             self.missing.push(format!("{} ends in the middle of a line.", self.short(path)));
         }
-        read_json_lines(path, expected).unwrap_or_else(|error| {
+        read(path).unwrap_or_else(|error| {
             self.note(path, &error);
             Vec::new()
         })
@@ -167,45 +196,29 @@ impl Loaded {
         path.path().strip_prefix(&self.root).unwrap_or(path.path()).display().to_string()
     }
 
-    /// Reads the history and pairs its events into operations, up to the first event that is not valid.
-    fn read_history(&mut self, path: &ConfinedPath) -> Vec<Event> {
-        let recorded = match read_history(path) {
-            Ok(recorded) => recorded,
-            Err(error) => {
-                self.missing.push(format!("The history cannot be read: {error}"));
-                return Vec::new();
-            }
-        };
-        if recorded.torn_tail {
+    /// Opens the history up to the first event that is not valid.
+    fn open_history(&mut self, path: &ConfinedPath) -> StoredHistory {
+        let history = StoredHistory::open_valid_part(path).unwrap_or_else(|error| {
+            self.missing.push(format!("The history cannot be read: {error}"));
+            History { events: Vec::new(), operations: Vec::new() }.into()
+        });
+        if history.is_torn() {
             self.missing.push(
                 "The last line of history.jsonl is incomplete; all lines before it are drawn.".to_owned(),
             );
         }
-        self.operations = match pair(&recorded.events) {
-            Ok(operations) => operations,
-            Err(error) => {
-                self.missing
-                    .push(format!("The history is drawn only up to an event that is not valid: {error}"));
-                let valid = recorded.events.iter().take_while(|event| event.index < error.index());
-                pair(&valid.cloned().collect::<Vec<_>>()).unwrap_or_default()
-            }
-        };
-        recorded.events
+        if let Some(error) = history.unpaired() {
+            self.missing.push(format!("The history is drawn only up to an event that is not valid: {error}"));
+        }
+        history
     }
 
-    /// The faults with their times, from the history; if it has none, from the fault records.
-    fn fault_windows(&self, events: &[Event]) -> Vec<FaultWindow> {
-        let windows = fault_windows(events);
-        if windows.is_empty() { FaultRecord::windows(&self.faults) } else { windows }
-    }
-
-    /// The last recorded time.
-    fn last_time(&self, events: &[Event]) -> u64 {
+    /// The last time in the files other than the history.
+    fn last_time(&self) -> u64 {
         let phases = self.info.iter().flat_map(|info| &info.phases).map(|phase| phase.end_ns);
-        let events = events.last().map(|event| event.time);
         let status = self.status.last().map(|sample| sample.time);
         let faults = self.faults.last().map(|fault| fault.time);
-        phases.chain(events).chain(status).chain(faults).max().unwrap_or(0)
+        phases.chain(status).chain(faults).max().unwrap_or(0)
     }
 }
 

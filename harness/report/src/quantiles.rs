@@ -1,7 +1,7 @@
 //! Latency: its start, its quantiles, and the quantiles over time.
 
-use ordalia_history::verdict::quantile;
 use ordalia_history::{Operation, Outcome};
+use ordalia_store::metrics::Latencies;
 
 /// The moment from which a latency is measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,11 +13,16 @@ pub(crate) enum Basis {
     Intended,
 }
 
+impl Basis {
+    /// Both, in the order of their declaration.
+    pub(crate) const ALL: [Self; 2] = [Self::Invocation, Self::Intended];
+}
+
 /// Quantiles of a set of latencies, in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Quantiles {
-    /// The number of latencies.
-    pub count: usize,
+    /// The lowest latency, in nanoseconds.
+    pub min: u64,
     /// The median latency, in nanoseconds.
     pub p50: u64,
     /// The 90th percentile of the latency, in nanoseconds.
@@ -30,6 +35,15 @@ pub(crate) struct Quantiles {
     pub p999: u64,
     /// The highest latency, in nanoseconds.
     pub max: u64,
+}
+
+impl Quantiles {
+    /// The quantiles by nearest rank; `None` without latencies.
+    pub(crate) fn of(latencies: &Latencies) -> Option<Self> {
+        let [min, p50, p90, p95, p99, p999, max] =
+            latencies.quantiles([0.0, 0.5, 0.9, 0.95, 0.99, 0.999, 1.0])?;
+        Some(Self { min, p50, p90, p95, p99, p999, max })
+    }
 }
 
 /// A latency and its start.
@@ -50,37 +64,51 @@ pub(crate) fn sample(operation: &Operation, basis: Basis) -> Option<Sample> {
     Some(Sample { at_ns, latency_ns: operation.completed_ns?.saturating_sub(at_ns) })
 }
 
-/// The latencies of the ok operations.
-pub(crate) fn ok_samples(operations: &[Operation], basis: Basis) -> Vec<Sample> {
-    let ok = operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
-    ok.filter_map(|operation| sample(operation, basis)).collect()
+/// The latency of an operation, if it is ok.
+pub(crate) fn ok_sample(operation: &Operation, basis: Basis) -> Option<Sample> {
+    sample(operation, basis).filter(|_| operation.outcome == Outcome::Ok)
 }
 
-/// The exact quantiles by nearest rank; `None` without latencies.
-pub(crate) fn quantiles(mut latencies: Vec<u64>) -> Option<Quantiles> {
-    latencies.sort_unstable();
-    let at = |q| quantile(&latencies, q);
-    Some(Quantiles {
-        count: latencies.len(),
-        p50: at(0.5)?,
-        p90: at(0.9)?,
-        p95: at(0.95)?,
-        p99: at(0.99)?,
-        p999: at(0.999)?,
-        max: at(1.0)?,
-    })
+/// The latencies of ok operations in windows of [`window_ns`], by their start.
+#[derive(Debug)]
+pub(crate) struct LatencyWindows {
+    basis: Basis,
+    width_ns: u64,
+    windows: Vec<Latencies>,
 }
 
-/// The quantiles in windows of `width_ns`, by the start of the samples; `None` for an empty window.
-pub(crate) fn over_time(samples: &[Sample], width_ns: u64, end_ns: u64) -> Vec<Option<Quantiles>> {
-    let width_ns = width_ns.max(1);
-    let mut windows = vec![Vec::new(); (end_ns / width_ns) as usize + 1];
-    for sample in samples {
-        if let Some(window) = windows.get_mut((sample.at_ns / width_ns) as usize) {
-            window.push(sample.latency_ns);
+impl LatencyWindows {
+    /// Empty windows for a run with this end and this number of operations.
+    pub(crate) fn new(basis: Basis, end_ns: u64, operations: usize) -> Self {
+        let width_ns = window_ns(end_ns);
+        Self {
+            basis,
+            width_ns,
+            windows: vec![Latencies::for_run(operations); (end_ns / width_ns) as usize + 1],
         }
     }
-    windows.into_iter().map(quantiles).collect()
+
+    pub(crate) fn add(&mut self, operation: &Operation) {
+        if let Some(sample) = ok_sample(operation, self.basis) {
+            self.add_sample(sample);
+        }
+    }
+
+    fn add_sample(&mut self, sample: Sample) {
+        if let Some(window) = self.windows.get_mut((sample.at_ns / self.width_ns) as usize) {
+            window.add(sample.latency_ns);
+        }
+    }
+
+    /// The quantiles of each window; `None` for an empty one.
+    pub(crate) fn quantiles(&self) -> Vec<Option<Quantiles>> {
+        self.windows.iter().map(Quantiles::of).collect()
+    }
+}
+
+/// The lowest and the highest latency of each window.
+pub(crate) fn extremes(windows: &[Option<Quantiles>]) -> impl Iterator<Item = u64> + Clone {
+    windows.iter().flatten().flat_map(|window| [window.min, window.max])
 }
 
 /// The width of a window, such that a run has 60 to 150 of them: 1, 2 or 5 times a power of ten.
@@ -102,8 +130,9 @@ mod tests {
     #[test]
     fn a_sample_belongs_to_the_window_of_its_start() {
         let at = |at_ns, latency_ns| Sample { at_ns, latency_ns };
-        let windows = over_time(&[at(0, 1), at(9, 3), at(10, 5), at(30, 9)], 10, 30);
-        let tops: Vec<Option<u64>> = windows.iter().map(|w| w.map(|w| w.max)).collect();
+        let mut windows = LatencyWindows::new(Basis::Invocation, 1_000, 4);
+        [at(0, 1), at(9, 3), at(10, 5), at(30, 9)].into_iter().for_each(|sample| windows.add_sample(sample));
+        let tops: Vec<Option<u64>> = windows.quantiles()[..4].iter().map(|w| w.map(|w| w.max)).collect();
         assert_eq!(tops, [Some(3), Some(5), None, Some(9)]);
     }
 

@@ -1,6 +1,63 @@
 //! Thins out a scatter plot: of points on the same spot only one is drawn.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
+
+use ordalia_history::{Name, Operation, Outcome};
+
+use crate::quantiles::{Basis, Sample, sample};
+
+/// The outcomes, in the order of their series.
+pub(crate) const OUTCOMES: [Outcome; 3] = [Outcome::Ok, Outcome::Fail, Outcome::Info];
+
+/// The spots of a long run: the number of columns, and the number of rows in which the latency doubles. A spot is about as
+/// large as a dot.
+const COLUMNS: u64 = 400;
+const ROWS_PER_DOUBLING: f64 = 12.0;
+
+/// The completed operations of a run, by name and outcome.
+#[derive(Debug, Default)]
+pub(crate) struct Points {
+    /// The width of a spot in nanoseconds; `None` if every operation is kept.
+    spot_ns: Option<u64>,
+    by_name: BTreeMap<Name, [Series; OUTCOMES.len()]>,
+    /// The number of completed operations, whether they are kept or not.
+    pub count: usize,
+}
+
+#[derive(Debug, Default)]
+struct Series {
+    samples: Vec<Sample>,
+    /// The position of the sample of each spot, by column and row.
+    spots: HashMap<(u16, u16), usize>,
+}
+
+impl Points {
+    /// Keeps only the slowest operation of each name and outcome on each spot, so no outlier and no lone failure is lost.
+    pub(crate) fn one_per_spot(end_ns: u64) -> Self {
+        Self { spot_ns: Some(end_ns / COLUMNS + 1), ..Self::default() }
+    }
+
+    pub(crate) fn add(&mut self, operation: &Operation) {
+        let Some(sample) = sample(operation, Basis::Invocation) else { return };
+        self.count += 1;
+        let outcome = OUTCOMES.iter().position(|outcome| *outcome == operation.outcome).unwrap_or(0);
+        let Series { samples, spots } = &mut self.by_name.entry(operation.f.clone()).or_default()[outcome];
+        let row = || ((sample.latency_ns as f64).log2() * ROWS_PER_DOUBLING) as u16;
+        let spot = self.spot_ns.map(|spot_ns| ((sample.at_ns / spot_ns) as u16, row()));
+        let at = spot.map_or(samples.len(), |spot| *spots.entry(spot).or_insert(samples.len()));
+        match samples.get_mut(at) {
+            Some(kept) if kept.latency_ns < sample.latency_ns => *kept = sample,
+            Some(_) => {}
+            None => samples.push(sample),
+        }
+    }
+
+    /// The operations of this name that were kept, each with the position of its outcome in [`OUTCOMES`].
+    pub(crate) fn of<'a>(&'a self, f: &str) -> impl Iterator<Item = (usize, Sample)> + Clone + use<'a> {
+        let all = self.by_name.get(f).into_iter().flatten().enumerate();
+        all.flat_map(|(outcome, series)| series.samples.iter().map(move |sample| (outcome, *sample)))
+    }
+}
 
 /// A point of a series, in pixels.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -51,7 +108,40 @@ fn in_cells(dots: &[Dot], cell: f64) -> Vec<Dot> {
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::{Process, Value};
+
     use super::*;
+
+    #[test]
+    fn a_long_run_keeps_few_points_with_the_outlier_and_the_lone_failure() {
+        let mut points = Points::one_per_spot(20_000);
+        for at in 0..20_000 {
+            let latency_ns = match at {
+                7_777 => 1_000_001,
+                7_776 | 7_778 => 1_000_000,
+                _ => 1_000 + at % 50,
+            };
+            points.add(&Operation {
+                process: Process::Client(0),
+                f: "read".into(),
+                key: None,
+                input: Value::Null,
+                output: Value::Null,
+                outcome: if at == 500 { Outcome::Fail } else { Outcome::Ok },
+                error: None,
+                node: None,
+                invoked_ns: at,
+                intended_ns: None,
+                completed_ns: Some(at + latency_ns),
+                invoke_index: 0,
+                complete_index: None,
+            });
+        }
+        let kept: Vec<_> = points.of("read").collect();
+        assert!(kept.len() < 1_000 && points.count == 20_000, "{}", kept.len());
+        assert!(kept.contains(&(0, Sample { at_ns: 7_777, latency_ns: 1_000_001 })));
+        assert!(kept.contains(&(1, Sample { at_ns: 500, latency_ns: 1_000 })));
+    }
 
     #[test]
     fn many_points_are_thinned_out_and_extremes_are_kept() {

@@ -24,14 +24,27 @@ pub struct Section {
 pub struct Run<'a> {
     /// The run's directory, for files that only this section reads.
     pub directory: &'a ConfinedPath,
-    /// All operations in order of invocation: those of clients, nodes and external services.
-    pub operations: &'a [Operation],
+    loaded: &'a Loaded,
     /// The faults with their times, in order of their start.
     pub faults: &'a [FaultWindow],
     /// The verdict, if the run was judged.
     pub verdict: Option<&'a TestVerdict>,
     /// The last recorded time, in nanoseconds since the start of the load.
     pub end_ns: u64,
+}
+
+impl<'a> Run<'a> {
+    /// Whether the history has an operation of this name.
+    pub fn has(&self, f: &str) -> bool {
+        self.loaded.statistics.by_name.contains_key(f)
+    }
+
+    /// All operations in order of invocation: those of clients, nodes and external services.
+    ///
+    /// This loads the history, however long it is. So a section should first ask whether the run [has](Self::has) its data.
+    pub fn operations(&self) -> &'a [Operation] {
+        &self.loaded.history.whole().operations
+    }
 }
 
 /// A drawn section.
@@ -54,7 +67,7 @@ impl Shown {
     pub(crate) fn all(loaded: &Loaded, sections: &[Section]) -> Result<Vec<Self>, ReportError> {
         let run = Run {
             directory: &loaded.root,
-            operations: &loaded.operations,
+            loaded,
             faults: &loaded.windows,
             verdict: loaded.verdict.as_ref(),
             end_ns: loaded.end_ns,

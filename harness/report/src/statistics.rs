@@ -1,10 +1,17 @@
-//! Counts and latencies of each kind of operation.
+//! Counts and latencies of operations, collected in one pass over the history.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::verdict::OperationSource;
+use ordalia_history::{Name, Operation, Outcome, Process};
+use ordalia_store::metrics::Latencies;
 
-use crate::quantiles::{Basis, Quantiles, ok_samples, quantiles};
+use crate::quantiles::{Basis, LatencyWindows, Quantiles, ok_sample};
+use crate::scatter::Points;
+use crate::throughput::Completions;
+
+/// The most different errors that are counted with their texts. A text may have a number that never repeats.
+const MOST_ERROR_TEXTS: usize = 10_000;
 
 /// Operations by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,7 +35,8 @@ impl Counts {
         (self.total() > 0).then(|| self.ok as f64 / self.total() as f64)
     }
 
-    fn add(&mut self, outcome: Outcome) {
+    /// Counts an operation.
+    pub(crate) fn add(&mut self, outcome: Outcome) {
         match outcome {
             Outcome::Ok => self.ok += 1,
             Outcome::Fail => self.fail += 1,
@@ -37,71 +45,120 @@ impl Counts {
     }
 }
 
-/// Statistics of the operations of one name.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct OperationStatistics {
-    /// The operations' name.
-    pub f: String,
+/// Statistics of some operations.
+#[derive(Clone, Debug)]
+pub(crate) struct Tally {
     /// The operations by outcome.
     pub counts: Counts,
-    /// The number of errors by outcome and kind.
+    /// The number of errors by kind and outcome.
     pub errors: BTreeMap<(String, &'static str), u64>,
-    /// The latency of the ok operations, from the invocation.
-    pub invocation: Option<Quantiles>,
-    /// The latency of the ok operations, from the intended start; `None` if they have none.
-    pub intended: Option<Quantiles>,
+    /// Whether any of the operations is that of a client.
+    pub has_clients: bool,
+    /// The latencies of the ok operations, for each of [`Basis::ALL`].
+    latencies: [Latencies; 2],
 }
 
-/// Counts operations by outcome.
-pub(crate) fn counts(operations: &[Operation]) -> Counts {
-    let mut counts = Counts::default();
-    operations.iter().for_each(|operation| counts.add(operation.outcome));
-    counts
-}
+impl Tally {
+    fn new(operations: usize) -> Self {
+        let latencies = Basis::ALL.map(|_| Latencies::for_run(operations));
+        Self { counts: Counts::default(), errors: BTreeMap::new(), has_clients: false, latencies }
+    }
 
-/// The quantiles of the ok operations' latencies.
-pub(crate) fn latencies(operations: &[Operation], basis: Basis) -> Option<Quantiles> {
-    quantiles(ok_samples(operations, basis).iter().map(|sample| sample.latency_ns).collect())
-}
-
-/// The names of operations, sorted.
-pub(crate) fn names(operations: &[Operation]) -> Vec<String> {
-    let mut names: Vec<String> = Vec::new();
-    for operation in operations {
-        if let Err(at) = names.binary_search_by(|name: &String| name.as_str().cmp(&operation.f)) {
-            names.insert(at, operation.f.to_string());
+    fn add(&mut self, one: &Operation) {
+        self.counts.add(one.outcome);
+        self.has_clients |= one.is_client();
+        if let Some(error) = &one.error {
+            *self.errors.entry((error.kind.clone(), crate::format::outcome(one.outcome))).or_default() += 1;
+        }
+        for (latencies, basis) in self.latencies.iter_mut().zip(Basis::ALL) {
+            ok_sample(one, basis).into_iter().for_each(|sample| latencies.add(sample.latency_ns));
         }
     }
-    names
+
+    /// The latency of the ok operations; `None` if none of them has one of this basis.
+    pub fn latency(&self, basis: Basis) -> Option<Quantiles> {
+        Quantiles::of(&self.latencies[basis as usize])
+    }
 }
 
-/// The statistics of each operation name, sorted by name.
-pub(crate) fn by_name(operations: &[Operation]) -> Vec<OperationStatistics> {
-    names(operations).into_iter().map(|f| of_name(f, operations)).collect()
+/// All that the report says about the operations of a run together. Only `by_name` includes the events of nodes.
+#[derive(Debug)]
+pub(crate) struct Statistics {
+    /// Whether quantiles are exact, and `points` has every operation. Counts always are.
+    pub is_exact: bool,
+    pub clients: Tally,
+    pub by_name: BTreeMap<Name, Tally>,
+    /// The number of each error, by its whole text.
+    pub error_texts: BTreeMap<String, u64>,
+    /// The numbers of the clients that have invoked something.
+    pub active_clients: BTreeSet<u64>,
+    /// The first invocation, in nanoseconds since the start of the load.
+    pub first_request_ns: Option<u64>,
+    /// The latency over time, for each of [`Basis::ALL`].
+    pub windows: [LatencyWindows; 2],
+    pub completions: Completions,
+    pub points: Points,
 }
 
-/// The statistics of one operation name.
-fn of_name(f: String, operations: &[Operation]) -> OperationStatistics {
-    let own: Vec<Operation> = operations.iter().filter(|operation| operation.f == f).cloned().collect();
-    let mut errors = BTreeMap::new();
-    for operation in &own {
-        if let Some(error) = &operation.error {
-            let outcome = crate::format::outcome(operation.outcome);
-            *errors.entry((error.kind.clone(), outcome)).or_insert(0) += 1;
+impl Default for Statistics {
+    fn default() -> Self {
+        Self::new(0, 1)
+    }
+}
+
+impl Statistics {
+    /// The statistics of a run that ends at `end_ns`, and has `concurrency` clients if that is known.
+    pub fn of(history: &dyn OperationSource, end_ns: u64, concurrency: Option<u64>) -> Self {
+        let operations = history.operation_count();
+        let mut all = Self::new(operations, end_ns);
+        history.each(&mut |one| {
+            all.by_name.entry(one.f.clone()).or_insert_with(|| Tally::new(operations)).add(one);
+            if let Process::Client(number) = one.process {
+                all.active_clients.insert(concurrency.map_or(number, |clients| number % clients.max(1)));
+                all.add_of_client(one);
+            }
+        });
+        all
+    }
+
+    fn new(operations: usize, end_ns: u64) -> Self {
+        let is_exact = Latencies::are_exact(operations);
+        Self {
+            is_exact,
+            clients: Tally::new(operations),
+            by_name: BTreeMap::new(),
+            error_texts: BTreeMap::new(),
+            active_clients: BTreeSet::new(),
+            first_request_ns: None,
+            windows: Basis::ALL.map(|basis| LatencyWindows::new(basis, end_ns, operations)),
+            completions: Completions::new(end_ns),
+            points: if is_exact { Points::default() } else { Points::one_per_spot(end_ns) },
         }
     }
-    OperationStatistics {
-        counts: counts(&own),
-        errors,
-        invocation: latencies(&own, Basis::Invocation),
-        intended: latencies(&own, Basis::Intended),
-        f,
+
+    fn add_of_client(&mut self, one: &Operation) {
+        self.first_request_ns.get_or_insert(one.invoked_ns);
+        self.clients.add(one);
+        self.windows.iter_mut().for_each(|windows| windows.add(one));
+        self.completions.add(one);
+        self.points.add(one);
+        let has_room = self.error_texts.len() < MOST_ERROR_TEXTS;
+        let text = one.error.as_ref().map(ToString::to_string);
+        if let Some(text) = text.filter(|text| has_room || self.error_texts.contains_key(text)) {
+            *self.error_texts.entry(text).or_default() += 1;
+        }
+    }
+
+    /// Whether any client has invoked an operation.
+    pub fn has_requests(&self) -> bool {
+        self.clients.counts.total() > 0
     }
 }
 
 #[cfg(test)]
 mod tests {
     use ordalia_history::OpError;
+    use ordalia_history::verdict::History;
     use serde_json::Value;
 
     use super::*;
@@ -126,18 +183,17 @@ mod tests {
 
     #[test]
     fn latencies_count_only_ok_operations() {
-        let operations = [
+        let operations = vec![
             operation("write", Outcome::Ok, None, 7),
             operation("read", Outcome::Ok, None, 5),
             operation("read", Outcome::Fail, Some("not-leader"), 900),
             operation("read", Outcome::Info, Some("timeout"), 900),
             operation("read", Outcome::Info, Some("timeout"), 900),
         ];
-        let all = by_name(&operations);
-        assert_eq!(all.iter().map(|one| one.f.as_str()).collect::<Vec<_>>(), ["read", "write"]);
-        assert_eq!(all[0].counts, Counts { ok: 1, fail: 1, info: 2 });
-        assert_eq!(all[0].errors[&("timeout".to_owned(), "info")], 2);
-        assert_eq!(all[0].invocation.map(|found| (found.count, found.max)), Some((1, 5)));
-        assert_eq!(all[0].intended.map(|found| found.max), Some(45));
+        let all = Statistics::of(&History { events: Vec::new(), operations }, 1_000, None).by_name;
+        assert_eq!(Vec::from_iter(all.keys().map(Name::as_str)), ["read", "write"]);
+        assert_eq!(all["read"].counts, Counts { ok: 1, fail: 1, info: 2 });
+        assert_eq!(all["read"].errors[&("timeout".to_owned(), "info")], 2);
+        assert_eq!(Basis::ALL.map(|basis| all["read"].latency(basis).unwrap().max), [5, 45]);
     }
 }

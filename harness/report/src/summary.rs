@@ -1,6 +1,6 @@
 //! The summary that the command line prints after a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
 use ordalia_store::record::ConfinedPath;
@@ -11,7 +11,6 @@ use crate::finding::Explanation;
 use crate::format::{self, one_line};
 use crate::load::{Loaded, number};
 use crate::quantiles::Basis;
-use crate::statistics;
 
 /// Formats the summary of a run as plain text.
 pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &ConfinedPath) -> String {
@@ -21,7 +20,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
     lines.extend(isolation(loaded));
-    let counts = statistics::counts(loaded.clients());
+    let counts = loaded.statistics.clients.counts;
     lines.push(format!(
         "operations  {}: {} ok, {} fail, {} info",
         format::count(counts.total()),
@@ -96,15 +95,11 @@ fn messages(loaded: &Loaded) -> Option<String> {
 
 /// The most common error. If few operations succeed, it usually says why.
 fn commonest_error(loaded: &Loaded) -> Option<String> {
-    let mut counts = BTreeMap::<String, u64>::new();
-    for error in loaded.clients().iter().filter_map(|one| one.error.as_ref()) {
-        *counts.entry(error.to_string()).or_default() += 1;
-    }
-    let (error, count) = counts.into_iter().max_by_key(|(_, count)| *count)?;
+    let (error, count) = loaded.statistics.error_texts.iter().max_by_key(|(_, count)| **count)?;
     Some(format!(
         "  errors    most often ({}): {}",
-        format::many(count, "time"),
-        format::shorten(&error, 200)
+        format::many(*count, "time"),
+        format::shorten(error, 200)
     ))
 }
 
@@ -117,9 +112,10 @@ pub(crate) fn by_severity(verdict: &TestVerdict) -> Vec<(&String, &ordalia_histo
 
 /// A line of quantiles, if there are latencies.
 fn latency(loaded: &Loaded, basis: Basis, title: &str, lines: &mut Vec<String>) {
-    if let Some(found) = statistics::latencies(loaded.clients(), basis) {
+    if let Some(found) = loaded.statistics.clients.latency(basis) {
         let [p50, p99, max] = [found.p50, found.p99, found.max].map(format::duration);
         let note = match basis {
+            Basis::Invocation if !loaded.statistics.is_exact => "ok operations; quantiles within 0.4 %",
             Basis::Invocation => "ok operations",
             Basis::Intended => "from the intended start, with the wait for earlier operations",
         };

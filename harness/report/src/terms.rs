@@ -1,5 +1,7 @@
 //! The states of nodes over time: role and term, killed or paused.
 
+use std::collections::BTreeMap;
+
 use ordalia_history::{FaultEffect, FaultPhase};
 use ordalia_node::NodeId;
 use ordalia_store::record::{FaultRecord, StatusSample};
@@ -58,6 +60,8 @@ pub(crate) struct Leadership {
 
 /// The outages that faults caused, in the order of the faults' records.
 pub(crate) fn outages(records: &[FaultRecord], end_ns: u64) -> Vec<Outage> {
+    let started = records.iter().rev().filter(|record| record.phase == FaultPhase::Started);
+    let started_ns: BTreeMap<u64, u64> = started.map(|record| (record.fault, record.time)).collect();
     let mut outages = Vec::new();
     for fault in FaultRecord::windows(records) {
         let state = match fault.kills_at_start() {
@@ -65,10 +69,8 @@ pub(crate) fn outages(records: &[FaultRecord], end_ns: u64) -> Vec<Outage> {
             false if fault.has(FaultEffect::Pauses) => State::Paused,
             false => continue,
         };
-        let started =
-            records.iter().find(|record| record.fault == fault.fault && record.phase == FaultPhase::Started);
-        let (start_ns, end_ns) =
-            (started.map_or(fault.start_ns, |record| record.time), fault.end_ns.unwrap_or(end_ns));
+        let start_ns = started_ns.get(&fault.fault).copied().unwrap_or(fault.start_ns);
+        let end_ns = fault.end_ns.unwrap_or(end_ns);
         let nodes = fault.nodes.iter().filter_map(|node| node.parse().ok());
         outages.extend(nodes.map(|node| Outage { node, state: state.clone(), start_ns, end_ns }));
     }
@@ -106,22 +108,26 @@ pub(crate) fn segments(
 }
 
 /// Replaces the part of the segments that an outage covers.
-fn overlay(segments: Vec<Segment>, outage: &Outage) -> Vec<Segment> {
-    let mut kept = Vec::with_capacity(segments.len() + 2);
-    for segment in segments {
+fn overlay(mut segments: Vec<Segment>, outage: &Outage) -> Vec<Segment> {
+    let first = segments.partition_point(|segment| segment.end_ns < outage.start_ns);
+    let touched =
+        first..first + segments[first..].partition_point(|segment| segment.start_ns <= outage.end_ns);
+    let mut kept = Vec::new();
+    for segment in &segments[touched.clone()] {
         if segment.start_ns < outage.start_ns {
             let end_ns = segment.end_ns.min(outage.start_ns);
             kept.push(Segment { end_ns, ..segment.clone() });
         }
         if segment.end_ns > outage.end_ns {
             let start_ns = segment.start_ns.max(outage.end_ns);
-            kept.push(Segment { start_ns, ..segment });
+            kept.push(Segment { start_ns, ..segment.clone() });
         }
     }
     let (start_ns, end_ns) = (outage.start_ns, outage.end_ns);
     kept.push(Segment { start_ns, end_ns, state: outage.state.clone(), term: None });
     kept.sort_by_key(|segment| segment.start_ns);
-    kept
+    segments.splice(touched, kept);
+    segments
 }
 
 /// The spans in which a node was the leader.
@@ -138,7 +144,7 @@ pub(crate) fn leaderships(node: NodeId, segments: &[Segment]) -> Vec<Leadership>
 
 /// The terms in which more than one node reported that it was the leader, with those nodes.
 pub(crate) fn terms_with_several_leaders(leaderships: &[Leadership]) -> Vec<(u64, Vec<NodeId>)> {
-    let mut by_term: std::collections::BTreeMap<u64, Vec<NodeId>> = std::collections::BTreeMap::new();
+    let mut by_term: BTreeMap<u64, Vec<NodeId>> = BTreeMap::new();
     for leadership in leaderships {
         let Some(term) = leadership.term else { continue };
         let nodes = by_term.entry(term).or_default();

@@ -1,6 +1,9 @@
 //! Completed operations a second, by outcome.
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::Operation;
+
+use crate::quantiles::window_ns;
+use crate::statistics::Counts;
 
 /// Rates in one window, in operations a second.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -15,34 +18,46 @@ pub(crate) struct Rates {
     pub info: f64,
 }
 
-/// The rates in windows of `width_ns`, by the time of completion. The end of the run may shorten the last window; its
-/// rates are computed over the shorter time.
-pub(crate) fn over_time(operations: &[Operation], width_ns: u64, end_ns: u64) -> Vec<Rates> {
-    let width_ns = width_ns.max(1);
-    let mut windows = vec![Rates::default(); (end_ns / width_ns) as usize + 1];
-    for operation in operations {
-        let Some(completed) = operation.completed_ns else { continue };
-        let Some(window) = windows.get_mut((completed / width_ns) as usize) else { continue };
-        match operation.outcome {
-            Outcome::Ok => window.ok += 1.0,
-            Outcome::Fail => window.fail += 1.0,
-            Outcome::Info => window.info += 1.0,
+/// The number of completions in windows of [`window_ns`].
+#[derive(Debug)]
+pub(crate) struct Completions {
+    end_ns: u64,
+    width_ns: u64,
+    windows: Vec<Counts>,
+}
+
+impl Completions {
+    /// Empty windows for a run with this end.
+    pub(crate) fn new(end_ns: u64) -> Self {
+        let width_ns = window_ns(end_ns);
+        Self { end_ns, width_ns, windows: vec![Counts::default(); (end_ns / width_ns) as usize + 1] }
+    }
+
+    pub(crate) fn add(&mut self, operation: &Operation) {
+        let at = operation.completed_ns.map(|completed_ns| (completed_ns / self.width_ns) as usize);
+        if let Some(window) = at.and_then(|at| self.windows.get_mut(at)) {
+            window.add(operation.outcome);
         }
     }
-    for (position, window) in windows.iter_mut().enumerate() {
-        let start = position as f64 * width_ns as f64;
-        // A very short last window would turn one operation into a rate of thousands, so we count at least a quarter.
-        let length = (end_ns as f64 - start).clamp(width_ns as f64 / 4.0, width_ns as f64);
-        window.at_ns = start + length / 2.0;
-        for rate in [&mut window.ok, &mut window.fail, &mut window.info] {
-            *rate /= length / 1e9;
-        }
+
+    /// The rates in each window. The end of the run may shorten the last window; its rates are computed over the shorter time.
+    pub(crate) fn rates(&self) -> Vec<Rates> {
+        let width = self.width_ns as f64;
+        let rates = |(position, counts): (usize, &Counts)| {
+            let start = position as f64 * width;
+            // A very short last window would turn one operation into a rate of thousands, so we count at least a quarter.
+            let length = (self.end_ns as f64 - start).clamp(width / 4.0, width);
+            let [ok, fail, info] =
+                [counts.ok, counts.fail, counts.info].map(|count| count as f64 / (length / 1e9));
+            Rates { at_ns: start + length / 2.0, ok, fail, info }
+        };
+        self.windows.iter().enumerate().map(rates).collect()
     }
-    windows
 }
 
 #[cfg(test)]
 mod tests {
+    use ordalia_history::Outcome;
     use serde_json::Value;
 
     use super::*;
@@ -71,12 +86,14 @@ mod tests {
         let operations = [
             completed(1, Outcome::Ok),
             completed(second - 1, Outcome::Fail),
-            completed(second, Outcome::Ok),
-            completed(second, Outcome::Info),
+            completed(100 * second, Outcome::Ok),
+            completed(100 * second, Outcome::Info),
         ];
-        let rates = over_time(&operations, second, second + second / 2);
+        let mut completions = Completions::new(100 * second + second / 2);
+        operations.iter().for_each(|one| completions.add(one));
+        let rates = completions.rates();
         assert_eq!((rates[0].ok, rates[0].fail, rates[0].info), (1.0, 1.0, 0.0));
-        assert_eq!((rates[1].ok, rates[1].info), (2.0, 2.0));
-        assert_eq!(rates.len(), 2);
+        assert_eq!((rates[100].ok, rates[100].info), (2.0, 2.0));
+        assert_eq!(rates.len(), 101);
     }
 }

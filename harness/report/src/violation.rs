@@ -3,7 +3,7 @@
 //! Every detail is optional: the report shows those that the checker recorded.
 
 use ordalia_history::Operation;
-use ordalia_history::verdict::Verdict;
+use ordalia_history::verdict::{Judgement, Verdict};
 use serde_json::Value;
 
 use crate::load::{Loaded, number};
@@ -61,6 +61,13 @@ impl<'a> Violation<'a> {
         let length = self.order.len() as u64;
         Some(self.prefix_length.unwrap_or(length).max(length) - length + at + 1)
     }
+}
+
+/// The indices of the invocations of the operations that a [`Violation`] has.
+pub(crate) fn cited(judgement: &Judgement) -> impl Iterator<Item = u64> {
+    let failing = judgement.details.get("operation").and_then(|found| number(found, "invoke_index"));
+    let order = judgement.details.get("linearized").and_then(Value::as_array);
+    order.into_iter().flatten().filter_map(Value::as_u64).chain(failing)
 }
 
 /// A member that is a list.

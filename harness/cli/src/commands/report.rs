@@ -50,9 +50,9 @@ pub fn show(
     verdict: &TestVerdict,
     json: bool,
 ) -> anyhow::Result<()> {
-    catalog.draw(directory)?;
+    let summary = catalog.reporter(directory).draw_with_summary(directory)?;
     if json {
         return print_json(verdict);
     }
-    Ok(write!(stdout(), "{}", wrapped(&catalog.reporter(directory).summary(directory)))?)
+    Ok(write!(stdout(), "{}", wrapped(&summary))?)
 }

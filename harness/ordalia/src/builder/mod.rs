@@ -121,8 +121,7 @@ impl<Driver> Test<Driver> {
     fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Failure> {
         let reporter =
             Reporter { commands: vec![("repeat", repeat_command(seed))], ..self.catalog.reporter(run) };
-        reporter.draw(run)?;
-        Ok(reporter.summary(run))
+        Ok(reporter.draw_with_summary(run)?)
     }
 }
 

@@ -14,6 +14,7 @@ use ordalia_store::record::{ConfinedPath, RunDirectory};
 use crate::ReportError;
 use crate::load::Loaded;
 use crate::plots::comparison::{Picture, SideRun, ink, pictures};
+use crate::statistics::Statistics;
 
 /// Writes the page of a comparison. Each run is given with the position of its side and its seed. Runs that cannot be
 /// read are left out of the plots.
@@ -41,15 +42,13 @@ fn of_seed(
 ) -> Result<Vec<Picture>, ReportError> {
     let mut own: Vec<_> = runs.iter().filter(|((_, of), _)| *of == seed).collect();
     own.sort_by_key(|((side, _), _)| *side);
-    let (mut side_runs, mut faults, mut end_ns) = (Vec::new(), Vec::new(), 1);
-    for ((side, _), directory) in own {
-        let loaded = Loaded::read(directory);
-        end_ns = end_ns.max(loaded.end_ns);
+    let own: Vec<_> =
+        own.into_iter().map(|((side, _), directory)| (*side, Loaded::read(directory))).collect();
+    let end_ns = own.iter().map(|(_, loaded)| loaded.end_ns).max().unwrap_or(1);
+    let side_run = |(side, loaded): &(usize, Loaded)| {
         let name = comparison.sides.get(*side).map(|side| side.name.clone()).unwrap_or_default();
-        side_runs.push(SideRun { name, ink: ink(*side), operations: loaded.clients().to_vec() });
-        if faults.is_empty() {
-            faults = loaded.windows;
-        }
-    }
-    pictures(&side_runs, &faults, end_ns)
+        SideRun::new(name, ink(*side), &Statistics::of(&loaded.history, end_ns, loaded.names().concurrency))
+    };
+    let faults = own.iter().map(|(_, loaded)| loaded.windows.as_slice()).find(|faults| !faults.is_empty());
+    pictures(&own.iter().map(side_run).collect::<Vec<_>>(), faults.unwrap_or_default(), end_ns)
 }

@@ -52,7 +52,7 @@ fn core<'a>(loaded: &'a Loaded, finding: &Finding) -> Vec<&'a Operation> {
     let is_unexplained = finding.kind == Failure::UNEXPLAINED;
     let keys = loaded.visualization.iter().flat_map(|shown| &shown.keys);
     let key = keys.filter(|key| is_unexplained && key.key == finding.facts.key);
-    let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.operations.get(*at));
+    let minimal = key.flat_map(|key| key.minimal.iter().rev()).filter_map(|at| loaded.depicted().get(*at));
     // Without a minimal history, the last operation that could be linearized has made the state.
     let violation =
         violation::Violation::of(loaded).filter(|_| is_unexplained && loaded.visualization.is_none());

@@ -4,9 +4,9 @@ use ordalia_checker::models::{FifoQueue, Register};
 use ordalia_checker::properties::{SetFull, TotalQueue, UniqueIds};
 use ordalia_checker::transactions::Level;
 use ordalia_checker::{Budget, Checker, History, Linearizable};
-use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value, fault_windows};
+use ordalia_history::{Event, EventType, FaultPhase, Process, fault_event_value};
 use ordalia_nemesis::Schedule;
-use ordalia_store::record::{Recorded, RunInfo, judge};
+use ordalia_store::record::{ConfinedPath, Recorded, RunInfo, StoredHistory, judge, write_history};
 use proptest::prelude::*;
 use serde_json::json;
 
@@ -51,14 +51,8 @@ impl Script {
         let schedule = Schedule::empty(3);
         let run =
             Recorded { info: &info, schedule: &schedule, faults: &[], history: &history, is_torn: false };
-        Loaded {
-            verdict: Some(judge(&run, &[checker], &Budget::default())),
-            windows: fault_windows(&history.events),
-            end_ns: history.events.last().unwrap().time,
-            operations: history.operations,
-            info: Some(info),
-            ..Loaded::default()
-        }
+        let verdict = Some(judge(&run, &[checker], &Budget::default()));
+        Loaded { verdict, info: Some(info), ..Loaded::default() }.with_history(history.into())
     }
 }
 
@@ -154,4 +148,40 @@ fn the_page_tells_a_finding_once_with_the_latency_plot_right_after_it() {
         "id=\"why\"",
     ];
     assert!(order.map(|part| page.find(part).expect(part)).is_sorted());
+}
+
+#[test]
+fn the_violation_in_a_long_history_is_shown_without_loading_it() {
+    let write = |script: Script, key, value: u64| script.ok("write", Some(key), json!(value), json!(value));
+    let writes = [("other", 1), ("k", 1), ("other", 2), ("k", 2)];
+    let script = writes.into_iter().fold(Script::default(), |script, (key, value)| write(script, key, value));
+    let script = script.ok("read", Some("k"), Value::Null, json!(1));
+    let (events, directory) = (script.0.clone(), tempfile::tempdir().unwrap());
+    let file = ConfinedPath::new(directory.path()).join("history.jsonl");
+    write_history(&file, &events).unwrap();
+    let checker = || Linearizable::new(Register::with_cas(Value::Null));
+    let short = script.judged(Box::new(checker()));
+
+    // The checker has examined the whole history, or only the failing key.
+    let of_key = events.iter().filter(|event| event.key == Some(json!("k"))).cloned().collect();
+    for examined in [events, of_key] {
+        let (_, files) = checker().check_with_evidence(&History::new(examined).unwrap(), &Budget::default());
+        let visualization = serde_json::from_slice(files[0].content.as_ref().unwrap()).unwrap();
+        let long = Loaded {
+            verdict: short.verdict.clone(),
+            info: short.info.clone(),
+            visualization,
+            ..Loaded::default()
+        };
+        let long = long.with_history(StoredHistory::open_with_limit(&file, 0).unwrap());
+
+        assert_eq!(Explanation::of(&long).unwrap().core, Explanation::of(&short).unwrap().core);
+        let [key] = &long.visualization.as_ref().unwrap().keys[..] else {
+            panic!("{:?}", long.visualization)
+        };
+        let invoked = |at: &usize| long.depicted()[*at].invoke_index;
+        assert_eq!(Vec::from_iter(key.order.iter().chain(&key.stuck).map(invoked)), [2, 6, 8]);
+        assert!(crate::excerpt::title(&long).ends_with("1 failing key out of a history of 5 operations"));
+        assert!(long.history.in_memory().is_none());
+    }
 }

@@ -1,5 +1,7 @@
 //! The faults: their times, whether they took effect, and how soon the system recovered.
 
+use std::collections::BTreeSet;
+
 use maud::{Markup, html};
 use ordalia_history::FaultWindow;
 use ordalia_store::record::{FaultRecord, HealInfo};
@@ -10,16 +12,20 @@ use crate::markup::{or_dash, scrolling};
 use crate::summary::{Recovery, recoveries};
 use crate::{format, palette};
 
-/// A row for each fault.
+/// The number of faults that have a row in any case, and the most rows of later faults.
+const MOST_ROWS: usize = 500;
+
+/// A row for each fault. Of a long run, only the first faults and those with a problem are listed.
 pub(super) fn section(loaded: &Loaded) -> Markup {
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
+    let listed = listed(loaded);
     let table = html! {
         table {
             thead { tr {
                 th.number { "#" } th { "fault" } th.number { "start" } th.number { "duration" } th { "took effect" }
                 th.number { "recovery time" } th { "evidence" }
             } }
-            tbody { @for window in &loaded.windows { (row(window, loaded, &recoveries)) } }
+            tbody { @for window in &listed { (row(window, loaded, &recoveries)) } }
         }
     };
     html! {
@@ -29,12 +35,27 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
                 p.absent { "No fault was injected." }
             } @else {
                 (scrolling(&table))
+                @if listed.len() < loaded.windows.len() {
+                    p.note {
+                        (format::count(listed.len() as u64)) " of " (format::many(loaded.windows.len(), "fault"))
+                        " are listed: the first " (MOST_ROWS) ", and as many later ones if they had an error or no effect. "
+                        a href="../faults.jsonl" { "faults.jsonl" } " has all."
+                    }
+                }
             }
             @if let Some(heal) = loaded.info.as_ref().and_then(|info| info.heal.as_ref()) {
                 @if !loaded.windows.is_empty() || !heal.problems.is_empty() { (healing(heal)) }
             }
         }
     }
+}
+
+fn listed(loaded: &Loaded) -> Vec<&FaultWindow> {
+    let problems =
+        loaded.faults.iter().filter(|record| record.effective == Some(false) || record.error.is_some());
+    let problems: BTreeSet<u64> = problems.map(|record| record.fault).collect();
+    let later = loaded.windows.iter().skip(MOST_ROWS).filter(|window| problems.contains(&window.fault));
+    loaded.windows.iter().take(MOST_ROWS).chain(later.take(MOST_ROWS)).collect()
 }
 
 /// How the cluster recovered after all faults were healed.

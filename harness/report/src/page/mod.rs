@@ -60,7 +60,7 @@ pub(crate) fn render(
             @let special = |p: &&Plot| [VIOLATION_PLOT, LATENCY_PLOT, LEADERS_PLOT].contains(&p.file);
             @let general = plots.iter().filter(|p| !special(p));
             @for plot in general { (plot.figure()) }
-            @if loaded.clients().is_empty() {
+            @if !loaded.statistics.has_requests() {
                 p.absent { "No client operations were recorded." }
             }
         }
@@ -89,7 +89,7 @@ fn header(loaded: &Loaded, title: &str) -> Markup {
             h1 { (title) }
             @if let Some(info) = &loaded.info {
                 p.under {
-                    (format::many(info.nodes, "node")) " · " (format::many(loaded.active_clients(), "client")) " · seed " (info.seed)
+                    (format::many(info.nodes, "node")) " · " (format::many(loaded.statistics.active_clients.len(), "client")) " · seed " (info.seed)
                     @if !info.target.bugs.is_empty() { " · planted bugs: " strong { (info.target.bugs.join(", ")) } }
                     @for (name, value) in &info.target.options {
                         // The simulator draws many numbers. They are in the settings.

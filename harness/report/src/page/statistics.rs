@@ -1,28 +1,36 @@
 //! Outcomes, errors and latencies of each operation name.
 
+use std::collections::BTreeMap;
+
 use maud::{Markup, html};
+use ordalia_history::Name;
 
 use crate::format;
 use crate::load::Loaded;
 use crate::markup::scrolling;
-use crate::quantiles::Quantiles;
-use crate::statistics::{OperationStatistics, by_name};
+use crate::quantiles::{Basis, Quantiles};
+use crate::statistics::Tally;
 
 /// The section with both tables.
 pub(super) fn section(loaded: &Loaded) -> Markup {
-    let all = by_name(&loaded.operations);
+    let all = &loaded.statistics.by_name;
     html! {
         section #operations {
             h2 { "Operations" }
             @if all.is_empty() {
                 p.absent { "No operations were recorded." }
             } @else {
-                (scrolling(&outcomes(&all)))
+                (scrolling(&outcomes(all)))
                 h3 { "Latency of ok operations" }
-                (scrolling(&latencies(&all)))
+                (scrolling(&latencies(all)))
                 p.note {
-                    "Exact quantiles by nearest rank, from the invocation to the completion."
-                    @if all.iter().any(|one| one.intended.is_some()) {
+                    @if loaded.statistics.is_exact {
+                        "Exact quantiles by nearest rank, from the invocation to the completion."
+                    } @else {
+                        "From the invocation to the completion. The run is long, so all quantiles on this page come from histograms, "
+                        "and are within 0.4 %. Counts and maxima are exact."
+                    }
+                    @if all.values().any(|one| one.latency(Basis::Intended).is_some()) {
                         " The latency from the intended start includes the wait for slow earlier operations."
                     }
                 }
@@ -32,7 +40,7 @@ pub(super) fn section(loaded: &Loaded) -> Markup {
 }
 
 /// The operations by outcome, with their errors.
-fn outcomes(all: &[OperationStatistics]) -> Markup {
+fn outcomes(all: &BTreeMap<Name, Tally>) -> Markup {
     html! {
         table {
             thead { tr {
@@ -40,9 +48,9 @@ fn outcomes(all: &[OperationStatistics]) -> Markup {
                 th.number { "ok fraction" } th { "errors" }
             } }
             tbody {
-                @for one in all {
+                @for (f, one) in all {
                     tr {
-                        th scope="row" { (one.f) }
+                        th scope="row" { (f) }
                         td.number { (format::count(one.counts.ok)) }
                         td.number { (format::count(one.counts.fail)) }
                         td.number { (format::count(one.counts.info)) }
@@ -60,7 +68,7 @@ fn outcomes(all: &[OperationStatistics]) -> Markup {
 }
 
 /// The latency quantiles of each operation name.
-fn latencies(all: &[OperationStatistics]) -> Markup {
+fn latencies(all: &BTreeMap<Name, Tally>) -> Markup {
     html! {
         table {
             thead { tr {
@@ -68,9 +76,9 @@ fn latencies(all: &[OperationStatistics]) -> Markup {
                 th.number { "p99.9" } th.number { "max" }
             } }
             tbody {
-                @for one in all {
-                    (latency(&one.f, "invocation", one.invocation))
-                    (latency(&one.f, "intended start", one.intended))
+                @for (f, one) in all {
+                    (latency(f, "invocation", one.latency(Basis::Invocation)))
+                    (latency(f, "intended start", one.latency(Basis::Intended)))
                 }
             }
         }

@@ -6,11 +6,11 @@ use serde_json::Value;
 
 use super::details;
 use crate::finding::Explanation;
+use crate::format;
 use crate::load::Loaded;
 use crate::markup::appearance;
 use crate::quantiles::Basis;
 use crate::summary::{by_severity, recoveries};
-use crate::{format, statistics};
 
 /// The verdict as a word.
 pub(super) fn word(loaded: &Loaded) -> String {
@@ -84,8 +84,8 @@ fn first_reason(loaded: &Loaded) -> String {
 
 /// The key numbers of the run, which are shown under the verdict.
 fn metrics(loaded: &Loaded) -> Markup {
-    let counts = statistics::counts(loaded.clients());
-    let latency = statistics::latencies(loaded.clients(), Basis::Invocation);
+    let counts = loaded.statistics.clients.counts;
+    let latency = loaded.statistics.clients.latency(Basis::Invocation);
     let gap = longest_gap(loaded);
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let slowest = recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max();

@@ -7,8 +7,10 @@ use super::frame::{Axis, Chart, Drawn, Frame, Mark, legend};
 use super::latency_over_time::broken_line;
 use super::raw_latency::{LogSpan, logarithm, span};
 use crate::palette::{self, Ink};
-use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
-use crate::{ReportError, format, throughput};
+use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
+use crate::statistics::Statistics;
+use crate::throughput::Rates;
+use crate::{ReportError, format};
 
 /// The heights of the plotting areas.
 const LATENCY_HEIGHT: f64 = 190.0;
@@ -20,8 +22,16 @@ pub(crate) struct SideRun {
     pub name: String,
     /// The colour of the side.
     pub ink: Ink,
-    /// The clients' operations.
-    pub operations: Vec<ordalia_history::Operation>,
+    latencies: Vec<Option<Quantiles>>,
+    rates: Vec<Rates>,
+}
+
+impl SideRun {
+    /// The statistics of all sides must have the same end, so that they have the same windows.
+    pub(crate) fn new(name: String, ink: Ink, statistics: &Statistics) -> Self {
+        let latencies = statistics.windows[Basis::Invocation as usize].quantiles();
+        Self { name, ink, latencies, rates: statistics.completions.rates() }
+    }
 }
 
 /// A plot of all sides.
@@ -46,14 +56,12 @@ pub(crate) fn pictures(
     end_ns: u64,
 ) -> Result<Vec<Picture>, ReportError> {
     let width = window_ns(end_ns);
-    let all = side_runs.iter().flat_map(|side_run| ok_samples(&side_run.operations, Basis::Invocation));
-    let latencies: Vec<u64> = all.map(|sample| sample.latency_ns).collect();
     let mut pictures = Vec::new();
-    if let Some(y) = span(latencies.iter().copied()) {
+    if let Some(y) = span(side_runs.iter().flat_map(|side_run| extremes(&side_run.latencies))) {
         pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p50 latency", |window| window.p50))?);
         pictures.push(latency(side_runs, faults, end_ns, width, &y, ("p99 latency", |window| window.p99))?);
     }
-    pictures.push(rates(side_runs, faults, end_ns, width)?);
+    pictures.push(rates(side_runs, faults, end_ns)?);
     Ok(pictures)
 }
 
@@ -72,12 +80,11 @@ fn latency(
     let lines: Vec<(Ink, Broken)> = side_runs
         .iter()
         .map(|side_run| {
-            let windows = over_time(&ok_samples(&side_run.operations, Basis::Invocation), width, end_ns);
             let point = |(at, window): (usize, &Option<Quantiles>)| {
                 let middle = (at as f64 + 0.5) * width as f64;
                 window.as_ref().map(|window| (middle, logarithm(metric(window))))
             };
-            (side_run.ink, windows.iter().enumerate().map(point).collect())
+            (side_run.ink, side_run.latencies.iter().enumerate().map(point).collect())
         })
         .collect();
     let draw =
@@ -89,15 +96,9 @@ fn latency(
 /// The points of a line, in order; `None` for a window without a value.
 type Broken = Vec<Option<(f64, f64)>>;
 
-fn rates(
-    side_runs: &[SideRun],
-    faults: &[FaultWindow],
-    end_ns: u64,
-    width: u64,
-) -> Result<Picture, ReportError> {
+fn rates(side_runs: &[SideRun], faults: &[FaultWindow], end_ns: u64) -> Result<Picture, ReportError> {
     let of = |side_run: &SideRun| -> Vec<(f64, f64)> {
-        let windows = throughput::over_time(&side_run.operations, width, end_ns);
-        windows.iter().map(|rates| (rates.at_ns, rates.ok)).collect()
+        side_run.rates.iter().map(|rates| (rates.at_ns, rates.ok)).collect()
     };
     let lines: Vec<(Ink, Vec<(f64, f64)>)> =
         side_runs.iter().map(|side_run| (side_run.ink, of(side_run))).collect();

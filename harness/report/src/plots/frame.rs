@@ -1,5 +1,6 @@
 //! The frame that all plots share: the time axis, the bands of the faults with their labels, and the legend.
 
+use std::collections::HashSet;
 use std::rc::Rc;
 
 use maud::{Markup, PreEscaped, html};
@@ -106,6 +107,9 @@ pub enum Mark {
     Triangle,
 }
 
+/// The most faults that shade a plot. More would hide it, so they get only bars above it.
+const MOST_SHADING: usize = 150;
+
 /// The geometry of one plot over time.
 pub struct Frame {
     /// The horizontal axis, if it is not the time.
@@ -117,6 +121,8 @@ pub struct Frame {
     height: f64,
     rows: Rows,
     bands: Vec<Band>,
+    /// Whether there are too many faults to shade the plot.
+    is_crowded: bool,
 }
 
 /// The visible part of a fault.
@@ -136,15 +142,17 @@ impl Frame {
     /// A frame with a plotting area of `height` pixels and the faults that overlap its time.
     pub fn new(start_ns: u64, end_ns: u64, height: f64, faults: &[FaultWindow]) -> Self {
         let (start_ns, end_ns) = (start_ns as f64, (end_ns as f64).max(start_ns as f64 + 1.0));
-        let mut frame =
-            Self { across: None, start_ns, end_ns, height, rows: Rows::default(), bands: Vec::new() };
-        let mut spans = Vec::new();
-        for fault in faults {
-            let end = fault.end_ns.map_or(f64::MAX, |end| end as f64);
-            if fault.start_ns as f64 > end_ns || end < start_ns {
+        let end_of = |fault: &FaultWindow| fault.end_ns.map_or(f64::MAX, |end| end as f64);
+        let shown =
+            faults.iter().filter(|fault| fault.start_ns as f64 <= end_ns && end_of(fault) >= start_ns);
+        let (is_crowded, rows) = (shown.clone().count() > MOST_SHADING, Rows::default());
+        let mut frame = Self { across: None, start_ns, end_ns, height, rows, bands: Vec::new(), is_crowded };
+        let (mut spans, mut pixels) = (Vec::new(), HashSet::new());
+        for fault in shown {
+            let (left, right) = (frame.x(fault.start_ns as f64), frame.x(end_of(fault)));
+            if is_crowded && !pixels.insert((&fault.kind, left as u32, right as u32)) {
                 continue;
             }
-            let (left, right) = (frame.x(fault.start_ns as f64), frame.x(end));
             let healed =
                 fault.end_ns.map_or("never healed".to_owned(), |end| format!("to {}", format::time(end)));
             let hint =
@@ -264,11 +272,13 @@ impl Frame {
                 @let row = LEGEND + label.row as f64 * ROW;
                 g {
                     title { (band.hint) }
-                    rect x=(px(band.left)) y=(px(self.top())) width=(width) height=(px(self.height))
-                        fill=(ink) fill-opacity="0.11" {}
+                    @if !self.is_crowded {
+                        rect x=(px(band.left)) y=(px(self.top())) width=(width) height=(px(self.height))
+                            fill=(ink) fill-opacity="0.11" {}
+                        line x1=(px(band.left)) x2=(px(band.left)) y1=(px(row + 16.0)) y2=(px(self.bottom()))
+                            stroke=(ink) stroke-opacity="0.35" stroke-width="1" {}
+                    }
                     rect x=(px(band.left)) y=(px(row + 14.0)) width=(width) height="4" rx="1.5" fill=(ink) {}
-                    line x1=(px(band.left)) x2=(px(band.left)) y1=(px(row + 16.0)) y2=(px(self.bottom()))
-                        stroke=(ink) stroke-opacity="0.35" stroke-width="1" {}
                     text x=(px(label.text_left)) y=(px(row + 10.5)) font-size=(SMALL) fill=(ink)
                         font-weight="600" { (label.text) }
                 }

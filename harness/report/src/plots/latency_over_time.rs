@@ -7,7 +7,7 @@ use super::plot::Plot;
 use super::raw_latency::{logarithm, span};
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
-use crate::quantiles::{Basis, Quantiles, ok_samples, over_time, window_ns};
+use crate::quantiles::{Basis, Quantiles, extremes, window_ns};
 use crate::{ReportError, format};
 
 /// The height of the plotting area, in pixels.
@@ -25,10 +25,9 @@ const LINES: [Line; 4] = [
 
 /// The plot, if there are latencies of this basis.
 pub(super) fn draw(loaded: &Loaded, basis: Basis) -> Result<Option<Plot>, ReportError> {
-    let samples = ok_samples(loaded.clients(), basis);
-    let Some(y) = span(samples.iter().map(|sample| sample.latency_ns)) else { return Ok(None) };
+    let windows = loaded.statistics.windows[basis as usize].quantiles();
+    let Some(y) = span(extremes(&windows)) else { return Ok(None) };
     let width = window_ns(loaded.end_ns);
-    let windows = over_time(&samples, width, loaded.end_ns);
     let frame = Frame::new(0, loaded.end_ns, HEIGHT, &loaded.windows);
     let (file, title, from) = match basis {
         Basis::Invocation => ("latency-quantiles.svg", "Latency quantiles", "the invocation"),

@@ -13,6 +13,9 @@ use crate::{ReportError, format};
 /// The height of a row, in pixels.
 const ROW: f64 = 30.0;
 
+/// The most bars in a row. A long run has more states than a row has pixels.
+const MOST_BARS: u64 = 2_000;
+
 /// The plot, if there are status samples or outages.
 pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
     let nodes = loaded.nodes();
@@ -37,15 +40,22 @@ pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
             @let segments = segments(*node, &loaded.status, &outages, loaded.end_ns);
             text x=(px(LEFT - 10.0)) y=(px(y + ROW / 2.0 + 4.0)) text-anchor="end" font-size="12"
                 font-weight="600" fill=(palette::TEXT.hex()) { (node) }
-            @for segment in &segments { (bar(&frame, segment, y + 4.0)) }
+            @for segment in visible(&segments, loaded.end_ns) { (bar(&frame, segment, y + 4.0)) }
         }
     };
     let y = Axis::new(0.0, 1.0, Vec::new(), |_| String::new());
     let caption = "The role that each node reported, with the number of its term. Killed and paused come from the \
-                   faults. Between two samples the first one counts.";
+                   faults. Between two samples the first one counts. If there are thousands of states, some \
+                   that are shorter than a pixel are left out.";
     frame
         .plot("leaders.svg", "Roles by node", caption.to_owned(), y, &with_legend(&entries, &above))
         .map(Some)
+}
+
+/// All segments if they are few, and otherwise those that last over one of [`MOST_BARS`] evenly spaced moments.
+fn visible(segments: &[Segment], end_ns: u64) -> impl Iterator<Item = &Segment> {
+    let (are_few, step_ns) = (segments.len() as u64 <= MOST_BARS, end_ns / MOST_BARS + 1);
+    segments.iter().filter(move |segment| are_few || segment.start_ns / step_ns != segment.end_ns / step_ns)
 }
 
 /// A span of one state, with the term if there is room.

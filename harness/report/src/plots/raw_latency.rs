@@ -9,8 +9,7 @@ use crate::finding::Explanation;
 use crate::load::Loaded;
 use crate::palette::{self, Ink};
 use crate::quantiles::{Basis, Sample, sample};
-use crate::scatter::{Dot, thin};
-use crate::statistics::names;
+use crate::scatter::{Dot, OUTCOMES, thin};
 use crate::{ReportError, format};
 
 /// The most points drawn, not counting extremes. Each takes about ten bytes of the page.
@@ -19,28 +18,27 @@ const MOST_POINTS: usize = 24_000;
 /// The height of the plotting area, in pixels.
 const HEIGHT: f64 = 340.0;
 
-const OUTCOMES: [Outcome; 3] = [Outcome::Ok, Outcome::Fail, Outcome::Info];
-
 /// The plot, if any operation completed. It marks the finding, if that has a time.
 pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result<Option<Plot>, ReportError> {
-    let names = names(loaded.clients());
-    let mut points: Vec<(Sample, usize)> = Vec::new();
-    for operation in loaded.clients() {
-        let Some(sample) = sample(operation, Basis::Invocation) else { continue };
-        let name = names.binary_search_by(|name| name.as_str().cmp(&operation.f)).unwrap_or(0);
-        let outcome = OUTCOMES.iter().position(|outcome| *outcome == operation.outcome).unwrap_or(0);
-        points.push((sample, name * OUTCOMES.len() + outcome));
-    }
-    let Some(y) = span(points.iter().map(|(sample, _)| sample.latency_ns)) else { return Ok(None) };
+    let statistics = &loaded.statistics;
+    let of_clients = statistics.by_name.iter().filter(|(_, tally)| tally.has_clients);
+    let names: Vec<String> = of_clients.map(|(name, _)| name.to_string()).collect();
+    let points = names.iter().enumerate().flat_map(|(position, name)| {
+        statistics.points.of(name).map(move |(outcome, sample)| (sample, position * OUTCOMES.len() + outcome))
+    });
+    let Some(y) = span(points.clone().map(|(sample, _)| sample.latency_ns)) else { return Ok(None) };
     let frame = Frame::new(0, loaded.end_ns, HEIGHT, &loaded.windows);
-    let dot = |(sample, series): &(Sample, usize)| Dot {
+    let dot = |(sample, series): (Sample, usize)| Dot {
         x: frame.x(sample.at_ns as f64),
         y: frame.bottom() - y.part(sample.latency_ns) * HEIGHT,
-        series: *series,
+        series,
     };
-    let dots: Vec<Dot> = points.iter().map(dot).collect();
+    let dots: Vec<Dot> = points.map(dot).collect();
     let kept = thin(&dots, MOST_POINTS);
     let thinned = match kept.len() < dots.len() {
+        _ if !statistics.is_exact => {
+            " The run is long, so each spot has only one point of each colour and shape. Outliers are kept."
+        }
         true => " Of points on the same spot only one is drawn.",
         false => "",
     };
@@ -54,7 +52,7 @@ pub(super) fn draw(loaded: &Loaded, finding: Option<&Explanation<'_>>) -> Result
         caption: format!(
             "{} at the time of invocation; latency on a logarithmic scale. The colour shows the operation, the shape \
              its outcome.{marked}{thinned}",
-            format::many(dots.len(), "completed operation")
+            format::many(statistics.points.count, "completed operation")
         ),
         svg,
     }))
@@ -181,9 +179,11 @@ pub(super) fn span(latencies: impl Iterator<Item = u64> + Clone) -> Option<LogSp
 #[cfg(test)]
 mod tests {
     use ordalia_history::Operation;
+    use ordalia_history::verdict::History;
     use serde_json::Value;
 
     use super::*;
+    use crate::statistics::Statistics;
 
     #[test]
     fn ticks_are_round() {
@@ -216,8 +216,10 @@ mod tests {
             invoke_index: at * 2,
             complete_index: Some(at * 2 + 1),
         };
-        let operations = (0..200_000).map(operation).collect();
-        let loaded = Loaded { operations, end_ns: 20_100_000_000, ..Loaded::default() };
+        let history = History { events: Vec::new(), operations: (0..200_000).map(operation).collect() };
+        let end_ns = 20_100_000_000;
+        let loaded =
+            Loaded { statistics: Statistics::of(&history, end_ns, Some(20)), end_ns, ..Loaded::default() };
         let plot = draw(&loaded, None).unwrap().unwrap();
         assert!(plot.stand_alone().len() < 1_000_000, "{}", plot.stand_alone().len());
         assert!(plot.caption.starts_with("200,000 completed"));

@@ -8,7 +8,7 @@ use super::plot::Plot;
 use crate::load::{Loaded, number};
 use crate::palette::{self, Ink};
 use crate::quantiles::window_ns;
-use crate::throughput::{Rates, over_time};
+use crate::throughput::Rates;
 use crate::{ReportError, format};
 
 /// The height of the plotting area, in pixels.
@@ -25,11 +25,11 @@ const LINES: [Line; 3] = [
 
 /// The plot, if there are operations.
 pub(super) fn draw(loaded: &Loaded) -> Result<Option<Plot>, ReportError> {
-    if loaded.clients().is_empty() {
+    if !loaded.statistics.has_requests() {
         return Ok(None);
     }
     let width = window_ns(loaded.end_ns);
-    let rates = over_time(loaded.clients(), width, loaded.end_ns);
+    let rates = loaded.statistics.completions.rates();
     let top = rates.iter().map(|rates| rates.ok.max(rates.fail).max(rates.info)).fold(1.0, f64::max) * 1.05;
     let frame = Frame::new(0, loaded.end_ns, HEIGHT, &loaded.windows);
     let y = Axis::round(0.0, top, 5.0, |rate| format!("{}/s", format::count(rate.round().max(0.0) as u64)));

@@ -45,17 +45,17 @@ fn linearizability(loaded: &Loaded) -> Option<Focus> {
     let visualization = loaded.visualization.as_ref()?;
     let failing = visualization.keys.iter().filter(|key| key.stuck.is_some());
     let key = failing.min_by_key(|key| {
-        let stuck = key.stuck.and_then(|at| loaded.operations.get(at));
+        let stuck = key.stuck.and_then(|at| loaded.depicted().get(at));
         stuck.map(|operation| operation.complete_index)
     })?;
-    let operation = loaded.operations.get(key.stuck?)?;
+    let operation = loaded.depicted().get(key.stuck?)?;
     let failure = key.failure.as_ref();
     let (start, end) =
         failure.map_or((operation.invoked_ns, operation.invoked_ns), |failure| failure.window_ns);
     let end = end.max(operation.completed_ns.unwrap_or(operation.invoked_ns));
     let setter = failure.and_then(|failure| failure.setter);
     // The part begins with the operation that set the state.
-    let set = setter.and_then(|at| loaded.operations.get(at)).map_or(start, |setter| setter.invoked_ns);
+    let set = setter.and_then(|at| loaded.depicted().get(at)).map_or(start, |setter| setter.invoked_ns);
     let start = time(start.min(set).min(operation.invoked_ns));
     let what = "the operations that contradict each other".to_owned();
     Some(Focus { start, end: time(end), what, is_failure: true, stuck: key.stuck, setter })

@@ -26,7 +26,10 @@ pub(crate) use view::{View, views};
 pub(crate) const SECTION: Section = Section { id: "rounds", heading: "Rounds", draw };
 
 fn draw(run: &Run<'_>) -> Result<Option<Drawn>, ReportError> {
-    let Some(rounds) = reading::read(run.operations, run.verdict, run.end_ns) else { return Ok(None) };
+    if !run.has("measure") {
+        return Ok(None);
+    }
+    let rounds = reading::read(run.operations(), run.verdict, run.end_ns);
     let plots = picture::draw(run, &rounds)?;
     Ok(Some(Drawn { body: page::body(&rounds, &plots), plots }))
 }

@@ -18,14 +18,11 @@ const NODE_EVENTS: [&str; 9] =
 /// The largest magnitude of a number that the axis can show. Larger numbers are rejected.
 const MOST: f64 = 1e12;
 
-/// The rounds of a history, if it has measurements. `operations` are in order of invocation.
-pub(super) fn read(operations: &[Operation], verdict: Option<&TestVerdict>, end_ns: u64) -> Option<Rounds> {
-    if !operations.iter().any(|operation| operation.f == "measure") {
-        return None;
-    }
+/// The rounds of a history. `operations` are in order of invocation.
+pub(super) fn read(operations: &[Operation], verdict: Option<&TestVerdict>, end_ns: u64) -> Rounds {
     let mut reader = Reader::new(operations, end_ns);
     operations.iter().for_each(|operation| reader.take(operation));
-    Some(reader.finish(verdict))
+    reader.finish(verdict)
 }
 
 /// Builds the rounds.

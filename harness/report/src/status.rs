@@ -1,0 +1,86 @@
+//! Reads the status samples of a run. A long run has millions, and nearly all of them repeat the one before.
+
+use std::collections::BTreeMap;
+
+use ordalia_node::{NodeId, Status};
+use ordalia_store::record::{ConfinedPath, RecordError, StatusSample, each_json_line};
+
+/// The most changes that are read. They take about 150 MB.
+const MOST_CHANGES: usize = 1_000_000;
+
+/// The samples of a file that the report shows, in their order: those with a new role or term of a node, and the last ones.
+pub(crate) fn changes(path: &ConfinedPath) -> Result<Vec<StatusSample>, RecordError> {
+    let mut changes = Changes::default();
+    each_json_line(path, "a node's status", |sample| changes.add(sample))?;
+    if changes.kept.len() > MOST_CHANGES {
+        let expected = format!("at most {MOST_CHANGES} changes of a role or a term");
+        return Err(RecordError::TooLarge { path: path.path().to_owned(), expected });
+    }
+    Ok(changes.finish())
+}
+
+/// A sample with its position in the file.
+type Numbered = (usize, StatusSample);
+
+#[derive(Default)]
+struct Changes {
+    count: usize,
+    /// The samples that show a change, without the other fields of their status.
+    kept: Vec<Numbered>,
+    /// The last sample of each node.
+    last: BTreeMap<NodeId, Numbered>,
+    /// The last answer of each node that has been silent since.
+    last_answers: BTreeMap<NodeId, Numbered>,
+}
+
+impl Changes {
+    fn add(&mut self, sample: StatusSample) {
+        let (node, before) = (sample.node, self.last.remove(&sample.node));
+        if before.as_ref().is_none_or(|(_, before)| state(before) != state(&sample))
+            && self.kept.len() <= MOST_CHANGES
+        {
+            let status = state(&sample).map(|(role, term)| Status { term, ..Status::of(role) });
+            self.kept.push((self.count, StatusSample { time: sample.time, node, status }));
+        }
+        if sample.status.is_some() {
+            self.last_answers.remove(&node);
+        } else if let Some(answer) = before.filter(|(_, before)| before.status.is_some()) {
+            self.last_answers.insert(node, answer);
+        }
+        self.last.insert(node, (self.count, sample));
+        self.count += 1;
+    }
+
+    fn finish(mut self) -> Vec<StatusSample> {
+        self.kept.extend(self.last_answers.into_values().chain(self.last.into_values()));
+        // The sort is stable, so a whole sample comes after its short form.
+        self.kept.sort_by_key(|(at, _)| *at);
+        self.kept.into_iter().map(|(_, sample)| sample).collect()
+    }
+}
+
+/// The role and the term; `None` if the node did not answer.
+fn state(sample: &StatusSample) -> Option<(&str, Option<u64>)> {
+    sample.status.as_ref().map(|status| (status.role.as_str(), status.term))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn changes_are_kept_and_the_last_answer_keeps_its_fields() {
+        let terms = [Some(1), Some(1), None, None, Some(1), Some(2), Some(2), Some(2), None, None, None];
+        let mut changes = Changes::default();
+        for (time, term) in (0..).zip(terms) {
+            let status = term.map(|_| Status { term, ..Status::of("leader").with("commit_index", time) });
+            changes.add(StatusSample { time, node: NodeId::new(1), status });
+        }
+        let fields = |sample: StatusSample| (sample.time, sample.status.map(|status| status.fields.len()));
+        let kept: Vec<_> = changes.finish().into_iter().map(fields).collect();
+        assert_eq!(
+            kept,
+            [(0, Some(0)), (2, None), (4, Some(0)), (5, Some(0)), (7, Some(1)), (8, None), (10, None)]
+        );
+    }
+}
