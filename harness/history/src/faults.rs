@@ -92,8 +92,8 @@ struct Mark {
 
 /// The windows of all faults in a history, in order of their start.
 ///
-/// A window begins with the first event of the fault, and ends with its `healed` event. Nemesis events of
-/// another shape, for example from other tools, are ignored.
+/// A window begins with the first event of the fault, and ends with its `healed` event. If no nemesis
+/// event has this shape, they are read as those of Jepsen's nemesis.
 pub fn fault_windows(events: &[Event]) -> Vec<FaultWindow> {
     let mut windows = FaultWindows::default();
     events.iter().for_each(|event| windows.add(event));
@@ -106,6 +106,8 @@ pub struct FaultWindows {
     windows: Vec<FaultWindow>,
     /// The position of each window, by the number of its fault.
     positions: BTreeMap<u64, usize>,
+    /// The nemesis events of other tools.
+    foreign: Vec<Event>,
 }
 
 impl FaultWindows {
@@ -115,6 +117,7 @@ impl FaultWindows {
             return;
         }
         let Ok(Mark { fault, phase, label, nodes, effects }) = Mark::deserialize(&event.value) else {
+            self.foreign.push(event.clone());
             return;
         };
         let at = *self.positions.entry(fault).or_insert(self.windows.len());
@@ -142,7 +145,7 @@ impl FaultWindows {
 
     /// The windows, in order of their start.
     pub fn finish(self) -> Vec<FaultWindow> {
-        self.windows
+        if self.windows.is_empty() { crate::jepsen_faults::windows(&self.foreign) } else { self.windows }
     }
 }
 

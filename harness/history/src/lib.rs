@@ -21,6 +21,7 @@ mod fault_effect;
 mod faults;
 mod format;
 mod import;
+mod jepsen_faults;
 pub mod jsonl;
 mod lines;
 mod micro_ops;
