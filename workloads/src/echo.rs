@@ -1,7 +1,7 @@
 //! `echo`, as defined by Maelstrom: every answer equals its request.
 
 use ordalia_checker::wording::{expected, found};
-use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View, message, wording};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Judgement, Stats, Verdict, View, message, wording};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::{Outcome, Value};
 use ordalia_node::Body;
@@ -11,6 +11,10 @@ use crate::shared::settings::with_general;
 
 /// The name on the command line. The only operation and the only request have the same name.
 pub(crate) const NAME: &str = "echo";
+
+/// The checker of the workload.
+pub(crate) static CHECKERS: &[CheckerInfo] =
+    &[CheckerInfo { name: NAME, about: "every answer equals its request", make: |_| Box::new(EchoChecker) }];
 
 #[derive(Serialize)]
 #[serde(tag = "type", rename = "echo")]
@@ -68,7 +72,13 @@ impl Checker for EchoChecker {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let answered = seen.operations.iter().filter(|one| one.outcome == Outcome::Ok);
-        let wrong: Vec<_> = answered.filter(|one| one.output != one.input).collect();
+        if answered.clone().next().is_none() {
+            judgement.unknown("nothing", "no request was answered");
+        }
+        // Maelstrom records the whole body of an answer.
+        let wrong: Vec<_> = answered
+            .filter(|one| one.output != one.input && one.output.get(NAME) != Some(&one.input))
+            .collect();
         judgement.detail("wrong_count", wrong.len());
         if let Some(first) = wrong.first() {
             let (echo, answer, sent) = (wording::wrong(first), found(&first.output), expected(&first.input));

@@ -192,7 +192,7 @@ pub static ALL: &[WorkloadInfo] = &[
         about: "Maelstrom's echo: every answer equals its request",
         make: |settings| Box::new(echo::Echoes(*settings)),
         requires: &["echo"],
-        checkers: &[],
+        checkers: echo::CHECKERS,
     },
     WorkloadInfo {
         name: "broadcast",

@@ -1,13 +1,14 @@
 //! `final-sum`: at the end all nodes have the same counter, and it is the sum of what was added.
 //!
 //! Source: the checker of Maelstrom's `pn-counter`. The sum has all acknowledged additions, and any of those with an
-//! unknown outcome. Earlier reads are not judged, because a node may not have heard of any addition yet.
+//! unknown outcome. Earlier reads are not judged, because a node may not have heard of any addition yet. If a history
+//! does not name the nodes, each process stands for one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_checker::wording::{events, expected, found, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Measured, Metric, View, message, wording};
-use ordalia_history::Outcome;
+use ordalia_history::{Operation, Outcome};
 
 use super::final_reads;
 
@@ -28,25 +29,24 @@ impl Checker for FinalSum {
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut findings = Findings::of(&["wrong-sum", "diverged"]);
         let reads = final_reads(&seen.operations).filter(|read| read.outcome == Outcome::Ok);
-        let values: BTreeMap<_, _> =
-            reads.filter_map(|read| Some((read.node.as_deref()?, &read.output))).collect();
-        let (Some(sums), Some((first, agreed))) = (possible_sums(seen), values.first_key_value()) else {
+        let last: BTreeMap<_, _> = reads.map(|read| (replica(read), read)).collect();
+        let (Some(sums), Some((first, agreed))) = (possible_sums(seen), last.first_key_value()) else {
             let why =
                 "expected final reads 5 s after the last addition, and few additions with an unknown outcome";
             findings.unknown("nothing", || why.to_owned());
             return findings.conclude();
         };
-        for (node, value) in &values {
+        for (node, read) in &last {
+            let (value, agreed_value) = (&read.output, &agreed.output);
             if !whole(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong-sum", || {
-                    let own = final_reads(&seen.operations).filter(|read| read.node.as_deref() == Some(node) && read.output == **value);
-                    let own = own.last();
-let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(value)]);
+                    let read = events(read).with([wrong(read), found(value)]);
                     message!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once{}", text(&sums), read)
                 });
-            } else if whole(value) != whole(agreed) {
+            } else if whole(value) != whole(agreed_value) {
                 findings.broken("diverged", || {
-                    message!("at the end the counter of {node} is {value} and that of {first} is {agreed}; all copies must converge").with([wording::node(node), wording::node(first), found(value), expected(agreed)])
+                    let nodes = [read, agreed].into_iter().filter_map(|read| read.node.as_deref()).map(wording::node);
+                    message!("at the end the counter of {node} is {value} and that of {first} is {agreed_value}; all copies must converge").with(nodes).with([found(value), expected(agreed_value)])
                 });
             }
         }
@@ -56,6 +56,11 @@ let read = own.map(events).unwrap_or_default().with(own.map(wrong)).with([found(
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
         super::spread::metrics(run)
     }
+}
+
+/// The node of a read, or else its process.
+fn replica(read: &Operation) -> String {
+    read.node.as_deref().map_or_else(|| format!("process {}", read.process), str::to_owned)
 }
 
 /// All sums that the additions may have produced; `None` if there are too many.

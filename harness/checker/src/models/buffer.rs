@@ -1,9 +1,9 @@
 //! The common part of queues and stacks. They differ only in which value can be taken: their [`Discipline`].
 //!
 //! `enqueue` (or `push`) is invoked with the value, and `dequeue` (or `pop`) completes with it. If a dequeue
-//! failed with the error `empty`, the queue was empty, which is an observation; other failures show nothing.
-//! A crashed dequeue may take any value at any later time. Null is not a valid value: some tools record an
-//! empty dequeue like this, and a wrong guess could give a wrong verdict.
+//! completed with null, or failed with the error `empty`, the queue was empty, which is an observation; other
+//! failures show nothing. So null cannot be enqueued. An enqueue that completes with false, as Java's `offer` does if
+//! the queue is full, had no effect. A crashed dequeue may take any value at any later time.
 
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -93,27 +93,23 @@ impl<D: Discipline> Buffer<D> {
         if operation.input.is_null() {
             return Err(ParseContext { model: D::NAME, operation }.input("a value other than null"));
         }
+        if operation.outcome == Outcome::Ok && operation.output == false && operation.input != false {
+            return Ok(Parsed::Ignored);
+        }
         let put = BufferOp::Put(values.intern(&operation.input));
         Ok(Parsed::update(put, operation.outcome))
     }
 
-    fn parse_take(
-        &self,
-        operation: &Operation,
-        values: &mut Values,
-    ) -> Result<Parsed<BufferOp>, Unsupported> {
+    fn parse_take(operation: &Operation, values: &mut Values) -> Parsed<BufferOp> {
         let empty = |kind: &str| kind.trim_start_matches(':') == "empty";
         match operation.outcome {
-            Outcome::Ok if operation.output.is_null() => {
-                let expected = "a value (one that found nothing fails with the error \"empty\")";
-                Err(ParseContext { model: D::NAME, operation }.output(expected))
-            }
-            Outcome::Ok => Ok(Parsed::Required(BufferOp::Take(values.intern(&operation.output)))),
-            Outcome::Info => Ok(Parsed::Optional(BufferOp::TakeUnknown)),
+            Outcome::Ok if operation.output.is_null() => Parsed::Required(BufferOp::Empty),
+            Outcome::Ok => Parsed::Required(BufferOp::Take(values.intern(&operation.output))),
+            Outcome::Info => Parsed::Optional(BufferOp::TakeUnknown),
             Outcome::Fail if operation.error.as_ref().is_some_and(|error| empty(&error.kind)) => {
-                Ok(Parsed::Required(BufferOp::Empty))
+                Parsed::Required(BufferOp::Empty)
             }
-            Outcome::Fail => Ok(Parsed::Ignored),
+            Outcome::Fail => Parsed::Ignored,
         }
     }
 }
@@ -137,7 +133,7 @@ impl<D: Discipline> Model for Buffer<D> {
     fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<BufferOp>, Unsupported> {
         match operation.f.as_str() {
             "enqueue" | "push" => self.parse_put(operation, values),
-            "dequeue" | "pop" => self.parse_take(operation, values),
+            "dequeue" | "pop" => Ok(Self::parse_take(operation, values)),
             _ => {
                 let [put, _, take] = D::WORDS;
                 Err(ParseContext { model: D::NAME, operation }.name(&format!("{put} or {take}")))

@@ -2,8 +2,8 @@
 //!
 //! Source: Jepsen's `jepsen.tests.bank`.
 //!
-//! Assumes: `read` completes with the balances of all accounts, as a map or a list of `[account, balance]`;
-//! `transfer` takes `{"from", "to", "amount"}`. The expected total is given, or is that of the first read.
+//! Assumes: `read` completes with the balances of all accounts, as a map, a list of `[account, balance]`, or a
+//! list of numbers; `transfer` takes `{"from", "to", "amount"}`. The expected total is given, or is that of the first read.
 //! Each key is checked alone.
 //!
 //! Every read must show the same accounts and the same total, and no negative balance unless that is allowed.
@@ -179,9 +179,11 @@ fn balances(value: &Value) -> Option<Balances> {
         Value::Object(map) => map.iter().map(|(name, value)| Some((name.clone(), number(value)?))).collect(),
         Value::Array(rows) => rows
             .iter()
-            .map(|row| match row.as_array()?.as_slice() {
-                [Value::String(name), balance] => Some((name.clone(), number(balance)?)),
-                [name, balance] => Some((name.to_string(), number(balance)?)),
+            .enumerate()
+            .map(|(at, row)| match row.as_array().map(Vec::as_slice) {
+                Some([Value::String(name), balance]) => Some((name.clone(), number(balance)?)),
+                Some([name, balance]) => Some((name.to_string(), number(balance)?)),
+                None => Some((at.to_string(), number(row)?)),
                 _ => None,
             })
             .collect(),

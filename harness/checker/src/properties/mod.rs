@@ -8,6 +8,7 @@
 //! Checkers for the workloads of one kind are beside these workloads.
 
 mod bank;
+mod causal_reverse;
 mod convergence;
 mod counter;
 mod kafka;
@@ -22,6 +23,7 @@ mod unique_ids;
 mod watch;
 
 pub use bank::Bank;
+pub use causal_reverse::CausalReverse;
 pub use convergence::Convergence;
 pub use counter::Counter;
 pub use kafka::Kafka;

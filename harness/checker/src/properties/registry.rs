@@ -3,8 +3,8 @@
 use ordalia_history::Value;
 
 use super::{
-    Bank, Convergence, Counter, Guarantee, Kafka, LongFork, Monotonic, Sequential, SessionGuarantee, SetFull,
-    TotalQueue, UniqueIds, Watch,
+    Bank, CausalReverse, Convergence, Counter, Guarantee, Kafka, LongFork, Monotonic, Sequential,
+    SessionGuarantee, SetFull, TotalQueue, UniqueIds, Watch,
 };
 use crate::{Checker, CheckerInfo};
 
@@ -74,6 +74,11 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         name: "long-fork",
         about: "no two reads of a group of keys see two writes in opposite orders",
         make: |_| Box::new(LongFork),
+    },
+    CheckerInfo {
+        name: "causal-reverse",
+        about: "a read that shows a write also shows those that were acknowledged before it began",
+        make: |_| Box::new(CausalReverse),
     },
     CheckerInfo {
         name: "monotonic",

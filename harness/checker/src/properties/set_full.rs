@@ -2,8 +2,8 @@
 //!
 //! Source: Jepsen's `checker/set-full`.
 //!
-//! Assumes: `add` with an element; `read` completes with the list of all elements; elements are never
-//! removed. Each key is checked alone.
+//! Assumes: `add`, or Maelstrom's `broadcast`, with an element; `read` completes with the list of all elements, or
+//! with nil if there are none; elements are never removed. Each key is checked alone.
 //!
 //! An element is *known* after its add was acknowledged, or a read has shown it. It is *stable* if the last
 //! reads show it. It is *lost* if it was known, and the last reads, at least one of which began later, do not
@@ -139,7 +139,8 @@ impl Checker for SetFull {
     }
 
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
-        self.judge_keys("add", seen, false)
+        let is_broadcast = seen.operations.iter().any(|one| one.f == "broadcast");
+        self.judge_keys(if is_broadcast { "broadcast" } else { "add" }, seen, false)
     }
 }
 
@@ -185,10 +186,15 @@ impl SetFull {
                     });
                     note_addition(element, operation);
                 }
-                "read" if operation.outcome == Outcome::Ok && operation.output.is_array() => {
+                "read"
+                    if operation.outcome == Outcome::Ok
+                        && (operation.output.is_array() || operation.output.is_null()) =>
+                {
                     reads.push(operation);
                 }
                 "read" if operation.outcome != Outcome::Ok => {}
+                // It only tells the nodes their neighbours.
+                "topology" if add == "broadcast" => {}
                 other => tally.findings.unknown("unsupported", || {
                     let (event, found) = (operation.invoke_index, show(&operation.output));
                     message!(

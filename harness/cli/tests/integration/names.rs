@@ -38,6 +38,9 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("etcd", "cli/src/args/check.rs", "the same"),
     ("etcd", "tools/speed/", "the same"),
     ("etcd", "checker/src/properties/watch/mod.rs", "its tests are the source of the guarantees"),
+    ("echo", "cli/src/commands/check/recognition.rs", "Maelstrom's histories are known by their operations"),
+    ("broadcast", "cli/src/commands/check/recognition.rs", "the same"),
+    ("broadcast", "checker/src/properties/set_full.rs", "Maelstrom checks that workload with it"),
     ("broadcast", "checker/src/properties/convergence.rs", "the property is that of Maelstrom's workload"),
 ];
 

@@ -1,0 +1,120 @@
+//! `causal-reverse`: a read that shows a write also shows all writes that were acknowledged before that one began.
+//!
+//! Source: Jepsen's `jepsen.tests.causal-reverse`, and the `comments` workload of its tests of CockroachDB.
+//!
+//! Assumes: `write` inserts an element that no other write has; `read` completes with the list of all elements. Each key is
+//! checked alone.
+//!
+//! A violation means that a later transaction is visible without an earlier one. That is serializable, but not strictly so.
+//! An element is *made up* if no write that began before the end of the read can have inserted it.
+//!
+//! Not checked: whether reads are stale; see `set-full-linearizable`.
+
+use std::collections::{HashMap, HashSet};
+
+use ordalia_history::{Operation, Outcome, Value};
+
+use crate::wording::{OfKey, by_key, describe, expected, found, of_key, show, wrong};
+use crate::{Budget, Checker, Findings, Judgement, View, message, wording};
+
+/// Checks that writes become visible in the order of real time.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct CausalReverse;
+
+/// The writes to one key.
+#[derive(Default)]
+struct Writes<'a> {
+    /// The write of each element, unless it has failed.
+    by_element: HashMap<&'a Value, &'a Operation>,
+    /// The writes that were ok, in order of completion.
+    acknowledged: Vec<&'a Operation>,
+}
+
+impl Checker for CausalReverse {
+    fn name(&self) -> &str {
+        "causal-reverse"
+    }
+
+    fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
+        let (mut findings, mut reads) = (Findings::of(&["reversed", "made-up"]), 0);
+        for of in by_key(&seen.operations) {
+            let Some(writes) = Writes::of(&of, &mut findings) else { continue };
+            for read in of.operations.iter().filter(|one| one.f == "read" && one.outcome == Outcome::Ok) {
+                reads += usize::from(read.output.get(0).is_some());
+                writes.check(read, &mut findings);
+            }
+        }
+        if reads == 0 {
+            findings.unknown("nothing", || "no read shows an element, so nothing is known about their order");
+        }
+        findings.detail("reads_with_elements", reads);
+        findings.conclude()
+    }
+}
+
+impl<'a> Writes<'a> {
+    /// `None` if the operations of the key are not supported. `findings` then says why.
+    fn of(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
+        let mut writes = Self::default();
+        for &one in &of.operations {
+            let is_supported = match (one.f.as_str(), one.outcome) {
+                ("write", Outcome::Fail) => true,
+                ("write", outcome) => {
+                    writes.acknowledged.extend((outcome == Outcome::Ok).then_some(one));
+                    writes.by_element.insert(&one.input, one).is_none()
+                }
+                ("read", outcome) => outcome != Outcome::Ok || one.output.is_array() || one.output.is_null(),
+                _ => false,
+            };
+            if !is_supported {
+                let (event, f, value) = (wording::event(one.invoke_index), &one.f, show(&one.output));
+                findings.unknown("unsupported", || {
+                    message!("{}: causal-reverse expected write of a new element, or read with a list, found {f} with {}", event, value)
+                });
+                return None;
+            }
+        }
+        writes.acknowledged.sort_by_key(|write| write.complete_index);
+        Some(writes)
+    }
+
+    fn check(&self, read: &Operation, findings: &mut Findings) {
+        let (elements, key) =
+            (read.output.as_array().map_or(&[][..], Vec::as_slice), || of_key(read.key.as_ref()));
+        let mut latest: Option<&Operation> = None;
+        for element in elements {
+            match self.by_element.get(element).filter(|write| Some(write.invoke_index) < read.complete_index)
+            {
+                Some(write) if latest.is_none_or(|latest| latest.invoke_index < write.invoke_index) => {
+                    latest = Some(write);
+                }
+                Some(_) => {}
+                None => findings.broken("made-up", || {
+                    message!(
+                        "{}{} shows element {}, which no write can have inserted by then",
+                        key(),
+                        wrong(read),
+                        found(element)
+                    )
+                }),
+            }
+        }
+        let Some(later) = latest else { return };
+        let shown: HashSet<&Value> = elements.iter().collect();
+        let mut before =
+            self.acknowledged.iter().take_while(|write| write.complete_index < Some(later.invoke_index));
+        if let Some(earlier) = before.find(|write| !shown.contains(&write.input)) {
+            findings.broken("reversed", || {
+                message!(
+                    "{}{} shows element {} and not {}, although {} was acknowledged before {} began",
+                    key(),
+                    wrong(read),
+                    found(&later.input),
+                    expected(&earlier.input),
+                    describe(earlier),
+                    describe(later)
+                )
+            });
+        }
+    }
+}
