@@ -57,6 +57,7 @@ use linearization::LINEARIZATION;
 pub use linearization::LinearizationPage;
 use load::Loaded;
 use ordalia_store::record::RunDirectory;
+pub use page::HistoryReport;
 pub use plots::Plot;
 pub use reporter::Reporter;
 pub use section::{Drawn, Run, Section};

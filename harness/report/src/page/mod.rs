@@ -4,6 +4,7 @@
 mod assertions;
 mod details;
 mod faults;
+mod history;
 mod links;
 mod metrics;
 mod nodes;
@@ -12,6 +13,7 @@ mod statistics;
 mod verdict;
 mod violation;
 
+pub use history::HistoryReport;
 use maud::{Markup, PreEscaped, html};
 use ordalia_checker::transactions::Isolation;
 

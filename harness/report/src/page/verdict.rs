@@ -169,7 +169,7 @@ fn article(loaded: &Loaded, name: &str, judgement: &Judgement, shown: Option<&Ex
             @if judgement.valid == Verdict::Invalid && own.is_none() {
                 p.note {
                     @if loaded.space_time { a href=(crate::spacetime::PAGE) { "See the space–time diagram." } }
-                    @else { a href="#nodes" { "See the nodes and their logs." } }
+                    @else if !loaded.nodes().is_empty() { a href="#nodes" { "See the nodes and their logs." } }
                 }
             }
         }

@@ -1,0 +1,77 @@
+//! The report of a history that another tool has recorded. It has the sections of a run's page that need only a history and
+//! its verdict.
+
+use maud::{Markup, PreEscaped, html};
+use ordalia_checker::transactions::Isolation;
+use ordalia_history::verdict::{History, TestVerdict};
+
+use super::{LATENCY_PLOT, VIOLATION_PLOT, faults, statistics, verdict, violation};
+use crate::finding::Explanation;
+use crate::load::Loaded;
+use crate::markup::{STYLE, document};
+use crate::names::Names;
+use crate::{Plot, ReportError, Reporter, Story, format, isolation, palette, plots};
+
+/// A checked history that is not that of a run.
+#[derive(Debug)]
+pub struct HistoryReport<'a> {
+    /// The heading of the page, such as the name of the test.
+    pub title: &'a str,
+    /// The history. Its operations have the indices that the verdict cites, and are sorted by them.
+    pub history: History,
+    /// What the checkers have concluded.
+    pub verdict: TestVerdict,
+    /// Sentences on how the history was read, and on the settings with which it was checked.
+    pub notices: &'a [String],
+    /// The address of a [`LinearizationPage`](crate::LinearizationPage) of the history, if there is one.
+    pub timeline: Option<&'a str>,
+}
+
+impl HistoryReport<'_> {
+    /// Renders the page as one HTML file that loads nothing.
+    ///
+    /// # Errors
+    /// Fails if a plot cannot be drawn.
+    pub fn render(self, reporter: &Reporter<'_>) -> Result<String, ReportError> {
+        let loaded = Loaded { verdict: Some(self.verdict), ..Loaded::default() }.with_history(self.history.into());
+        let (plots, finding) = (plots::all(&loaded)?, Explanation::of(&loaded));
+        let main = html! {
+            header { p.kicker { "Ordalia · report of a recorded history" } h1 { (self.title) } }
+            nav {
+                a href="#verdict" { "Verdict" }
+                a href="#why" { "Checkers" }
+                @if let Some(timeline) = self.timeline { a href=(timeline) { "Timeline of all operations ↗" } }
+                a href="#plots" { "Plots" }
+                a href="#faults" { "Faults" }
+                a href="#operations" { "Operations" }
+                a href="#input" { "Input" }
+            }
+            (verdict::banner(&loaded, finding.as_ref().map(|finding| Story::of(finding, reporter))))
+            (sections(&loaded, finding.as_ref(), &plots))
+            section #input {
+                h2 { "Input" }
+                ul { @for notice in self.notices { li { (format::sentence(notice)) } } }
+            }
+        };
+        let title = format!("{} · {}", verdict::word(&loaded), self.title);
+        Ok(document(&title, &palette::style(STYLE), &main, &PreEscaped(String::new())).into_string())
+    }
+}
+
+fn sections(loaded: &Loaded, finding: Option<&Explanation<'_>>, plots: &[Plot]) -> Markup {
+    let find = |file: &str| plots.iter().find(|plot| plot.file == file);
+    let isolation = loaded.verdict.as_ref().and_then(|verdict| verdict.checkers.get(Isolation::NAME));
+    html! {
+        @if let Some(judgement) = isolation { (isolation::section(judgement, Names::default())) }
+        @else if let Some(plot) = find(VIOLATION_PLOT) { (plot.figure()) }
+        @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
+        (violation::section(loaded))
+        (verdict::section(loaded, finding))
+        section #plots {
+            h2 { "Latency and throughput" }
+            @for plot in plots.iter().filter(|plot| ![VIOLATION_PLOT, LATENCY_PLOT].contains(&plot.file)) { (plot.figure()) }
+        }
+        (faults::section(loaded))
+        (statistics::section(loaded))
+    }
+}
