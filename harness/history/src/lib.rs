@@ -51,7 +51,7 @@ pub use event::{Event, EventType, OpError, nanos};
 pub use fault_effect::FaultEffect;
 pub use faults::{FaultPhase, FaultWindow, FaultWindows, fault_event_value, fault_windows};
 pub use format::Format;
-pub use import::{FIELDS, Import, Streamed, coerce, read, read_auto, read_with};
+pub use import::{FIELDS, Import, Streamed, coerce, read, read_auto, read_with, replace_by_nil};
 pub use lines::Lines;
 pub use micro_ops::{MicroOp, MicroOps, MicroVerb, Operand};
 pub use name::Name;

@@ -65,4 +65,6 @@ pub enum Setting {
     PlainKeys,
     /// [`Import::coerce`](crate::Import::coerce).
     Coerce,
+    /// [`Import::nil`](crate::Import::nil).
+    Nil(String),
 }

@@ -13,7 +13,7 @@ use super::{DisplayArgs, ImportArgs};
 /// The arguments of `check`.
 #[derive(Debug, Args)]
 pub struct CheckArgs {
-    /// History file, plain or compressed with gzip or zstd
+    /// History file, plain or compressed with gzip or zstd, or the directory of a test of Jepsen or Maelstrom
     pub file: PathBuf,
     /// Properties to check, comma-separated; see `list checkers` [default: by the operations, mostly linearizable]
     #[arg(long = "checker", value_name = "NAMES", value_delimiter = ',')]
@@ -21,12 +21,15 @@ pub struct CheckArgs {
     /// Model of the objects; see `list models` [default: guessed from the names of the operations]
     #[arg(long, value_name = "NAME")]
     pub model: Option<String>,
-    /// Initial value of each object: JSON, nil, empty, or x=0 y=0 [default: depends on the model]
+    /// Initial value of each object: JSON, nil, empty, any, or x=0 y=0 [default: depends on the model]
     #[arg(long, value_name = "VALUE")]
     pub initial: Option<String>,
     /// Sum that the balances of a bank must have [default: that of the first read]
     #[arg(long, value_name = "SUM", allow_negative_numbers = true)]
     pub total: Option<i64>,
+    /// Allow balances below zero in a bank
+    #[arg(long)]
+    pub negative_balances: bool,
     /// Check only this key; can be repeated
     #[arg(long = "key", value_name = "KEY")]
     pub keys: Vec<String>,
@@ -34,7 +37,10 @@ pub struct CheckArgs {
     #[arg(long, value_name = "NAME")]
     pub algorithm: Option<String>,
     /// Isolation level of transactions, such as serializable or snapshot-isolation [default: strict-serializable]
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "level", value_name = "NAME")]
+    pub level_name: Option<String>,
+    /// The level to check, as soon as it is known from its name or from the directory of the test.
+    #[arg(skip)]
     pub level: Option<Level>,
     /// Time limit; beyond it the verdict is unknown [default: 60s]
     #[arg(short, long, value_name = "TIME", value_parser = span::parse)]
@@ -44,7 +50,7 @@ pub struct CheckArgs {
     pub memory: Option<u64>,
     #[command(flatten)]
     pub display: DisplayArgs,
-    /// Write an HTML page that shows the violation on a timeline
+    /// Write an HTML page that shows the violation; for a test of Jepsen or Maelstrom, the whole report
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub html: Option<PathBuf>,
     /// Write a certificate of the verdict; `verify` verifies it

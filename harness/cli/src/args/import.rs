@@ -30,6 +30,9 @@ pub struct ImportArgs {
     /// Take "812" and 812.0 for 812
     #[arg(long)]
     coerce: bool,
+    /// Value that stands for nil, such as NotFound or -1
+    #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
+    nil: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -77,6 +80,7 @@ impl ImportArgs {
             renames: self.renames.clone(),
             fold_case: true,
             coerce: self.coerce,
+            nil: self.nil.clone(),
             most_bytes: Some(memory.max(HISTORY_BYTES)),
         }
     }

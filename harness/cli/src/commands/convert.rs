@@ -17,7 +17,8 @@ use crate::streams::{note, stdout};
 pub fn convert(args: &ConvertArgs) -> Outcome {
     let written = args.to.map_or_else(|| by_name(&args.output), Ok)?;
     let import = Import { fold_case: false, ..args.import.import(0) };
-    let (mut recorded, keys) = (super::check::input::recorded(&args.input, &import)?, import.keys);
+    let file = super::check::jepsen::history_file(&args.input)?;
+    let (mut recorded, keys) = (super::check::input::recorded(&file, &import)?, import.keys);
     // That flag also says how EDN is written.
     recorded.reading.idle.retain(|setting| *setting != Setting::PlainKeys || written != Written::Edn);
     super::check::for_reading(&recorded.reading)?;

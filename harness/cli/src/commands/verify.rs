@@ -36,8 +36,9 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
     if args.level.is_some() && !as_transactions {
         return Err(Failure::usage("--level has no effect: it needs the model list-append or rw-register"));
     }
+    let file = &check::jepsen::history_file(&args.history)?;
     let mut recorded =
-        match input::read(&args.history, &args.import.import(0), Some(as_transactions), initial.as_ref())? {
+        match input::read(file, &args.import.import(0), Some(as_transactions), initial.as_ref())? {
             Input::Transactions(history, source) => {
                 let level = transactions::level_in(source.format, args.level);
                 let verdict = of_transactions(&text, &history, level).with_context(named)?;
@@ -58,12 +59,12 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
             Input::Events(recorded) => recorded,
         };
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
-    let mut history = input::history(&args.history, &mut recorded, initial.as_ref())?;
+    let mut history = input::history(file, &mut recorded, initial.as_ref())?;
     let model = check::model(args.model.as_deref(), &history.operations)?;
     if writes::MODELS.contains(&model.as_str()) {
-        writes::interpret(&args.history, &mut history, initial.as_ref(), &mut recorded)?;
+        writes::interpret(file, &mut history, initial.as_ref(), &mut recorded)?;
     }
-    let history = as_checked(history, &certificate, input::has_ties(&args.history));
+    let history = as_checked(history, &certificate, input::has_ties(file));
     let checker = check::make(&model, initial.as_ref(), "auto")?;
     let expected = Specification::new(&model, initial.as_ref());
     let found = Specification::new(&certificate.model, certificate.initial.as_ref());

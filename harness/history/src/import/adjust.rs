@@ -17,6 +17,7 @@ pub(super) struct Effects<'a> {
     renames: Vec<(Option<EventType>, Cell<bool>)>,
     has_split: Cell<bool>,
     has_coerced: Cell<bool>,
+    has_nil: Cell<bool>,
 }
 
 impl<'a> Effects<'a> {
@@ -25,7 +26,13 @@ impl<'a> Effects<'a> {
             (EventType::deserialize(Value::from(new.as_str())).ok(), Cell::new(false))
         };
         let renames = import.renames.iter().map(rename).collect();
-        Self { import, renames, has_split: Cell::new(false), has_coerced: Cell::new(false) }
+        Self {
+            import,
+            renames,
+            has_split: Cell::new(false),
+            has_coerced: Cell::new(false),
+            has_nil: Cell::new(false),
+        }
     }
 
     /// Whether some rename gives a word for an outcome its meaning.
@@ -74,6 +81,14 @@ impl<'a> Effects<'a> {
         if self.import.coerce && event.key.as_mut().is_some_and(coerce) | coerce(&mut event.value) {
             self.has_coerced.set(true);
         }
+        if self
+            .import
+            .nil
+            .as_ref()
+            .is_some_and(|word| super::replace_by_nil(&event.f, &mut event.value, word))
+        {
+            self.has_nil.set(true);
+        }
     }
 
     /// The settings that have changed nothing.
@@ -84,6 +99,7 @@ impl<'a> Effects<'a> {
             .map(|((old, new), _)| Setting::Rename(old.clone(), new.clone()))
             .chain((self.import.keys == Keys::Plain && !self.has_split.get()).then_some(Setting::PlainKeys))
             .chain((self.import.coerce && !self.has_coerced.get()).then_some(Setting::Coerce))
+            .chain(self.import.nil.clone().filter(|_| !self.has_nil.get()).map(Setting::Nil))
     }
 }
 

@@ -72,8 +72,11 @@ impl Collector {
             return self.events;
         }
         let times = std::mem::take(self.times());
-        let (scale, heads) = (Scale::of(&times), Vec::from_iter(self.events.heads()));
+        let (scale, mut heads) = (Scale::of(&times), Vec::from_iter(self.events.heads()));
         recorded.numbering.time_zero = (scale.zero != 0).then(|| scale.first.to_string());
+        if recorded.has_whole_operations {
+            super::overlaps::separate(&mut heads, &times, recorded);
+        }
         let mut order = Vec::from_iter(0..times.len() as u64);
         if recorded.has_whole_operations || !times.is_sorted() {
             sort(&mut order, &heads, &times);

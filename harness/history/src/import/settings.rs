@@ -30,6 +30,8 @@ pub struct Import {
     pub fold_case: bool,
     /// Whether strings that hold an integer become numbers: `"812"` becomes 812.
     pub coerce: bool,
+    /// The text of a value that stands for nil, such as `NotFound`.
+    pub nil: Option<String>,
     /// The most memory for the events, in bytes.
     pub most_bytes: Option<u64>,
 }

@@ -33,7 +33,8 @@ impl HistoryReport<'_> {
     /// # Errors
     /// Fails if a plot cannot be drawn.
     pub fn render(self, reporter: &Reporter<'_>) -> Result<String, ReportError> {
-        let loaded = Loaded { verdict: Some(self.verdict), ..Loaded::default() }.with_history(self.history.into());
+        let loaded =
+            Loaded { verdict: Some(self.verdict), ..Loaded::default() }.with_history(self.history.into());
         let (plots, finding) = (plots::all(&loaded)?, Explanation::of(&loaded));
         let main = html! {
             header { p.kicker { "Ordalia · report of a recorded history" } h1 { (self.title) } }

@@ -4,7 +4,7 @@ use ordalia::Failure;
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_history::{Event, EventType, Operation, Value};
+use ordalia_history::Operation;
 
 use super::transactions::is_model;
 use crate::args::CheckArgs;
@@ -31,32 +31,19 @@ pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
     }
 }
 
-/// The checker of a history that is not one of objects, if it is recognised. The reason is printed.
-pub fn checker(events: &[Event]) -> Option<String> {
-    let clients = || events.iter().filter(|event| event.process.is_client());
-    let has_only = |names: [&str; 2]| clients().all(|event| names.contains(&event.f.as_str()));
-    let read = &clients().find(|event| event.f == "read" && event.kind == EventType::Ok)?.value;
-    let has_balances = read.as_object().is_some_and(|accounts| accounts.values().any(Value::is_number));
-    let (name, why) = if has_balances && has_only(["read", "transfer"]) {
-        ("bank", "reads return the balances of accounts")
-    } else if read[1][0] == "r" && has_only(["read", "write"]) {
-        ("long-fork", "each read is of a group of keys")
+/// An unknown verdict, if the names of the operations say too little to guess their model. For a test of another tool,
+/// which needs no flags, it is also unknown if no model has them.
+pub fn too_little(operations: &[Operation], is_test: bool) -> Option<TestVerdict> {
+    let (words, mut judgement) = (Words::of(operations), Judgement::new(Verdict::Unknown));
+    if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
+        let why =
+            format!("the only operation is {only}, which many models have; name the model with --model");
+        judgement.unknown("ambiguous-model", why);
+    } else if is_test && !words.names().is_empty() && fitting_models(&words).is_empty() {
+        judgement.unknown("unsupported", no_model(&words));
     } else {
         return None;
-    };
-    note!("ordalia: using the checker {name}, because {why}; --checker or --model selects another");
-    Some(name.to_owned())
-}
-
-/// An unknown verdict, if the names of the operations say too little to guess their model.
-pub fn too_little(operations: &[Operation]) -> Option<TestVerdict> {
-    let words = Words::of(operations);
-    let only = ["read", "add"].into_iter().find(|name| words.has(&[name], &[]))?;
-    let mut judgement = Judgement::new(Verdict::Unknown);
-    judgement.unknown(
-        "ambiguous-model",
-        format!("the only operation is {only}, which many models have; name the model with --model"),
-    );
+    }
     Some(TestVerdict::compose([("model".to_owned(), judgement)].into()))
 }
 
@@ -81,15 +68,23 @@ pub fn model(named: Option<&str>, operations: &[Operation]) -> Result<String, Fa
             );
             Ok(one.to_owned())
         }
-        [] => Err(Failure::usage(format!(
-            "no model has the operations {names}; rename them with --rename OLD=NEW, or select one with --model: {}",
-            MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
-        ))),
+        [] => Err(Failure::usage(no_model(&words))),
         _ => Err(Failure::usage(format!(
             "several models have the operations {names}; select {} with --model",
             fitting.join(" or ")
         ))),
     }
+}
+
+/// The message for operations that no model has. The right property must come before the right names: a system that was never
+/// meant to be linearizable fails that check under any names.
+fn no_model(words: &Words<'_>) -> String {
+    format!(
+        "no model has the operations {}; say what the system promises, with --checker (see `list checkers`) or, if it is \
+         linearizable, with --model ({}), and give the operations the names of that with --rename OLD=NEW",
+        Vec::from_iter(words.names().iter().copied()).join(", "),
+        MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
+    )
 }
 
 /// The models that fit the names of the operations. If names are not enough, the results decide.
@@ -109,6 +104,7 @@ pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> 
 #[cfg(test)]
 mod tests {
     use ordalia_checker::History;
+    use ordalia_history::Event;
 
     use super::*;
 

@@ -8,12 +8,12 @@ use ordalia_checker::{Budget, History};
 use ordalia_history::{Numbering, fault_windows};
 use ordalia_report::LinearizationPage;
 
-/// Writes the page.
+/// Writes the page to `path`. `back` is the address of the report that it belongs to, if there is one.
 ///
 /// # Errors
 /// Fails if the file cannot be written.
 pub fn draw(
-    path: &Path,
+    (path, back): (&Path, Option<&str>),
     history_file: &Path,
     checker: &dyn LinearizabilityChecker,
     history: &History,
@@ -34,7 +34,7 @@ pub fn draw(
         faults: &fault_windows(&history.events),
         clients: None,
         numbering: Some(numbering),
-        back: None,
+        back,
     };
     std::fs::write(path, page.render()).with_context(|| format!("cannot write {}", path.display()))
 }

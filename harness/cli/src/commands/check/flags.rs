@@ -18,12 +18,11 @@ ordalia_node::named! {
         Model = "--model",
         Initial = "--initial",
         Total = "--total",
-        Key = "--key",
+        NegativeBalances = "--negative-balances",
         Algorithm = "--algorithm",
         Level = "--level",
         TimeLimit = "--time-limit",
         Memory = "--memory",
-        Html = "--html",
         Certificate = "--certificate",
         Minimal = "--minimal",
     }
@@ -35,12 +34,10 @@ impl Flag {
         match self {
             Self::Model => "the checker linearizable, or transactions of that model",
             Self::Initial => "objects that can begin with that value (for a bank, use --total)",
-            Self::Total => "the checker bank",
-            Self::Key => "operations on single objects",
+            Self::Total | Self::NegativeBalances => "the checker bank",
             Self::Algorithm => "the checker linearizable",
             Self::Level => "the checker isolation",
             Self::TimeLimit | Self::Memory => "a checker that searches",
-            Self::Html => "the checker linearizable or isolation",
             Self::Certificate | Self::Minimal => {
                 "the checker linearizable or isolation, and another model than barrier"
             }
@@ -57,17 +54,19 @@ impl Unclaimed {
         let CheckArgs {
             file: _,
             checkers: _,
+            keys: _,
+            html: _,
+            level: _,
             display: _,
             import: _,
             model,
             initial,
             total,
-            keys,
+            negative_balances,
             algorithm,
-            level,
+            level_name,
             time_limit,
             memory,
-            html,
             certificate,
             minimal,
         } = args;
@@ -75,12 +74,11 @@ impl Unclaimed {
             (Flag::Model, model.is_some()),
             (Flag::Initial, initial.is_some()),
             (Flag::Total, total.is_some()),
-            (Flag::Key, !keys.is_empty()),
+            (Flag::NegativeBalances, *negative_balances),
             (Flag::Algorithm, algorithm.is_some()),
-            (Flag::Level, level.is_some()),
+            (Flag::Level, level_name.is_some()),
             (Flag::TimeLimit, time_limit.is_some()),
             (Flag::Memory, memory.is_some_and(|bytes| !ImportArgs::raises_limit(bytes))),
-            (Flag::Html, html.is_some()),
             (Flag::Certificate, certificate.is_some()),
             (Flag::Minimal, minimal.is_some()),
         ];
@@ -111,15 +109,14 @@ pub fn for_objects(
 ) -> Result<(), Failure> {
     use Flag::*;
     let (mut flags, is_linearizable) = (Unclaimed::of(args), with_linearizable(args));
-    flags.claim_if(true, &[Key]);
     // Each model refuses an initial value and an algorithm that it does not have.
-    flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory, Html]);
+    flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);
     flags.claim_if(is_linearizable && has_proofs(model), &[Certificate, Minimal]);
     for checker in others {
         let Inputs { initial: used, budget, sessions: _ } = checker.inputs();
         flags.claim_if(used.as_ref() == initial, &[Initial]);
         flags.claim_if(budget, &[TimeLimit, Memory]);
-        flags.claim_if(checker.name() == BANK, &[Total]);
+        flags.claim_if(checker.name() == BANK, &[Total, NegativeBalances]);
     }
     flags.refuse(&match model {
         Some(model) if others.is_empty() => format!("the model {model}"),
@@ -153,7 +150,7 @@ pub fn for_transactions(
         ));
     }
     let (mut flags, has_lists) = (Unclaimed::of(args), history.model() == "list-append");
-    flags.claim_if(true, &[Level, TimeLimit, Memory, Html, Certificate, Minimal]);
+    flags.claim_if(true, &[Level, TimeLimit, Memory, Certificate, Minimal]);
     // A history in which only nil was read is of both models.
     let is_of_both = has_lists == history.has_registers();
     flags.claim_if(is_of_both || args.model.as_deref() == Some(history.model()), &[Model]);
@@ -180,6 +177,7 @@ pub fn for_reading(reading: &Reading) -> Result<(), Failure> {
         Setting::PlainKeys => {
             ("--plain-keys".to_owned(), "no operation without a key has a value [key value]")
         }
+        Setting::Nil(word) => (format!("--nil {word}"), "no operation has such a value"),
         Setting::Coerce => ("--coerce".to_owned(), "no integer is written as a text or a float"),
     };
     Err(Failure::usage(format!("{flag} has no effect: {why}")))

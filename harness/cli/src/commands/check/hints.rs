@@ -2,54 +2,152 @@
 
 use std::time::Duration;
 
-use ordalia_checker::{Budget, History, Verdict};
-use ordalia_history::{EventType, Outcome, Value, coerce};
+use ordalia::Catalog;
+use ordalia_checker::{Budget, History, TestVerdict, Verdict};
+use ordalia_history::{Numbering, Operation, Outcome, Value, coerce, replace_by_nil};
+use ordalia_store::plan::Command;
 
-use super::make;
+use super::properties::{BANK, LINEARIZABLE};
+use super::{any_initial, make};
+use crate::streams::note;
 
 /// The longest history, in events, that is copied and checked again to try a hint.
 const MOST_EVENTS: usize = 500_000;
 const TIME: Duration = Duration::from_secs(2);
 
+/// For a model, a checker that demands less of the same operations, and what it allows.
+const WEAKER: [(&str, &str, &str); 4] = [
+    ("set", "set-full", "allows stale reads"),
+    ("counter", "counter", "judges each read alone"),
+    ("counter", "final-sum", "judges only the final reads"),
+    ("fifo-queue", "total-queue", "allows any order"),
+];
+
+fn budget() -> Budget {
+    Budget { time: TIME, ..Budget::default() }
+}
+
+/// An invalid history, with the model and the initial value of its check.
+struct Trial<'a> {
+    history: &'a History,
+    model: &'a str,
+    initial: Option<&'a Value>,
+}
+
+/// The flags with which a history that is not linearizable would be.
 pub fn of(history: &History, model: &str, initial: Option<&Value>) -> Vec<String> {
     if history.events.len() > MOST_EVENTS {
         return Vec::new();
     }
-    let budget = Budget { time: TIME, ..Budget::default() };
-    let is_valid = |history: &History, initial| {
-        make(model, initial, "auto")
-            .is_ok_and(|checker| checker.check(history, &budget).valid == Verdict::Valid)
-    };
-    let mut hints = Vec::new();
-    let (mut coerced, mut changed) =
-        (History { events: Vec::new(), operations: history.operations.clone() }, None);
-    for (one, old) in coerced.operations.iter_mut().zip(&history.operations) {
-        let values = [(&mut one.input, &old.input), (&mut one.output, &old.output)];
-        for (value, old) in one.key.iter_mut().zip(&old.key).chain(values) {
-            if coerce(value) {
-                changed.get_or_insert(old);
-            }
-        }
-    }
-    if let Some(example) = changed.filter(|_| is_valid(&coerced, initial)) {
-        hints.push(format!("hint: a number was written and its text was read, or the reverse, as in {example}; it is valid with --coerce"));
-    } else if let Some(value) =
-        unwritten(history).filter(|value| initial.is_none() && is_valid(history, Some(value)))
-    {
-        hints.push(format!(
-            "hint: valid with --initial {}",
-            if value.is_number() { value.to_string() } else { format!("'{value}'") }
-        ));
-    }
-    let mut results = history.events.iter().filter(|event| event.kind == EventType::Ok);
+    let trial = Trial { history, model, initial };
+    let mut hints = Vec::from_iter(trial.coerced().or_else(|| trial.split()).or_else(|| trial.unwritten()));
     if model == "multi-register" {
         hints.push("hint: to judge these transactions by an isolation level, use --level".to_owned());
-    } else if model.contains("register")
-        && results.all(|event| event.key.is_none() && event.value.get(1).is_some())
-    {
-        hints.push("hint: if each value begins with a key, use --plain-keys".to_owned());
     }
     hints
+}
+
+/// Names the weaker properties that an invalid history has, if the user has not asked for the stronger one.
+pub fn add_weaker(catalog: &Catalog, history: &History, verdict: &mut TestVerdict, is_guessed: bool) {
+    for (name, judgement) in verdict.checkers.iter_mut().filter(|(_, one)| one.valid == Verdict::Invalid) {
+        let is_tried = is_guessed && name == LINEARIZABLE && history.events.len() <= MOST_EVENTS;
+        let model = judgement.details.get("model").and_then(Value::as_str).filter(|_| is_tried);
+        let holds = |name: &str| {
+            let info = catalog.checkers().find(|info| info.name == name);
+            info.is_some_and(|info| {
+                (info.make)(&Value::Null).check(history, &budget()).valid == Verdict::Valid
+            })
+        };
+        let hint = match WEAKER.iter().find(|(of, weaker, _)| Some(*of) == model && holds(weaker)) {
+            Some((_, weaker, what)) => format!("hint: valid with --checker {weaker}, which {what}"),
+            None if name == BANK && judgement.kinds() == ["negative"] => {
+                "hint: the totals are right; if accounts may be overdrawn, use --negative-balances".to_owned()
+            }
+            None => continue,
+        };
+        note!("ordalia: {hint}");
+        let mut hints = judgement.details.get("hints").and_then(Value::as_array).cloned().unwrap_or_default();
+        hints.push(hint.into());
+        judgement.detail("hints", hints);
+    }
+}
+
+impl Trial<'_> {
+    fn is_valid(&self, history: &History, initial: Option<&Value>) -> bool {
+        make(self.model, initial, "auto")
+            .is_ok_and(|checker| checker.check(history, &budget()).valid == Verdict::Valid)
+    }
+
+    /// Whether the history is valid after a change, which returns whether it has changed an operation.
+    fn is_valid_after(&self, mut change: impl FnMut(&mut Operation) -> bool) -> bool {
+        let mut changed = History { events: Vec::new(), operations: self.history.operations.clone() };
+        changed.operations.iter_mut().map(&mut change).filter(|is_changed| *is_changed).count() > 0
+            && self.is_valid(&changed, self.initial)
+    }
+
+    fn coerced(&self) -> Option<String> {
+        let mut example = None;
+        let is_valid = self.is_valid_after(|one| {
+            for value in one.key.iter_mut().chain([&mut one.input, &mut one.output]) {
+                let old = example.is_none().then(|| value.clone());
+                if coerce(value) && old.is_some() {
+                    example = old;
+                }
+            }
+            example.is_some()
+        });
+        let example = example.filter(|_| is_valid)?;
+        Some(format!(
+            "hint: a number was written and its text was read, or the reverse, as in {example}; it is valid with --coerce"
+        ))
+    }
+
+    fn split(&self) -> Option<String> {
+        let mut results = self.history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
+        let are_pairs = results.all(|one| one.key.is_none() && one.output.get(1).is_some());
+        let split = |one: &mut Operation| {
+            for value in [&mut one.input, &mut one.output] {
+                let (key, rest) = match value.as_array().map(Vec::as_slice) {
+                    Some([key, rest]) => (key.clone(), rest.clone()),
+                    Some([key, rest @ ..]) if one.f == "cas" => (key.clone(), rest.into()),
+                    _ => continue,
+                };
+                (one.key, *value) = (Some(key), rest);
+            }
+            true
+        };
+        (are_pairs && self.is_valid_after(split))
+            .then(|| "hint: each value begins with a key; valid with --plain-keys".to_owned())
+    }
+
+    /// Explains a value that was read before anybody wrote it.
+    fn unwritten(&self) -> Option<String> {
+        let value = unwritten(self.history)?;
+        let word = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+        let as_nil = || {
+            let replace = |one: &mut Operation| {
+                replace_by_nil(&one.f, &mut one.input, &word) | replace_by_nil(&one.f, &mut one.output, &word)
+            };
+            self.is_valid_after(replace).then(|| Command::new(["--nil", &word]).to_string())
+        };
+        let as_initial = || {
+            (self.initial.is_none() && self.is_valid(self.history, Some(value))).then(|| {
+                format!("--initial {}", if value.is_number() { word.clone() } else { format!("'{value}'") })
+            })
+        };
+        let is_word = !word.contains(|letter: char| letter.is_ascii_digit());
+        let flag = if is_word { as_nil().or_else(as_initial) } else { as_initial().or_else(as_nil) };
+        Some(format!("hint: valid with {}", flag.or_else(|| self.with_any_initial())?))
+    }
+
+    fn with_any_initial(&self) -> Option<String> {
+        let is_possible = self.initial.is_none() && any_initial::supports(self.model, self.history);
+        let (mut history, checker) =
+            (is_possible.then(|| self.history.clone())?, make(self.model, None, "auto").ok()?);
+        any_initial::assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget()).ok()?;
+        self.is_valid(&history, None)
+            .then(|| "--initial any, if the keys had values before the history began".to_owned())
+    }
 }
 
 /// The first value that was observed on a key before any invocation had it as its new value.

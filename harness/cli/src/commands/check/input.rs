@@ -10,7 +10,7 @@ use ordalia_history::verdict::text::{many, value};
 use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Streamed, Value, too_large};
 use ordalia_store::record::type_processes;
 
-use super::flags;
+use super::{flags, keys};
 use crate::streams::note;
 
 /// The number of client events that are searched for a transaction, to guess the kind of a history.
@@ -85,6 +85,17 @@ pub fn read(
     as_transactions: Option<bool>,
     initial: Option<&Value>,
 ) -> Result<Input, Failure> {
+    read_keys(file, import, as_transactions, initial, &[])
+}
+
+/// Like [`read`]. Of transactions, only the micro-operations on these keys are kept, unless there are none.
+pub fn read_keys(
+    file: &Path,
+    import: &Import,
+    as_transactions: Option<bool>,
+    initial: Option<&Value>,
+    keys: &[String],
+) -> Result<Input, Failure> {
     let builder = || {
         Builder::assuming(Assumptions {
             initial: initial.cloned().unwrap_or_default(),
@@ -93,6 +104,7 @@ pub fn read(
     };
     // A pipe could not be read again.
     if as_transactions != Some(false)
+        && keys.is_empty()
         && (file.is_file() || file.is_dir())
         && let Some(input) = streamed(file, import, builder(), as_transactions.is_some())?
     {
@@ -111,6 +123,7 @@ pub fn read(
     }) {
         return Ok(Input::Events(recorded));
     }
+    keys::keep_steps(&mut recorded, keys)?;
     let history = builder()
         .finish_with(&recorded.events)
         .map_err(|(event, why)| anyhow!("{}: {why}", recorded.lines.location(file, event)))?;

@@ -5,6 +5,8 @@ use std::collections::BTreeSet;
 use ordalia::Failure;
 use ordalia_history::{Dropped, Operation, Recorded, Value};
 
+use super::input::notice;
+
 /// How many keys an error message names.
 const NAMED: usize = 8;
 
@@ -17,13 +19,65 @@ pub fn keep(operations: &mut Vec<Operation>, keys: &[String], source: &mut Recor
         return Ok(());
     }
     if let Some(absent) = keys.iter().find(|key| !operations.iter().any(|one| is(one.key.as_ref(), key))) {
-        return Err(Failure::usage(format!("--key: {}", unknown_key(absent, operations))));
+        return Err(Failure::usage(format!(
+            "--key: {}",
+            unknown_key(absent, operations.iter().filter_map(|one| one.key.as_ref()))
+        )));
     }
     let others = operations.extract_if(.., |one| !keys.iter().any(|key| is(one.key.as_ref(), key)));
     let events: u64 =
         others.filter(Operation::is_client).map(|one| 1 + u64::from(one.complete_index.is_some())).sum();
     source.reading.drop_records(Dropped::OtherKey, events / source.events_per_record());
     Ok(())
+}
+
+/// Keeps only the micro-operations on these keys in each transaction, or all if no key is given. If transactions have keys of
+/// their own, as in Jepsen's independent tests, these are meant.
+///
+/// # Errors
+/// Fails if no transaction has one of the keys.
+pub fn keep_steps(source: &mut Recorded, keys: &[String]) -> Result<(), Failure> {
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let all = || {
+        source.events.iter().filter(|event| event.process.is_client()).flat_map(|event| {
+            event
+                .value
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|step| !is_commit(step))
+                .map(|step| key_of(event.key.as_ref(), step))
+        })
+    };
+    if let Some(absent) = keys.iter().find(|key| !all().any(|found| is(Some(found), key))) {
+        return Err(Failure::usage(format!("--key: {}", unknown_key(absent, all()))));
+    }
+    for event in source.events.iter_mut().filter(|event| event.process.is_client()) {
+        let is_kept = |step: &Value| {
+            is_commit(step) || keys.iter().any(|key| is(Some(key_of(event.key.as_ref(), step)), key))
+        };
+        event.value.as_array_mut().into_iter().for_each(|steps| steps.retain(is_kept));
+    }
+    let keys = keys.join(", ");
+    notice(
+        source,
+        format!(
+            "only the micro-operations on {keys} are checked, so no anomaly that needs another key is found"
+        ),
+    );
+    Ok(())
+}
+
+/// Whether a step is the commit timestamp of its transaction, which has no key.
+fn is_commit(step: &Value) -> bool {
+    step[0] == "commit"
+}
+
+/// The key of a transaction if it has one, and otherwise that of its micro-operation.
+fn key_of<'a>(of_transaction: Option<&'a Value>, step: &'a Value) -> &'a Value {
+    of_transaction.or_else(|| step.get("key")).unwrap_or(&step[1])
 }
 
 /// Whether an argument selects a key: a string by its text, and any key by its JSON.
@@ -36,8 +90,8 @@ fn is(key: Option<&Value>, argument: &str) -> bool {
 }
 
 /// The message for a key that the history does not have.
-fn unknown_key(absent: &str, operations: &[Operation]) -> String {
-    let known: BTreeSet<String> = operations.iter().filter_map(|one| one.key.as_ref()).map(plain).collect();
+fn unknown_key<'a>(absent: &str, keys: impl Iterator<Item = &'a Value>) -> String {
+    let known: BTreeSet<String> = keys.map(plain).collect();
     if known.is_empty() {
         return format!("the history has no keys, because it is of a single object; found {absent:?}");
     }

@@ -1,29 +1,37 @@
 //! `ordalia check`: checks a recorded history.
 
 mod account;
+mod any_initial;
 mod choice;
 mod draw;
 mod flags;
 mod hints;
 pub mod input;
+pub mod jepsen;
 mod keys;
+mod levels;
 mod objects;
 mod observation;
 mod output;
 mod progress;
 mod properties;
+mod recognition;
 mod renumber;
+mod report;
 pub mod ties;
 pub mod transactions;
+mod unsupported;
 pub mod writes;
 
 pub(super) use choice::model;
 pub(super) use flags::for_reading;
 use input::Input;
+use jepsen::Test;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia_checker::linearizability_checker;
 use ordalia_checker::linearizable::LinearizabilityChecker;
+use ordalia_checker::transactions::Level;
 use ordalia_history::Value;
 
 use crate::args::CheckArgs;
@@ -32,21 +40,46 @@ use crate::view::waiting;
 
 /// Checks a history.
 pub fn check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
+    let outcome = read_and_check(catalog, args);
+    unsupported::as_unknown(outcome, args)
+}
+
+fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     // Errors on the command line are reported before a large file is read, as far as they do not depend on it.
-    let initial = args.initial.as_deref().map(initial).transpose()?;
+    args.level = args.level_name.as_deref().map(levels::named).transpose()?;
+    let initial =
+        args.initial.as_deref().filter(|_| !any_initial::is_asked(args)).map(initial).transpose()?;
     let (initial, as_transactions) = (initial.as_ref(), choice::as_transactions(args)?);
+    any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
     if as_transactions == Some(false) {
         args.model.iter().try_for_each(|model| make(model, initial, args.algorithm()).map(drop))?;
         flags::for_objects(args, args.model.as_deref(), &others, initial)?;
     }
     let import = args.import.import(args.budget().memory_bytes);
-    match waiting("reading", || input::read(&args.file, &import, as_transactions, initial))? {
-        Input::Transactions(history, source) => {
+    args.file = jepsen::history_file(&args.file)?;
+    let test = Test::of(args);
+    let is_any = any_initial::is_asked(args);
+    let as_transactions = as_transactions.or(is_any.then_some(false));
+    match waiting("reading", || input::read_keys(&args.file, &import, as_transactions, initial, &args.keys))?
+    {
+        Input::Transactions(history, mut source) => {
             flags::for_transactions(args, &history, source.format, initial)?;
-            waiting("checking", || transactions::check(args, &history, &source))
+            if let (None, Some(test)) = (args.level, &test) {
+                args.level = test.level(&mut source)?.filter(|level| *level != Level::STRICT);
+            }
+            waiting("checking", || transactions::check(catalog, args, test.as_ref(), &history, &source))
         }
-        Input::Events(recorded) => objects::check(catalog, args, initial, recorded),
+        Input::Events(mut source) => {
+            if args.model.is_none() && args.checkers.is_empty() && !is_any {
+                args.checkers.extend(recognition::checker(catalog, &mut source, test.as_ref()));
+            }
+            test.iter().for_each(|test| test.configure_bank(args, &mut source));
+            let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());
+            let of_test = of_test.and_then(|test| test.initial(&mut source));
+            let initial = initial.or(of_test.as_ref());
+            objects::check(catalog, args, test.as_ref(), initial, source)
+        }
     }
 }
 

@@ -10,10 +10,12 @@ use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
 use ordalia_history::{Dropped, Numbering, Process, Recorded, Value};
 
+use super::jepsen::Test;
 use super::renumber::renumber;
 use super::ties::{Untied, untie};
 use super::{
-    account, choice, draw, flags, hints, input, keys, make, observation, output, progress, properties, writes,
+    account, any_initial, choice, draw, flags, hints, input, keys, make, observation, output, progress,
+    properties, report, writes,
 };
 use crate::args::CheckArgs;
 use crate::commands::interrupt;
@@ -29,6 +31,8 @@ struct Checks<'a> {
     linearizable: Option<(String, Box<dyn LinearizabilityChecker>)>,
     others: Vec<Box<dyn Checker>>,
     progress: Arc<Progress>,
+    /// Whether `--html` is the whole report, so that the timeline goes to a file beside it.
+    has_report: bool,
 }
 
 /// What the checkers have found in one order of the events.
@@ -46,13 +50,11 @@ impl Found {
 /// Checks the events of a file, and prints the verdict.
 pub fn check(
     catalog: &Catalog,
-    args: &mut CheckArgs,
+    args: &CheckArgs,
+    test: Option<&Test>,
     initial: Option<&Value>,
     mut source: Recorded,
 ) -> Outcome {
-    if args.model.is_none() && args.checkers.is_empty() {
-        args.checkers.extend(choice::checker(&source.events));
-    }
     let others = properties::named(catalog, args, initial)?;
     flags::for_objects(args, args.model.as_deref(), &others, initial)?;
     if args.total.is_none() && others.iter().any(|checker| checker.name() == properties::BANK) {
@@ -76,22 +78,30 @@ pub fn check(
         source.reading.drop_records(Dropped::NoClient, of_nodes.count() as u64);
     }
     let is_guessed = args.model.is_none() && args.checkers.is_empty();
-    let verdict = match choice::too_little(&history.operations).filter(|_| is_guessed) {
+    let outcomes = account::Outcomes::of(&history.operations);
+    let has_report = test.is_some() || !properties::with_linearizable(args);
+    let mut verdict = match choice::too_little(&history.operations, test.is_some()).filter(|_| is_guessed) {
         Some(unknown) => {
-            for path in [&args.html, &args.certificate, &args.minimal].into_iter().flatten() {
+            let html = args.html.as_ref().filter(|_| !has_report);
+            for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
                 note!("ordalia: {} was not written: the model is unknown", path.display());
             }
             unknown
         }
         None => {
-            let checks = Checks::new(args, initial, others, &history)?;
+            let checks = Checks { has_report, ..Checks::new(args, initial, others, &history)? };
             if uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model)) {
                 writes::interpret(&args.file, &mut history, initial, &mut source)?;
             }
+            checks.assume_any_initial(&mut history, &mut source)?;
             observation::require(&history, checks.judge(&history, &source)?)
         }
     };
-    let outcomes = account::Outcomes::of(&history.operations);
+    hints::add_weaker(catalog, &history, &mut verdict, is_guessed);
+    test.iter().for_each(|test| test.demands.judge(&history.operations, &mut verdict));
+    if has_report {
+        report::write(catalog, args, test, (history, &source), &verdict)?;
+    }
     if args.display.json {
         let mut json = serde_json::to_value(&verdict)?;
         json["outcomes"] = serde_json::to_value(outcomes)?;
@@ -111,7 +121,8 @@ impl<'a> Checks<'a> {
         others: Vec<Box<dyn Checker>>,
         history: &History,
     ) -> Result<Self, Failure> {
-        let mut checks = Self { args, initial, linearizable: None, others, progress: Arc::default() };
+        let mut checks =
+            Self { args, initial, linearizable: None, others, progress: Arc::default(), has_report: false };
         if properties::with_linearizable(args) {
             let model = choice::model(args.model.as_deref(), &history.operations)?;
             flags::for_objects(args, Some(&model), &checks.others, initial)?;
@@ -125,6 +136,21 @@ impl<'a> Checks<'a> {
 
     fn model(&self) -> Option<&str> {
         self.linearizable.as_ref().map(|(model, _)| model.as_str())
+    }
+
+    /// Gives each key the initial value that fits it, if `--initial any` asks for that.
+    fn assume_any_initial(&self, history: &mut History, source: &mut Recorded) -> Result<(), Failure> {
+        match &self.linearizable {
+            _ if !any_initial::is_asked(self.args) => Ok(()),
+            Some((model, checker)) if any_initial::supports(model, history) => {
+                input::notice(
+                    source,
+                    "the initial value that fits each key counts as a write by the process initial",
+                );
+                any_initial::assume(history, &mut source.numbering, checker.as_ref(), &self.args.budget())
+            }
+            _ => Err(Failure::usage(any_initial::NEEDS)),
+        }
     }
 
     /// Checks a history, and writes the requested files. Events are named as in the file.
@@ -203,8 +229,11 @@ impl<'a> Checks<'a> {
         {
             judgement.detail("other_models", choice::other_models(model, &history.operations));
         }
-        let hints =
-            if judgement.valid == Verdict::Invalid { hints::of(history, model, initial) } else { Vec::new() };
+        let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(args) {
+            hints::of(history, model, initial)
+        } else {
+            Vec::new()
+        };
         hints.iter().for_each(|hint| note!("ordalia: {hint}"));
         if !hints.is_empty() {
             judgement.detail("hints", hints);
@@ -213,7 +242,13 @@ impl<'a> Checks<'a> {
             CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
         checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;
         if let Some(path) = &args.html {
-            draw::draw(path, &args.file, checker, history, numbering, examination)?;
+            let (timeline, back) = (report::timeline(path), report::address(path));
+            let place = if self.has_report {
+                (timeline.as_path(), Some(back.as_str()))
+            } else {
+                (path.as_path(), None)
+            };
+            draw::draw(place, &args.file, checker, history, numbering, examination)?;
         }
         Ok(())
     }

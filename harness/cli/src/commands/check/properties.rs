@@ -65,8 +65,8 @@ pub fn named(
     let make = |name: &String| {
         let info = catalog.checkers().find(|checker| checker.name == name);
         let info = info.ok_or_else(|| Failure::usage(unknown("checker", name, names())))?;
-        Ok(match args.total {
-            total @ Some(_) if name == BANK => Box::new(Bank { total, ..Bank::default() }),
+        Ok(match name.as_str() {
+            BANK => Box::new(Bank { total: args.total, allow_negative: args.negative_balances }),
             _ => (info.make)(initial.unwrap_or(&Value::Null)),
         })
     };

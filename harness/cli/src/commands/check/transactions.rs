@@ -4,14 +4,16 @@ use std::io::Write;
 use std::path::Path;
 use std::time::Instant;
 
+use ordalia::Catalog;
 use ordalia_checker::transactions::{Analysis, Example, Isolation, Level, Order, Transactions};
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::text::{abridge, count, many};
 use ordalia_history::{EventType, Format, Recorded, Value};
 use serde::Deserialize;
 
+use super::jepsen::Test;
 use super::renumber::renumber;
-use super::{account, input};
+use super::{account, input, output, report};
 use crate::args::CheckArgs;
 use crate::commands::proof::{write_event, written};
 use crate::exit::Outcome;
@@ -41,7 +43,13 @@ pub fn level_in(format: Format, given: Option<Level>) -> Level {
     meant
 }
 
-pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Outcome {
+pub fn check(
+    catalog: &Catalog,
+    args: &CheckArgs,
+    test: Option<&Test>,
+    history: &Transactions,
+    source: &Recorded,
+) -> Outcome {
     if args.model.is_none() {
         note!(
             "ordalia: using the model {}, because of the micro-operations of its transactions",
@@ -71,14 +79,28 @@ pub fn check(args: &CheckArgs, history: &Transactions, source: &Recorded) -> Out
     }
     note_timestamps(history, source);
     renumber(&mut judgement, &source.numbering);
-    write_files(args, &analysis, &judgement)?;
+    write_files(args, args.html.as_deref().filter(|_| test.is_none()), &analysis, &judgement)?;
+    let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement.clone())].into());
+    if let Some(test) = test.filter(|test| args.html.is_some() || test.demands.availability.is_some()) {
+        // The events were not kept, because most checks do not need them.
+        let mut again = args.import.import(args.budget().memory_bytes).read(&args.file)?;
+        let events = input::history(&args.file, &mut again, None)?;
+        test.demands.judge(&events.operations, &mut verdict);
+        report::write(catalog, args, Some(test), (events, source), &verdict)?;
+    }
     if args.display.json {
-        account::print_json(json(&judgement)?, source)?;
+        account::print_json(json(&verdict, &judgement)?, source)?;
     } else {
+        let mut others = verdict.clone();
+        others.checkers.remove(Isolation::NAME);
+        if !others.checkers.is_empty() {
+            output::print(&others, args)?;
+            write!(stdout(), "\n{}: ", Isolation::NAME)?;
+        }
         print(&judgement)?;
         account::print(source)?;
     }
-    Ok(Some(judgement.valid))
+    Ok(Some(verdict.valid))
 }
 
 /// Says which commit timestamps are missing, or could be used.
@@ -99,11 +121,16 @@ fn note_timestamps(history: &Transactions, source: &Recorded) {
     }
 }
 
-fn write_files(args: &CheckArgs, analysis: &Analysis<'_>, judgement: &Judgement) -> anyhow::Result<()> {
+fn write_files(
+    args: &CheckArgs,
+    html: Option<&Path>,
+    analysis: &Analysis<'_>,
+    judgement: &Judgement,
+) -> anyhow::Result<()> {
     let unwritten = |path: &Path| {
         note!("ordalia: {} was not written: the verdict is {}", path.display(), judgement.valid)
     };
-    if let Some(path) = &args.html {
+    if let Some(path) = html {
         written(path, |out| {
             out.write_all(
                 ordalia_report::isolation_page(&args.file.display().to_string(), judgement).as_bytes(),
@@ -134,9 +161,8 @@ fn write_files(args: &CheckArgs, analysis: &Analysis<'_>, judgement: &Judgement)
 }
 
 /// The usual verdict, with the main results at the top too.
-fn json(judgement: &Judgement) -> anyhow::Result<Value> {
-    let mut json =
-        serde_json::to_value(TestVerdict::compose([(Isolation::NAME.to_owned(), judgement.clone())].into()))?;
+fn json(verdict: &TestVerdict, judgement: &Judgement) -> anyhow::Result<Value> {
+    let mut json = serde_json::to_value(verdict)?;
     ["anomalies", "holds", "violated", "transactions", "committed"]
         .into_iter()
         .for_each(|name| json[name] = judgement.details[name].clone());

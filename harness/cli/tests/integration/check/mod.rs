@@ -1,6 +1,8 @@
 //! `ordalia check`.
 
 mod files;
+mod forms;
+mod jepsen;
 
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -89,12 +91,12 @@ fn an_error_in_a_history_names_the_line() {
 }
 
 #[test]
-fn only_the_checker_for_linearizability_writes_files() {
+fn only_the_checker_for_linearizability_writes_proofs() {
     let (_directory, path) = history(&STALE);
     let (status, stdout, stderr) = check(&path, &["--checker", "read-your-writes"]);
     assert_eq!(status, 1, "{stdout}{stderr}");
     assert!(!stdout.contains("--html") && !stdout.contains("--minimal"), "{stdout}");
-    for flag in ["--html", "--minimal", "--certificate"] {
+    for flag in ["--minimal", "--certificate"] {
         let (status, _, stderr) =
             check(&path, &["--checker", "read-your-writes", flag, "/no/such/directory/file"]);
         let expected = format!("{flag} has no effect: it needs the checker linearizable or isolation");

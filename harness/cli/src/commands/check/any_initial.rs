@@ -1,0 +1,202 @@
+//! `--initial any`: each register begins with a value of its own, which the history does not state.
+//!
+//! The initial value matters only to operations that begin before the first write has ended. So it is one of the values that
+//! these expect, or one that none of them has seen. Each candidate is tried on its key, and the history gets a write of the
+//! one that fits before its first event.
+
+use std::collections::{HashMap, HashSet};
+
+use ordalia::Failure;
+use ordalia_checker::linearizable::LinearizabilityChecker;
+use ordalia_checker::{Budget, History, Verdict};
+use ordalia_history::{Event, EventType, Numbering, Operation, Outcome, Process, Value, pair};
+
+use super::properties::LINEARIZABLE;
+use super::ties::untie;
+use crate::args::CheckArgs;
+
+/// What the flag needs, for messages.
+pub const NEEDS: &str = "--initial any needs the checker linearizable, and registers or keys without appends";
+
+/// The operations of registers and of keys.
+const OPERATIONS: [&str; 8] = ["read", "get", "write", "put", "set", "delete", "swap", "cas"];
+
+/// Whether the flag is given.
+pub fn is_asked(args: &CheckArgs) -> bool {
+    args.initial.as_deref() == Some("any")
+}
+
+/// Refuses the flags that cannot be combined with this one.
+///
+/// # Errors
+/// Fails if another checker or a proof is asked for. A proof would hold for only one of the initial values.
+pub fn check_flags(args: &CheckArgs, as_transactions: Option<bool>) -> Result<(), Failure> {
+    match is_asked(args) {
+        true if as_transactions == Some(true) || args.checkers.iter().any(|name| name != LINEARIZABLE) => {
+            Err(Failure::usage(NEEDS))
+        }
+        true if args.certificate.is_some() || args.minimal.is_some() => {
+            Err(Failure::usage("--certificate and --minimal need a known initial value, found --initial any"))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether the objects of a history can begin with any value.
+pub fn supports(model: &str, history: &History) -> bool {
+    let is_known = |one: &Operation| !one.is_client() || OPERATIONS.contains(&one.f.as_str());
+    super::writes::MODELS.contains(&model) && history.operations.iter().all(is_known)
+}
+
+/// Puts a write of its initial value before the operations of each key that is not nil at first. The process of these writes
+/// is named `initial`, and they have the number of the first event.
+///
+/// # Errors
+/// Fails if the writes cannot be paired, which would be a defect.
+pub fn assume(
+    history: &mut History,
+    numbering: &mut Numbering,
+    checker: &dyn LinearizabilityChecker,
+    budget: &Budget,
+) -> Result<(), Failure> {
+    let used: HashSet<Process> = history.operations.iter().map(|one| one.process).collect();
+    let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
+    // Less order can only help, and the verdict is that of the history without the order of equal times.
+    let untied = untie(history);
+    let mut writes = Vec::new();
+    for (key, operations) in by_key(untied.as_ref().map_or(history, |untied| &untied.history)) {
+        let mut candidates = candidates(&operations);
+        let fits = |value: &Value| {
+            let mut alone =
+                History { events: Vec::new(), operations: operations.iter().copied().cloned().collect() };
+            prepend(&mut alone, number, vec![(key.clone(), value.clone())]).is_ok()
+                && checker.check(&alone, budget).valid != Verdict::Invalid
+        };
+        let at = if candidates.len() == 1 { 0 } else { candidates.iter().position(fits).unwrap_or(0) };
+        writes.extend(Some((key.clone(), candidates.swap_remove(at))).filter(|(_, value)| !value.is_null()));
+    }
+    *numbering =
+        numbering.reordered(std::iter::repeat_n(0, 2 * writes.len()).chain(0..history.events.len() as u64));
+    numbering.names.insert(number, "initial".to_owned());
+    prepend(history, number, writes)
+}
+
+/// The operations of the clients for each key, in the order in which the keys appear.
+fn by_key(history: &History) -> Vec<(&Option<Value>, Vec<&Operation>)> {
+    let (mut keys, mut positions) = (Vec::<(_, Vec<_>)>::new(), HashMap::new());
+    for one in history.operations.iter().filter(|one| one.is_client()) {
+        let at = *positions.entry(&one.key).or_insert(keys.len());
+        if at == keys.len() {
+            keys.push((&one.key, Vec::new()));
+        }
+        keys[at].1.push(one);
+    }
+    keys
+}
+
+/// The initial values that are worth trying for one key, the most likely one first. There is at least one.
+fn candidates(operations: &[&Operation]) -> Vec<Value> {
+    let is_read = |one: &Operation| one.f == "read" || one.f == "get";
+    let writes = operations.iter().filter(|one| one.outcome == Outcome::Ok && !is_read(one));
+    let end = writes.filter_map(|one| one.complete_index).min().unwrap_or(u64::MAX);
+    let (mut values, mut has_refusals) = (Vec::new(), false);
+    for one in operations.iter().take_while(|one| one.invoke_index < end) {
+        has_refusals |= one.outcome == Outcome::Fail;
+        match one.outcome {
+            Outcome::Ok | Outcome::Info if one.f == "cas" => values.push(one.input[0].clone()),
+            Outcome::Ok if is_read(one) || one.f == "swap" => values.push(one.output.clone()),
+            _ => {}
+        }
+    }
+    values.extend((has_refusals || values.is_empty()).then_some(Value::Null));
+    values.extend(has_refusals.then(|| "some other value".into()));
+    let mut seen = HashSet::new();
+    values.retain(|value| seen.insert(value.clone()));
+    values
+}
+
+/// Adds writes of these keys and values that end before all other events.
+fn prepend(history: &mut History, process: u64, writes: Vec<(Option<Value>, Value)>) -> Result<(), Failure> {
+    let mut events = Vec::new();
+    for (key, value) in writes {
+        let (process, f) = (Process::Client(process), "write".into());
+        let kind = EventType::Invoke;
+        let event = Event {
+            index: 0,
+            time: 0,
+            process,
+            kind,
+            f,
+            key,
+            value,
+            error: None,
+            node: None,
+            intended: None,
+        };
+        events.extend([event.clone(), Event { kind: EventType::Ok, ..event }]);
+    }
+    (0..).zip(&mut events).for_each(|(index, event)| event.index = index);
+    let added = events.len() as u64;
+    // Equal times would not order the writes before the first operation.
+    let delay = u64::from(history.events.first().is_some_and(|first| first.time == 0));
+    for event in &mut history.events {
+        (event.index, event.time) = (event.index + added, event.time.saturating_add(delay));
+    }
+    for one in &mut history.operations {
+        (one.invoke_index, one.invoked_ns) = (one.invoke_index + added, one.invoked_ns.saturating_add(delay));
+        one.complete_index = one.complete_index.map(|index| index + added);
+        one.completed_ns = one.completed_ns.map(|time| time.saturating_add(delay));
+    }
+    history.operations.splice(..0, pair(&events)?);
+    history.events.splice(..0, events);
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use rand::rngs::StdRng;
+    use rand::{RngExt, SeedableRng};
+    use serde_json::json;
+
+    use super::super::make;
+    use super::*;
+
+    /// Six operations of three processes on a register with the values 0 to 2, and with random results.
+    fn random(rng: &mut StdRng) -> History {
+        let (mut events, mut open) = (Vec::new(), [None, None, None]);
+        for index in 0..12 {
+            let (process, [a, b]) = (rng.random_range(0..3), [(); 2].map(|()| rng.random_range(0..3)));
+            let (kind, (f, value)) = match open[process].take() {
+                Some(("cas", value)) if a > 0 => ("fail", ("cas", value)),
+                Some(call) => ("ok", call),
+                None => {
+                    let calls =
+                        [("read", json!(a)), ("read", json!(a)), ("write", json!(a)), ("cas", json!([a, b]))];
+                    ("invoke", open[process].insert(calls[rng.random_range(0..4)].clone()).clone())
+                }
+            };
+            let error = (kind == "fail").then_some("precondition-failed");
+            let event = json!({"index": index, "time": index, "process": process, "type": kind, "f": f, "value": value, "error": error});
+            events.push(serde_json::from_value(event).unwrap());
+        }
+        History::new(events).unwrap()
+    }
+
+    #[test]
+    fn a_history_is_invalid_only_if_it_is_so_with_every_initial_value() {
+        let (mut rng, budget, mut invalid) = (StdRng::seed_from_u64(1), Budget::default(), 0);
+        for _ in 0..300 {
+            let mut history = random(&mut rng);
+            let is_invalid = |initial: Value, history: &History| {
+                make("cas-register", Some(&initial), "auto").unwrap().check(history, &budget).valid
+                    == Verdict::Invalid
+            };
+            let expected = (0..4).all(|initial| is_invalid(initial.into(), &history));
+            let checker = make("cas-register", None, "auto").unwrap();
+            assume(&mut history, &mut Numbering::default(), checker.as_ref(), &budget).unwrap();
+            assert_eq!(is_invalid(Value::Null, &history), expected, "{:#?}", history.events);
+            invalid += usize::from(expected);
+        }
+        assert!((30..270).contains(&invalid), "{invalid}");
+    }
+}

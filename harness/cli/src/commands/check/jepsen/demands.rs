@@ -1,0 +1,48 @@
+//! What a test of Jepsen or Maelstrom demands besides consistency: that operations succeed.
+
+use std::collections::BTreeMap;
+
+use ordalia_checker::{Judgement, TestVerdict, Verdict};
+use ordalia_history::verdict::text::{count, many, percent};
+use ordalia_history::{Operation, Outcome};
+
+/// The operations of Jepsen's tests of logs that are not meant to succeed.
+const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
+
+/// The demands of a test on the outcomes of its operations.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub struct Demands {
+    /// Whether each kind of operation must be ok at least once, as for Jepsen's checker `stats`.
+    pub each_succeeds: bool,
+    /// The share of operations that must be ok, from 0 to 1: Maelstrom's `--availability`.
+    pub availability: Option<f64>,
+}
+
+impl Demands {
+    /// Adds a judgement for each demand that is not met.
+    pub fn judge(self, operations: &[Operation], verdict: &mut TestVerdict) {
+        let mut kinds = BTreeMap::<&str, (u64, u64)>::new();
+        for one in operations.iter().filter(|one| one.is_client() && self != Self::default()) {
+            let (ok, all) = kinds.entry(&one.f).or_default();
+            (*ok, *all) = (*ok + u64::from(one.outcome == Outcome::Ok), *all + 1);
+        }
+        let mut stats = Judgement::new(Verdict::Valid);
+        for (f, (_, all)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {
+            let all = many(*all, &format!("{f} operation"));
+            stats.unknown("too-few", format!("0 of {all} were ok, so the test proves too little; Jepsen's checker stats fails such a test"));
+        }
+        if self.each_succeeds && stats.valid != Verdict::Valid {
+            verdict.add("stats", stats);
+        }
+        let (ok, all) = kinds.values().fold((0, 0), |sum, kind| (sum.0 + kind.0, sum.1 + kind.1));
+        if let Some(share) = self.availability.filter(|share| all > 0 && (ok as f64 / all as f64) < *share) {
+            let (ok, all, share) = (count(ok), many(all, "operation"), percent(share));
+            let mut availability = Judgement::new(Verdict::Valid);
+            availability.broken(
+                "unavailable",
+                format!("{ok} of {all} were ok, but :availability in jepsen.log demands {share}"),
+            );
+            verdict.add("availability", availability);
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Finds the history in a directory of Jepsen's store.
+
+use std::path::{Path, PathBuf};
+
+use ordalia::Failure;
+
+use crate::streams::note;
+
+/// The files with the operations of a test, the most complete one first. The log is the only one if the test has crashed.
+const HISTORIES: [&str; 3] = ["history.edn", "history.txt", LOG];
+
+/// The log of a test, which begins with its settings.
+pub(super) const LOG: &str = "jepsen.log";
+
+/// The files in which Jepsen stores a whole test. Only a JVM with the classes of that test can read them.
+const BINARY: [&str; 2] = ["test.jepsen", "test.fressian"];
+
+const COMPRESSED: [&str; 3] = ["", ".gz", ".zst"];
+
+/// Whether a file has one of Jepsen's names for a history.
+pub(super) fn is_history(file: &Path) -> bool {
+    let name = file.file_name().and_then(|name| name.to_str()).unwrap_or_default();
+    HISTORIES.iter().filter_map(|history| name.strip_prefix(history)).any(|rest| COMPRESSED.contains(&rest))
+}
+
+/// The file of that name in a directory, plain or compressed, unless it is empty.
+pub(super) fn find(directory: &Path, name: &str) -> Option<PathBuf> {
+    let mut files = COMPRESSED.iter().map(|ending| directory.join(format!("{name}{ending}")));
+    files.find(|file| file.metadata().is_ok_and(|meta| meta.is_file() && meta.len() > 0))
+}
+
+/// The history of a test's directory, or of the latest test in a store. Any other path is returned as it is.
+///
+/// # Errors
+/// Fails if the path is a link to a test that is missing, or if a test has no history that can be read.
+pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
+    let latest = path.join("latest");
+    let is_store = latest.is_symlink() && !HISTORIES.iter().any(|name| find(path, name).is_some());
+    let directory = if is_store { &latest } else { path };
+    if let Ok(target) = directory.read_link()
+        && !directory.exists()
+    {
+        let (link, target) = (directory.display(), target.display());
+        return Err(Failure::usage(format!("{link} is a link to {target}, which does not exist")));
+    }
+    if ["history.jsonl", "run.json"].iter().any(|ours| directory.join(ours).exists()) {
+        return Ok(path.to_owned());
+    }
+    let file = HISTORIES.iter().find_map(|name| find(directory, name));
+    // A test without operations has an empty history.
+    let empty = || HISTORIES.iter().map(|name| directory.join(name)).find(|file| file.is_file());
+    if let Some(file) = file.or_else(empty) {
+        note!("ordalia: reading {}", file.display());
+        return Ok(file);
+    }
+    refuse_binary(directory)?;
+    Ok(path.to_owned())
+}
+
+fn refuse_binary(path: &Path) -> Result<(), Failure> {
+    let Some(name) = BINARY.iter().find(|name| path.ends_with(name) || path.join(name).is_file()) else {
+        return Ok(());
+    };
+    Err(Failure::usage(format!(
+        "{}: expected history.edn, history.txt or jepsen.log, found only {name}, which only Jepsen can read; \
+         in `lein repl` of the test, load it with jepsen.store/test, and pass it to jepsen.store/write-history!",
+        path.display()
+    )))
+}

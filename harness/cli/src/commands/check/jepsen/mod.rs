@@ -1,0 +1,120 @@
+//! The directory of a test of Jepsen or Maelstrom: its history, and what it says about the test.
+//!
+//! The verdict of the test is never read. Every setting that is used is named in a notice, and a flag overrides it.
+
+mod demands;
+mod directory;
+mod settings;
+
+use std::path::Path;
+
+pub use demands::Demands;
+pub use directory::history_file;
+use ordalia::Failure;
+use ordalia_checker::transactions::Level;
+use ordalia_history::{Event, EventType, Recorded, Value};
+use settings::Settings;
+
+use super::input::notice;
+use super::{levels, properties};
+use crate::args::CheckArgs;
+
+/// A test of Jepsen or Maelstrom.
+pub struct Test {
+    /// The name of the test and the time of its start, as its directories are called.
+    pub title: String,
+    settings: Settings,
+    /// What the test demands of the outcomes of operations. Nothing, if flags say what to check.
+    pub demands: Demands,
+}
+
+impl Test {
+    /// The test of a history that has one of Jepsen's names for it.
+    pub fn of(args: &CheckArgs) -> Option<Self> {
+        let file = args.file.canonicalize().ok().filter(|_| directory::is_history(&args.file))?;
+        let directory = file.parent()?;
+        let name = |path: Option<&Path>| Some(path?.file_name()?.to_string_lossy().into_owned());
+        let names = [name(directory.parent()), name(Some(directory))];
+        let is_dated =
+            names[1].as_ref().is_some_and(|name| name.starts_with(|first: char| first.is_ascii_digit()));
+        let settings =
+            Settings::read(directory, names[usize::from(!is_dated)].as_deref().unwrap_or_default());
+        let is_specified = args.model.is_some()
+            || args.level.is_some()
+            || !args.checkers.is_empty()
+            || !args.keys.is_empty();
+        let demands = if is_specified { Demands::default() } else { settings.demands };
+        let title = Vec::from_iter(names.into_iter().skip(usize::from(!is_dated)).flatten()).join(" · ");
+        Some(Self { title, settings, demands })
+    }
+
+    /// Whether Maelstrom has run the test.
+    pub fn is_of_maelstrom(&self) -> bool {
+        self.settings.is_of_maelstrom
+    }
+
+    /// Whether the test has checked linearizability with Knossos.
+    pub fn uses_knossos(&self) -> bool {
+        self.settings.uses_knossos
+    }
+
+    /// The isolation level that the test expects, if the directory says so.
+    ///
+    /// # Errors
+    /// Fails if that level is not supported.
+    pub fn level(&self, source: &mut Recorded) -> Result<Option<Level>, Failure> {
+        let Some((names, origin)) = &self.settings.levels else {
+            notice(
+                source,
+                "the directory names no isolation level, so the strongest is checked, as Elle does; --level selects another",
+            );
+            return Ok(None);
+        };
+        let level = levels::strongest(names, origin)?;
+        notice(source, format!("using the level {level}, from {origin}; --level selects another"));
+        Ok(Some(level))
+    }
+
+    /// The initial value of the test's registers, unless it is nil.
+    ///
+    /// Few logs have the model. Tests with Knossos begin with nil or with 0, so there the first result tells them apart.
+    pub fn initial(&self, source: &mut Recorded) -> Option<Value> {
+        let (initial, origin) = match &self.settings.initial {
+            Some(Value::Null) => return None,
+            Some(initial) => (initial.clone(), "from :model in jepsen.log"),
+            None if self.uses_knossos() && !self.is_of_maelstrom() && begins_with_zero(&source.events) => {
+                (0.into(), "because the directory does not state it, and 0 is seen before it is written")
+            }
+            None => return None,
+        };
+        notice(source, format!("using the initial value {initial}, {origin}; --initial selects another"));
+        Some(initial)
+    }
+
+    /// Gives the settings of the test's bank to the flags that were left out.
+    pub fn configure_bank(&self, args: &mut CheckArgs, source: &mut Recorded) {
+        if !args.checkers.iter().any(|name| name == properties::BANK) {
+            return;
+        }
+        if let (None, Some(total)) = (args.total, self.settings.total) {
+            args.total = Some(total);
+            notice(source, format!("using the total {total}, from :total-amount in jepsen.log"));
+        }
+        if self.settings.allows_negative_balances && !args.negative_balances {
+            args.negative_balances = true;
+            notice(source, "balances may be negative, from :negative-balances? in jepsen.log");
+        }
+    }
+}
+
+/// Whether the first value that is seen in a register is a 0 that nobody has begun to write.
+fn begins_with_zero(events: &[Event]) -> bool {
+    let evidence = |event: &Event| match (event.f.as_str(), event.kind) {
+        ("write", EventType::Invoke) => (event.value == 0).then_some(false),
+        ("cas", EventType::Invoke) => (event.value[1] == 0 && event.value[0] != 0).then_some(false),
+        ("read", EventType::Ok) => (!event.value.is_null()).then(|| event.value == 0),
+        ("cas", EventType::Ok) => Some(event.value[0] == 0),
+        _ => None,
+    };
+    events.iter().filter(|event| event.process.is_client()).find_map(evidence) == Some(true)
+}

@@ -1,0 +1,127 @@
+//! Chooses the checker for a history that is not to be checked for linearizability.
+//!
+//! Most workloads are known by the names of their operations and by what reads return. Sets, counters and queues can be
+//! checked in several ways. For them the default is linearizability, but a test of Jepsen or Maelstrom gets the checker that
+//! these tools use, because such a system has usually promised no more.
+
+use std::collections::BTreeSet;
+
+use ordalia::Catalog;
+use ordalia_history::{Event, EventType, Recorded, Value};
+
+use super::input::notice;
+use super::jepsen::Test;
+
+/// A checker, the sign of its histories in words, and a test for that sign.
+type Rule = (&'static str, &'static str, fn(&Shape<'_>) -> bool);
+
+/// The first rule that applies decides.
+const RULES: &[Rule] = &[
+    ("bank", "reads return the balances of accounts", |shape| {
+        shape.has(&["transfer"], &["read"])
+            || shape.has(&["read"], &[])
+                && shape.read.as_object().is_some_and(|all| all.values().any(Value::is_number))
+    }),
+    ("long-fork", "each read is of a group of keys", |shape| {
+        shape.has(&["read"], &["write"]) && shape.read[1][0] == "r"
+    }),
+    ("causal-reverse", "writes insert elements and reads return all of them", |shape| {
+        shape.has(&["write"], &["read"])
+            && shape.reads_are_lists
+            && !shape.writes_lists
+            && shape.read.is_array()
+    }),
+    ("echo", "the only operation is echo", |shape| shape.has(&["echo"], &[])),
+    ("unique-ids", "the only operation is generate", |shape| shape.has(&["generate"], &[])),
+    ("set-full", "messages are broadcast and read", |shape| shape.has(&["broadcast"], &["read", "topology"])),
+    ("kafka", "messages are sent to logs and polled", |shape| {
+        shape.has_log_steps || shape.names.contains("send") && shape.names.contains("poll")
+    }),
+    ("watch", "changes are watched", |shape| {
+        shape.names.contains("watch") || shape.names.contains("final-watch")
+    }),
+    ("total-queue-at-least-once", "Jepsen judges neither the order of a queue nor duplicates", |shape| {
+        shape.has(&["enqueue"], &["dequeue", "drain"]) && shape.is_of_jepsen
+    }),
+    ("total-queue", "a queue is drained", |shape| shape.has(&["drain"], &["enqueue", "dequeue"])),
+    ("final-sum", "Maelstrom judges a counter by its final reads", |shape| {
+        shape.is_counter() && shape.is_of_maelstrom
+    }),
+    ("counter", "Jepsen judges a counter by the bounds of its reads", |shape| {
+        shape.is_counter() && shape.is_of_jepsen
+    }),
+    ("set-full", "Jepsen and Maelstrom allow stale reads of a set", |shape| {
+        shape.has(&["add"], &["read"])
+            && shape.names.contains("read")
+            && (shape.is_of_jepsen || shape.is_of_maelstrom)
+    }),
+];
+
+/// What the operations of the clients look like, and where they come from.
+struct Shape<'a> {
+    names: BTreeSet<&'a str>,
+    /// The first result of a read that is not nil.
+    read: &'a Value,
+    /// Whether every read has returned a flat list, or nil.
+    reads_are_lists: bool,
+    writes_lists: bool,
+    /// Whether some value has the steps `send` or `poll`.
+    has_log_steps: bool,
+    /// Whether it is a test of Jepsen, and nothing says that it has checked linearizability.
+    is_of_jepsen: bool,
+    is_of_maelstrom: bool,
+    /// Whether some reads are marked as final, as Maelstrom does for counters and broadcasts.
+    has_final_reads: bool,
+}
+
+impl<'a> Shape<'a> {
+    fn of(source: &'a Recorded, test: Option<&Test>) -> Self {
+        let is_weak = !test.is_some_and(Test::uses_knossos);
+        let has_final_reads = source.reading.ignored.contains("final?");
+        let mut shape = Self {
+            names: BTreeSet::new(),
+            read: &Value::Null,
+            reads_are_lists: true,
+            writes_lists: false,
+            has_log_steps: false,
+            is_of_jepsen: is_weak && test.is_some(),
+            is_of_maelstrom: is_weak && (has_final_reads || test.is_some_and(Test::is_of_maelstrom)),
+            has_final_reads,
+        };
+        source.events.iter().filter(|event| event.process.is_client()).for_each(|event| shape.add(event));
+        shape
+    }
+
+    fn add(&mut self, event: &'a Event) {
+        self.names.insert(&event.f);
+        match (event.f.as_str(), event.kind, &event.value) {
+            (_, _, Value::Null) => {}
+            ("read", EventType::Ok, value) => {
+                self.read = if self.read.is_null() { value } else { self.read };
+                self.reads_are_lists &= value.is_array() && !value[0].is_array();
+            }
+            ("write", EventType::Invoke, value) => self.writes_lists |= value.is_array(),
+            (_, _, value) => self.has_log_steps |= value[0][0] == "send" || value[0][0] == "poll",
+        }
+    }
+
+    /// Whether there is an operation named in `some`, and none but those in `some` and `others`.
+    fn has(&self, some: &[&str], others: &[&str]) -> bool {
+        some.iter().any(|name| self.names.contains(name))
+            && self.names.iter().all(|name| some.contains(name) || others.contains(name))
+    }
+
+    fn is_counter(&self) -> bool {
+        self.has(&["add"], &["read"])
+            && (self.read.is_number() || self.read.is_null() && self.has_final_reads)
+    }
+}
+
+/// The checker of a history, if it is recognised and the catalog has it. A notice gives the reason.
+pub fn checker(catalog: &Catalog, source: &mut Recorded, test: Option<&Test>) -> Option<String> {
+    let shape = Shape::of(source, test);
+    let (name, why, _) = RULES.iter().find(|(_, _, applies)| applies(&shape))?;
+    catalog.checkers().find(|checker| checker.name == *name)?;
+    notice(source, format!("using the checker {name}, because {why}; --checker or --model selects another"));
+    Some((*name).to_owned())
+}

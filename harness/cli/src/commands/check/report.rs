@@ -1,0 +1,83 @@
+//! `--html FILE` for a test of Jepsen or Maelstrom, and for checkers without a page of their own: the whole report.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use ordalia::Catalog;
+use ordalia_checker::{History, TestVerdict};
+use ordalia_history::Recorded;
+use ordalia_report::{HistoryReport, Reporter};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+
+use super::jepsen::Test;
+use super::properties::LINEARIZABLE;
+use crate::args::CheckArgs;
+use crate::commands::proof::written;
+use crate::streams::note;
+
+/// The file with the timeline of a linearization, beside its report: `run.timeline.html` for `run.html`.
+pub fn timeline(report: &Path) -> PathBuf {
+    report.with_extension("timeline.html")
+}
+
+/// The address of a file for a page in the same directory.
+pub fn address(file: &Path) -> String {
+    utf8_percent_encode(&file.file_name().unwrap_or_default().to_string_lossy(), NON_ALPHANUMERIC).to_string()
+}
+
+/// Writes the report if `--html` asks for it. The verdict names events as the file does.
+///
+/// # Errors
+/// Fails if the page cannot be drawn or written.
+pub fn write(
+    catalog: &Catalog,
+    args: &CheckArgs,
+    test: Option<&Test>,
+    (mut history, source): (History, &Recorded),
+    verdict: &TestVerdict,
+) -> anyhow::Result<()> {
+    let Some(path) = &args.html else { return Ok(()) };
+    for one in &mut history.operations {
+        one.invoke_index = source.numbering.of(one.invoke_index);
+        one.complete_index = one.complete_index.map(|index| source.numbering.of(index));
+    }
+    history.operations.sort_by_key(|one| one.invoke_index);
+    let mut verdict = verdict.clone();
+    let mut notices = vec![format!("the history is {}", args.file.display())];
+    notices.extend(source.notices.iter().cloned().chain(source.numbering.describe_times()));
+    notices.extend(begin_at_zero(&mut history, &mut verdict));
+    let title = test.map_or_else(|| args.file.display().to_string(), |test| test.title.clone());
+    let timeline = verdict.checkers.contains_key(LINEARIZABLE).then(|| address(&timeline(path)));
+    let promises = catalog.checkers().map(|info| (info.name, info.about)).chain(ordalia_checker::CHECKERS);
+    let promises = promises.chain([("availability", "as many operations succeed as the test demands")]);
+    let reporter = Reporter { promises: promises.collect(), ..Reporter::default() };
+    let report =
+        HistoryReport { title: &title, history, verdict, notices: &notices, timeline: timeline.as_deref() };
+    let page = report.render(&reporter)?;
+    written(path, |out| out.write_all(page.as_bytes()))?;
+    note!("ordalia: the report is {}", path.display());
+    Ok(())
+}
+
+/// Plots begin at time 0. So times that count from a distant origin, such as 1970, are moved. Returns a notice if they were.
+fn begin_at_zero(history: &mut History, verdict: &mut TestVerdict) -> Option<String> {
+    let (first, last) = (history.events.first()?.time, history.events.last()?.time);
+    if first / 10 <= last.saturating_sub(first) {
+        return None;
+    }
+    let (events, operations) = (history.events.iter_mut(), history.operations.iter_mut());
+    let findings = verdict.checkers.values_mut().flat_map(|judgement| &mut judgement.findings);
+    let intervals = findings.filter_map(|finding| finding.facts.interval.as_mut());
+    events
+        .map(|event| &mut event.time)
+        .chain(
+            operations
+                .flat_map(|one| {
+                    [Some(&mut one.invoked_ns), one.completed_ns.as_mut(), one.intended_ns.as_mut()]
+                })
+                .flatten(),
+        )
+        .chain(intervals.flat_map(|interval| [&mut interval.start_ns, &mut interval.end_ns]))
+        .for_each(|time| *time = time.saturating_sub(first));
+    Some(format!("the times of the plots count from the first event, at {first}"))
+}

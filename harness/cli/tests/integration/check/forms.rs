@@ -1,0 +1,104 @@
+//! The forms in which people record common workloads, and the advice that `check` gives about them.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::support::{ROOT, expect_in, results};
+
+fn forms() -> PathBuf {
+    Path::new(ROOT).join("harness/cli/tests/integration/check/forms")
+}
+
+/// A history in EDN of operations `process f argument result`, one after the other. A result of `fail` or `info` is the outcome.
+pub(super) fn serial(operations: &[&str]) -> String {
+    let mut text = String::new();
+    for (at, operation) in (0..).step_by(2).zip(operations) {
+        let [process, f, argument, result] = operation.split(' ').collect::<Vec<_>>()[..] else {
+            panic!("{operation}")
+        };
+        let end = if ["fail", "info"].contains(&result) { (result, argument) } else { ("ok", result) };
+        for (index, (kind, value)) in (at..).zip([("invoke", argument), end]) {
+            let time = index * 3_000_000_000_u64;
+            text += &format!(
+                "{{:index {index} :time {time} :process {process} :type :{kind} :f :{f} :value {value}}}\n"
+            );
+        }
+    }
+    text
+}
+
+#[test]
+fn each_form_has_the_right_verdict() {
+    for (command, status, text) in [
+        ("absent-word.csv", 1, "hint: valid with --nil NotFound"),
+        ("absent-word.csv --nil NotFound", 0, "valid"),
+        ("leftover-initial.edn", 1, "hint: valid with --initial any"),
+        ("leftover-initial.edn --initial any", 0, "valid"),
+        ("leftover-initial.edn --initial any --checker sequential", 254, "needs the checker linearizable"),
+        ("leftover-initial.edn --initial any --certificate c", 254, "need a known initial value"),
+        ("final-sum.edn", 1, "using the checker final-sum"),
+        ("final-sum.edn --checker final-sum", 1, "the counter of process 1 is 0, but the additions give 3"),
+        ("broadcast.edn", 0, "using the checker set-full"),
+        ("broadcast.edn --rename broadcast=add", 1, "hint: valid with --checker set-full"),
+        ("broadcast.edn --rename broadcast=add --checker set-full", 0, "valid"),
+        ("generate.edn", 1, "using the checker unique-ids"),
+        ("set-nil-read.edn --checker set-full", 0, "valid"),
+        ("set-nil-read.edn --initial any", 254, "registers or keys"),
+        ("one-client-overlaps.jsonl", 0, "operations of the process 0 overlap"),
+        ("one-client-overlaps.jsonl --checker read-your-writes", 2, "no sessions"),
+        ("bank-vector.edn", 1, "a sum of 17 over all accounts, expected 20"),
+        ("bank-overdraft.edn", 1, "use --negative-balances"),
+        ("bank-overdraft.edn --negative-balances", 0, "valid"),
+        ("dequeue-null.jsonl --rename offer=enqueue,poll=dequeue --model fifo-queue", 1, "found nothing"),
+        ("per-key.edn --key a", 1, "G-single-realtime"),
+        ("per-key.edn --key b", 0, "only the micro-operations on b"),
+        ("per-key.edn --key c", 254, "it has a, b"),
+        ("per-key.edn --level SERIALIZABLE", 0, "valid: serializable"),
+        ("per-key.edn --level prefix", 2, "the level prefix is not supported"),
+        ("per-key.edn --level update-atomic --json", 2, "unsupported-level"),
+        ("comments.edn", 0, "using the checker causal-reverse"),
+    ] {
+        expect_in(&forms(), &format!("check {command}"), status, text);
+    }
+}
+
+#[test]
+fn advice_is_given_only_if_it_makes_the_history_valid() {
+    let directory = results();
+    for (operations, flags) in [
+        (&["0 read nil -1", "0 write 1 1", "0 delete nil nil", "0 read nil -1"][..], Some("--nil -1")),
+        (&["0 write [1,5] [1,5]", "0 write [2,6] [2,6]", "0 read nil [1,5]"], Some("--plain-keys")),
+        (&["0 add 1 1", "1 read nil 0", "1 read nil 1"], Some("--checker final-sum")),
+        (&["0 write 1 1", "0 read nil :missing"], None),
+        (&["0 write [1,5] [1,5]", "0 write [1,6] [1,6]", "0 read nil [1,5]"], None),
+        (
+            &["0 read [1,nil] [1,7]", "0 read [2,nil] [2,8]", "0 write [1,5] [1,5]", "0 read [1,nil] [1,7]"],
+            None,
+        ),
+        (&["0 add 1 1", "1 read nil [1]", "1 read nil []"], None),
+    ] {
+        fs::write(directory.path().join("h"), serial(operations)).unwrap();
+        let said = expect_in(directory.path(), "check h", 1, flags.unwrap_or_default());
+        assert_eq!(said.contains("hint"), flags.is_some(), "{said}");
+        if let Some(flags) = flags {
+            expect_in(directory.path(), &format!("check h {flags}"), 0, "valid");
+        }
+    }
+}
+
+#[test]
+fn overlapping_operations_of_one_client_keep_their_times() {
+    let directory = results();
+    for (read, status) in [("1,6,7", 0), ("2,6,7", 0), ("1,5,5", 0), ("1,11,12", 0), ("1,13,14", 1)] {
+        let history = format!(
+            "client,op,value,start,end\n7,write,1,0,4\n7,write,2,5,11\n7,read,1,3,9\n7,read,{read}\n"
+        );
+        fs::write(directory.path().join("h"), history).unwrap();
+        expect_in(
+            directory.path(),
+            "check h",
+            status,
+            if status == 1 { "read by process 7" } else { "valid" },
+        );
+    }
+}

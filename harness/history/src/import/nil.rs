@@ -1,0 +1,69 @@
+//! A value of a file that stands for nil, such as `NotFound` or -1.
+
+use serde_json::Value;
+
+/// Replaces `word` by null in the value of an operation named `f`, and returns whether it was there.
+///
+/// Only places that hold the value of an object are looked at, so that a key can be 0 although 0 means nil: the value itself,
+/// the second of `[key value]`, both values of a cas, and the value of each step of a transaction.
+pub fn replace_by_nil(f: &str, value: &mut Value, word: &str) -> bool {
+    let Value::Array(parts) = value else { return replace(value, word) };
+    let places = match &mut parts[..] {
+        steps @ [Value::Array(_), ..] => {
+            return steps
+                .iter_mut()
+                .filter_map(|step| step.get_mut(2))
+                .map(|value| replace(value, word))
+                .filter(|was| *was)
+                .count()
+                > 0;
+        }
+        [_, inner @ Value::Array(_)] if f == "cas" || f == "txn" => return replace_by_nil(f, inner, word),
+        both @ [_, _] if f == "cas" => both,
+        [_, both @ ..] if both.len() == 2 && f == "cas" => both,
+        [_, value] => std::slice::from_mut(value),
+        _ => return false,
+    };
+    places.iter_mut().map(|value| replace(value, word)).filter(|was| *was).count() > 0
+}
+
+fn replace(value: &mut Value, word: &str) -> bool {
+    let is_word = match value {
+        Value::String(text) => text == word,
+        Value::Number(number) => word.parse().is_ok_and(|word: serde_json::Number| word == *number),
+        Value::Bool(truth) => word.parse() == Ok(*truth),
+        _ => false,
+    };
+    if is_word {
+        *value = Value::Null;
+    }
+    is_word
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn values_become_nil_and_keys_stay() {
+        for (f, mut value, expected) in [
+            ("read", json!(0), json!(null)),
+            ("read", json!("0"), json!(null)),
+            ("read", json!(10), json!(10)),
+            ("read", json!([0, 0]), json!([0, null])),
+            ("cas", json!([0, 1]), json!([null, 1])),
+            ("cas", json!([0, 0, 1]), json!([0, null, 1])),
+            ("cas", json!([0, [1, 0]]), json!([0, [1, null]])),
+            (
+                "txn",
+                json!([["r", 0, 0], ["w", 0, 1], ["r", 1, 0]]),
+                json!([["r", 0, null], ["w", 0, 1], ["r", 1, null]]),
+            ),
+        ] {
+            let differs = value != expected;
+            assert_eq!((replace_by_nil(f, &mut value, "0"), value), (differs, expected));
+        }
+    }
+}

@@ -1,0 +1,54 @@
+//! Operations of one client that overlap.
+//!
+//! A record with a call and a return needs no process to be paired. Porcupine uses the client only for its picture, so many
+//! files have the same one in all records, or one for a whole pool of threads.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap};
+
+use super::time::Time;
+use crate::{EventType, Head, Process, Recorded};
+
+/// Spreads the operations of each client whose operations overlap over several processes, which keep the client's name. The
+/// history then has no sessions. `events` are the calls and returns of whole operations in turn, and `times` has their times.
+pub(super) fn separate(events: &mut [Head], times: &[Time], recorded: &mut Recorded) {
+    let time = |at: usize| times.get(at);
+    let mut calls = BTreeMap::<u64, Vec<usize>>::new();
+    for (at, pair) in events.chunks(2).enumerate() {
+        match pair {
+            [call, end] if call.kind == EventType::Invoke && call.process == end.process => {
+                if let Process::Client(number) = call.process {
+                    calls.entry(number).or_default().push(2 * at);
+                }
+            }
+            // The file has single events too, which only their process pairs.
+            _ => return,
+        }
+    }
+    let (used, mut overlapping) = (Vec::from_iter(calls.keys().copied()), None);
+    let mut unused = (0..).filter(|number| used.binary_search(number).is_err());
+    for (client, mut calls) in calls {
+        calls.sort_by_key(|at| (time(*at), time(at + 1)));
+        if calls.windows(2).all(|pair| time(pair[0] + 1) <= time(pair[1])) {
+            continue;
+        }
+        let name = recorded.numbering.names.get(&client).cloned().unwrap_or_else(|| client.to_string());
+        // Each process with the time of its last return. Operations that touch are concurrent.
+        let mut busy = BinaryHeap::from([Reverse((None, client))]);
+        for at in calls {
+            let is_free = busy.peek().is_some_and(|Reverse((end, _))| *end < time(at));
+            let free = if is_free { busy.pop().map(|Reverse((_, process))| process) } else { unused.next() };
+            let process = free.unwrap_or(client);
+            busy.push(Reverse((time(at + 1), process)));
+            events[at..at + 2].iter_mut().for_each(|event| event.process = Process::Client(process));
+            recorded.numbering.names.entry(process).or_insert_with(|| name.clone());
+        }
+        overlapping.get_or_insert(name);
+    }
+    if let Some(name) = overlapping {
+        recorded.reading.lacks_processes = true;
+        recorded.notices.push(format!(
+            "operations of the process {name} overlap, so only the times order operations, and processes are no sessions"
+        ));
+    }
+}
