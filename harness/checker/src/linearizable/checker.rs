@@ -5,14 +5,15 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use ordalia_history::Operations;
 use ordalia_history::verdict::{
-    EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, Progress, Shrunk, Unsupported,
-    Visualization, examine_with_evidence,
+    EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, OnlineChecker, Progress, Shrunk,
+    Unsupported, Visualization, examine_with_evidence,
 };
 use rayon::iter::{ParallelBridge, ParallelIterator};
 use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::algorithm::{Algorithm, Finding};
 use super::model::Model;
+use super::online::{Online, WINDOW};
 use super::partition::{KeyTask, partition, sorted_by};
 use super::portfolio::Auto;
 use super::tracker::{BudgetTracker, Limit};
@@ -39,6 +40,12 @@ impl<M: Model> Linearizable<M> {
     /// A checker with the given algorithm.
     pub fn with_algorithm(model: M, algorithm: Box<dyn Algorithm<M>>) -> Self {
         Self { model, algorithm }
+    }
+
+    /// The [online checker](Checker::online) that forgets the older operations of a key whenever it holds `window` of them.
+    /// With a larger window it needs more memory, and leaves fewer keys to the end of the history. The verdict is the same.
+    pub fn online_with_window(&self, budget: &Budget, window: usize) -> Box<dyn OnlineChecker + '_> {
+        Box::new(Online::new(self, (&self.model, self.algorithm.as_ref()), budget, window))
     }
 
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
@@ -103,6 +110,14 @@ impl<M: Model> Checker for Linearizable<M> {
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
         self.examine_all(Operations::Listed(&seen.operations), budget, &Arc::default()).judgement
+    }
+
+    fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+        Some(self.online_with_window(budget, WINDOW))
+    }
+
+    fn judges_prefixes(&self) -> bool {
+        true
     }
 
     fn check_with_evidence(&self, history: &History, budget: &Budget) -> (Judgement, Vec<EvidenceFile>) {

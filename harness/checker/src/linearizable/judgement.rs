@@ -9,6 +9,9 @@ use super::{Failure, Finding, Model, Reached};
 use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};
 
+/// The kind of finding for a history in which no result depends on the state.
+pub(super) const NOTHING: &str = "nothing";
+
 /// The most keys that are listed by name.
 const MAX_KEYS: usize = 20;
 
@@ -36,7 +39,7 @@ pub(super) fn conclude<M: Model>(
     if observed == 0 {
         let object = model.object();
         let reason = format!("nothing was observed: no completed operation shows the state of the {object}");
-        judgement.unknown("nothing", reason);
+        judgement.unknown(NOTHING, reason);
     }
     explain_first(model, operations, keys, findings, judgement);
     unknowns(keys, findings, judgement);
@@ -53,7 +56,7 @@ fn failing<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>]) -> Vec
 }
 
 /// The most failures that are explained.
-const MAX_EXPLAINED: usize = 50;
+pub(super) const MAX_EXPLAINED: usize = 50;
 
 /// The explanations of the first failures, one entry for each key.
 pub(super) fn failures<M: Model>(

@@ -17,6 +17,7 @@ mod frontier;
 mod judgement;
 mod model;
 pub(crate) mod model_info;
+mod online;
 mod overwritten;
 mod partition;
 mod portfolio;

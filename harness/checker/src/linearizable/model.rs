@@ -76,15 +76,28 @@ pub trait Model: Send + Sync {
         Vec::new()
     }
 
-    /// The state that the operation observed, if its result shows it. For explanations only.
+    /// The state that the operation observed, if its result shows it: the only one in which the operation is legal.
     fn observes(&self, op: &Self::Op) -> Option<Self::State> {
         let _ = op;
         None
     }
 
-    /// The state after the operation, if it is the same from every state. For explanations only.
+    /// The state after the operation, if it is the same from every state.
     fn produces(&self, op: &Self::Op) -> Option<Self::State> {
         let _ = op;
+        None
+    }
+
+    /// The state after the operation, if it is the same from every state in which the operation is legal. The online checker
+    /// proves violations from such operations on. `None` is always correct, but then it may find a violation only at the end.
+    fn state_after(&self, op: &Self::Op) -> Option<Self::State> {
+        self.produces(op).or_else(|| self.step(&self.observes(op)?, op))
+    }
+
+    /// The same state, with each value in it replaced by its `new` number. With this the online checker forgets the values
+    /// that are no longer in the state. `None` is always correct, but then it leaves a key with many values to the end.
+    fn renumber(&self, state: &Self::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Self::State> {
+        let _ = (state, new);
         None
     }
 

@@ -87,6 +87,18 @@ impl Values {
         }
     }
 
+    /// All values but null, in the order of their numbers. The list needs less memory than the table.
+    pub(super) fn into_list(self) -> Box<[Value]> {
+        self.values.into_iter().skip(1).collect()
+    }
+
+    /// The table that [`Self::into_list`] has made this list of.
+    pub(super) fn of_list(list: &[Value]) -> Self {
+        let mut values = Self::default();
+        list.iter().for_each(|value| _ = values.intern(value));
+        values
+    }
+
     /// The value with that number; null if there is none.
     pub fn value(&self, id: ValueId) -> &Value {
         self.values.get(id.0 as usize).unwrap_or(&Value::Null)

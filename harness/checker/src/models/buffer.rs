@@ -73,6 +73,9 @@ pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
     /// All values in the buffer, and possibly some that are already removed.
     fn held(state: &Self::State) -> Vec<ValueId>;
 
+    /// The same buffer, with each value replaced by its `new` number.
+    fn renumber(state: &Self::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Self::State;
+
     /// Heap memory of a state in bytes, without what it shares.
     fn heap_bytes(state: &Self::State) -> usize;
 
@@ -212,6 +215,14 @@ impl<D: Discipline> Model for Buffer<D> {
             _ if taken > put => Some(message!("{shown} was {put_in} {put} times and returned {taken} times")),
             _ => None,
         }
+    }
+
+    fn state_after(&self, op: &BufferOp) -> Option<D::State> {
+        (*op == BufferOp::Empty).then(D::empty)
+    }
+
+    fn renumber(&self, state: &D::State, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<D::State> {
+        Some(D::renumber(state, new))
     }
 
     fn show_state(&self, state: &D::State, values: &Values) -> String {

@@ -190,6 +190,13 @@ impl Model for Counter {
         vec![Box::new(CounterRules)]
     }
 
+    fn state_after(&self, op: &CounterOp) -> Option<i128> {
+        match *op {
+            CounterOp::AddAndGet(_, value) | CounterOp::Read(value) => Some(value),
+            CounterOp::Add(_) => None,
+        }
+    }
+
     fn show_state(&self, state: &i128, _: &Values) -> String {
         state.to_string()
     }

@@ -221,6 +221,20 @@ impl Model for FencedLock {
         vec![Box::new(Holds)]
     }
 
+    fn state_after(&self, op: &FencedLockOp) -> Option<Fence> {
+        let FencedLockOp::Acquire(process, token) = *op else { return None };
+        Some(Fence { last: Some(token), holder: Holder::Process(process) })
+    }
+
+    fn renumber(&self, state: &Fence, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Fence> {
+        let last = state.last.map(|token| ValueToken { value: new(token.value), ..token });
+        let holder = match state.holder {
+            Holder::Process(process) => Holder::Process(new(process)),
+            other => other,
+        };
+        Some(Fence { last, holder })
+    }
+
     fn show_state(&self, state: &Fence, _: &Values) -> String {
         let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {}", last.number));
         match state.holder {

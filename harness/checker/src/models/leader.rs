@@ -179,6 +179,10 @@ impl DecisionProcedure<Leader> for OnePerTerm {
         let mut first: HashMap<ValueId, usize> = HashMap::new();
         let mut order = Vec::with_capacity(task.calls.len());
         for (at, call) in task.calls.iter().enumerate().filter(|(_, call)| call.complete.is_some()) {
+            let initial = task.init.binary_search_by_key(&call.op.term, |(term, _)| *term);
+            if initial.is_ok_and(|known| task.init[known].1 != call.op.leader) {
+                return Ok(Decision::Abstain("a report contradicts the initial state"));
+            }
             let known = *first.entry(call.op.term).or_insert(at);
             if task.calls[known].op.leader != call.op.leader {
                 return Ok(Decision::Illegal { core: vec![known, at] });

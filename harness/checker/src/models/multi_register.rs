@@ -241,6 +241,12 @@ impl Model for MultiRegister {
         Dependency::Values(op.iter().map(|step| step.pair).collect())
     }
 
+    fn renumber(&self, state: &Registers, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Registers> {
+        let mut registers = Vec::new();
+        state.iter().for_each(|(register, value)| write(&mut registers, new(*register), new(*value)));
+        Some(registers.into())
+    }
+
     fn show_state(&self, state: &Registers, values: &Values) -> String {
         if state.is_empty() {
             return "nil".to_owned();

@@ -100,6 +100,10 @@ impl Model for Mutex {
         }
     }
 
+    fn state_after(&self, op: &MutexOp) -> Option<bool> {
+        Some(*op != MutexOp::Release)
+    }
+
     fn show_state(&self, held: &bool, _: &Values) -> String {
         (if *held { "held" } else { "free" }).to_owned()
     }

@@ -208,6 +208,10 @@ impl Model for Register {
         Some(values.value(*state).clone())
     }
 
+    fn renumber(&self, state: &ValueId, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<ValueId> {
+        Some(new(*state))
+    }
+
     fn show_state(&self, state: &ValueId, values: &Values) -> String {
         values.text(*state)
     }

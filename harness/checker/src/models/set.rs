@@ -199,6 +199,15 @@ impl Model for Set {
         vec![Box::new(SetRules)]
     }
 
+    fn state_after(&self, op: &SetOp) -> Option<Multiset> {
+        let SetOp::Read(elements) = op else { return None };
+        Some(elements.list.iter().copied().collect())
+    }
+
+    fn renumber(&self, state: &Multiset, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Multiset> {
+        Some(state.iter().map(new).collect())
+    }
+
     fn show_state(&self, state: &Multiset, values: &Values) -> String {
         shown(&state.iter().collect::<Vec<_>>(), values)
     }

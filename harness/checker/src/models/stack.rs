@@ -56,6 +56,10 @@ impl Discipline for Lifo {
         state.iter_back().collect()
     }
 
+    fn renumber(state: &Sequence, new: &mut dyn FnMut(ValueId) -> ValueId) -> Sequence {
+        Self::held(state).into_iter().rev().map(new).collect()
+    }
+
     fn heap_bytes(_: &Sequence) -> usize {
         Sequence::bytes_of_a_version()
     }

@@ -90,6 +90,10 @@ impl Discipline for Unordered {
         state.held.iter().collect()
     }
 
+    fn renumber(state: &Bag, new: &mut dyn FnMut(ValueId) -> ValueId) -> Bag {
+        Bag { held: state.held.iter().map(new).collect(), unknown_removals: state.unknown_removals }
+    }
+
     fn heap_bytes(state: &Bag) -> usize {
         state.held.bytes_of_a_version()
     }

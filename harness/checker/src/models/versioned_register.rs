@@ -202,6 +202,10 @@ impl Model for VersionedRegister {
         }
     }
 
+    fn renumber(&self, state: &Versioned, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Versioned> {
+        Some(state.map(|(value, version)| (new(value), version)))
+    }
+
     fn show_state(&self, state: &Versioned, values: &Values) -> String {
         match state {
             Some((value, version)) => format!("{} (version {version})", values.text(*value)),

@@ -10,6 +10,7 @@ mod golden;
 mod histories;
 mod locks;
 mod logs;
+mod online;
 mod oracle;
 mod proof;
 mod properties;

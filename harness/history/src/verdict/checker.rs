@@ -82,6 +82,12 @@ pub trait Checker: Send + Sync {
         None
     }
 
+    /// Whether a violation in a prefix of a history, whose open operations count as crashed, is one in the whole history. Only
+    /// such a checker can end a test early. This is false if the checker waits for something, or relies on the final reads.
+    fn judges_prefixes(&self) -> bool {
+        false
+    }
+
     /// Whether a finding of this checker says only that the nodes missed a deadline. Such a finding is withdrawn if the
     /// harness itself held them up.
     fn is_about_time(&self, _finding: &crate::verdict::Finding) -> bool {

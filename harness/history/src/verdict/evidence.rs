@@ -24,12 +24,23 @@ pub fn examine_with_evidence(
     budget: &Budget,
 ) -> (Judgement, Vec<EvidenceFile>) {
     let found = linearizability_checker.examine(history, budget, &Arc::default());
+    let files = evidence(linearizability_checker, history, &found, budget);
+    (found.judgement, files)
+}
+
+/// The files [`LINEARIZATION`] and [`MINIMAL`] for the result of a check. They have no content unless it is invalid.
+pub fn evidence(
+    linearizability_checker: &dyn LinearizabilityChecker,
+    history: &History,
+    found: &Examination,
+    budget: &Budget,
+) -> Vec<EvidenceFile> {
     let (visualization, minimal) = match found.judgement.valid {
-        Verdict::Invalid => show(linearizability_checker, history, &found, budget),
+        Verdict::Invalid if !found.keys.is_empty() => show(linearizability_checker, history, found, budget),
         _ => (None, None),
     };
     let files = [(LINEARIZATION, visualization), (MINIMAL, minimal)];
-    (found.judgement, files.map(|(name, content)| EvidenceFile { name, content }).into())
+    files.map(|(name, content)| EvidenceFile { name, content }).into()
 }
 
 /// The picture, and the minimal history where failures of this kind are cut down.

@@ -44,6 +44,21 @@ impl Judgement {
         self.add(Finding::new(Verdict::Unknown, kind, message));
     }
 
+    /// Takes into account a violation that was found while the history was still growing. If this judgement of the whole history
+    /// is unknown, the violation stands. If it is valid, one of the two checks is wrong, so it becomes unknown.
+    pub fn reconcile(&mut self, early: &Finding) {
+        match self.valid {
+            Verdict::Invalid => {}
+            Verdict::Unknown => self.add(early.clone()),
+            Verdict::Valid => {
+                let why = "the check of the whole history does not confirm a violation that was found in its beginning";
+                let finding =
+                    Finding::new(Verdict::Unknown, "unconfirmed", format!("{why}: {}", early.sentence()));
+                self.add(Finding { property: early.property.clone(), ..finding });
+            }
+        }
+    }
+
     /// Names the property in all findings.
     #[must_use]
     pub fn of_property(mut self, name: &str) -> Self {

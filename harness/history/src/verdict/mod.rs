@@ -37,7 +37,7 @@ pub mod wording;
 pub use availability::{Availability, Gap, Gaps};
 pub use certificate::Certificate;
 pub use checker::{Budget, Checker, CheckerInfo, EvidenceFile, Inputs, TestVerdict};
-pub use evidence::{LINEARIZATION, MINIMAL, examine_with_evidence};
+pub use evidence::{LINEARIZATION, MINIMAL, evidence, examine_with_evidence};
 pub use examination::{Examination, Failure, KeyExamination, Unsupported};
 pub use finding::{Facts, Finding, Findings, Interval, Message, MessageWriter, Part};
 pub use history::{History, Scope, View, clients};

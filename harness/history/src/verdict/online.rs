@@ -11,6 +11,8 @@ pub type Reread<'a> = dyn Fn(&[Option<Value>]) -> Option<History> + 'a;
 pub struct OnlineStatus {
     /// The number of completed operations that are decided.
     pub checked: u64,
+    /// The keys that are not followed any further. Only [`OnlineChecker::finish`] decides them.
+    pub deferred: Vec<Option<Value>>,
     /// The first violation that no later event can excuse.
     pub violation: Option<Finding>,
 }

@@ -227,6 +227,13 @@ impl Model for Kv {
         }
     }
 
+    fn renumber(&self, state: &Held, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Held> {
+        Some(match state {
+            Held::Text(text) => Held::Text(Text::new(&text.whole())),
+            Held::Other(value) => Held::Other(new(*value)),
+        })
+    }
+
     fn show_state(&self, state: &Held, values: &Values) -> String {
         match state {
             Held::Text(text) => show_text(text),

@@ -1,0 +1,109 @@
+//! The verdict at the end of the history. The ordinary checker judges the keys that are not known to be valid, and the others are
+//! added to its counts.
+
+use ordalia_history::Value;
+use ordalia_history::verdict::{EvidenceFile, Examination, Failure, Finding, Reread, evidence};
+
+use super::{Key, Online, Stage};
+use crate::linearizable::judgement::{MAX_EXPLAINED, NOTHING, also_failing};
+use crate::{History, Judgement, Verdict};
+
+/// The keys of a history, by what becomes of them.
+#[derive(Default)]
+struct Sorted<'k, 'a> {
+    /// The keys that are read again.
+    reread: Vec<Option<Value>>,
+    /// The invalid keys that failed too late to be explained, in the order of their failures.
+    unexplained: Vec<Option<Value>>,
+    /// All keys that are not read again.
+    counted: Vec<&'k Key<'a>>,
+}
+
+impl<'a> Online<'a> {
+    pub(super) fn conclude(&self, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+        let Sorted { reread: names, unexplained, counted } = self.sort_keys();
+        // Without operations, the ordinary checker still names the model and the algorithm.
+        let mut history =
+            History { events: Vec::new(), operations: self.unsupported.iter().cloned().collect() };
+        let mut is_unread = false;
+        if self.unsupported.is_none() && !names.is_empty() {
+            match reread(&names) {
+                Some(whole) => history = whole,
+                None => is_unread = true,
+            }
+        }
+        let mut found = self.checker.examine(&history, &self.budget, &Default::default());
+        if self.unsupported.is_none() {
+            list_failing(&mut found, &history, &unexplained);
+            let has_nothing = !is_unread && !counted.iter().any(|key| key.is_observed);
+            found.judgement.findings.retain(|finding| has_nothing || finding.kind != NOTHING);
+            self.complete(&mut found.judgement, is_unread);
+            count(&mut found.judgement, &counted, unexplained.len());
+        }
+        found.judgement = found.judgement.of_property(self.checker.name());
+        let files = evidence(self.checker, &history, &found, &self.budget);
+        (found.judgement, files)
+    }
+
+    fn sort_keys(&self) -> Sorted<'_, 'a> {
+        let (mut sorted, mut violated) = (Sorted::default(), Vec::new());
+        for key in &self.keys {
+            match key.stage {
+                Stage::Followed(_) if key.unchecked == 0 => sorted.counted.push(key),
+                Stage::Followed(_) | Stage::Deferred => sorted.reread.push(key.name.clone()),
+                Stage::Violated(index) => violated.push((index, key)),
+            }
+        }
+        violated.sort_by_key(|(index, _)| *index);
+        let unexplained = violated.split_off(MAX_EXPLAINED.min(violated.len()));
+        sorted.reread.extend(violated.iter().map(|(_, key)| key.name.clone()));
+        sorted.unexplained.extend(unexplained.iter().map(|(_, key)| key.name.clone()));
+        sorted.counted.extend(unexplained.iter().map(|(_, key)| *key));
+        sorted
+    }
+
+    /// Adds what the ordinary checker could not know, and sets the verdict to that of the findings.
+    fn complete(&self, judgement: &mut Judgement, is_unread: bool) {
+        let worst = judgement.findings.iter().map(|finding| finding.valid).max();
+        judgement.valid = worst.unwrap_or(Verdict::Valid);
+        if is_unread {
+            judgement.unknown("unread", "some keys could not be read again, to be checked as a whole");
+        }
+        self.status.violation.iter().for_each(|violation| judgement.reconcile(violation));
+    }
+}
+
+/// Lists the keys that were not read again among those that also fail.
+fn list_failing(found: &mut Examination, history: &History, unexplained: &[Option<Value>]) {
+    let failure = |at: Option<usize>| history.operations.get(at?)?.complete_index;
+    let mut failing: Vec<_> =
+        found.keys.iter().filter_map(|key| Some((failure(key.stuck)?, &key.key))).collect();
+    let findings = &mut found.judgement.findings;
+    let Some(first) = findings.iter().position(|finding| finding.valid == Verdict::Invalid) else { return };
+    if !unexplained.is_empty() {
+        failing.sort_by_key(|(index, _)| *index);
+        let others = also_failing(failing.iter().skip(1).map(|(_, key)| *key).chain(unexplained));
+        let listed = first + 1..first + 1 + usize::from(failing.len() > 1);
+        findings.splice(listed, [Finding::new(Verdict::Invalid, Failure::UNEXPLAINED, others)]);
+    }
+}
+
+/// Adds the keys that were not read again to the details of a judgement.
+fn count(judgement: &mut Judgement, keys: &[&Key<'_>], failing: usize) {
+    let sum = |of: fn(&Key<'_>) -> u64| keys.iter().map(|key| of(key)).sum::<u64>();
+    for (name, more) in [
+        ("keys_checked", keys.len() as u64),
+        ("keys_observed", sum(|key| key.is_observed.into())),
+        ("operations", sum(|key| key.operations)),
+        ("crashed", sum(|key| key.crashed)),
+        ("failing_key_count", failing as u64),
+    ] {
+        let so_far = judgement.details.get(name).and_then(Value::as_u64).unwrap_or(0);
+        judgement.detail(name, so_far + more);
+    }
+    if let Some(Value::Object(deciders)) = judgement.details.get_mut("decided_by")
+        && !keys.is_empty()
+    {
+        deciders.insert("online".to_owned(), keys.len().into());
+    }
+}

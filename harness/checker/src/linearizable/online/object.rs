@@ -1,0 +1,151 @@
+//! An object in some state, without the type of its model. Only this file is compiled for each model.
+
+use ordalia_history::{Operation, Value};
+
+use crate::linearizable::{Algorithm, BudgetTracker, Call, Finding, Model, Parsed, Task, Values};
+
+/// The most values that a state may need. They are numbered again for each search.
+const MAX_VALUES: usize = 1 << 16;
+
+/// What an operation is to the model.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Role {
+    /// It took effect. `observes` says whether its result depends on the state.
+    Required { observes: bool },
+    /// It may take effect.
+    Optional,
+    /// It has no effect, and shows nothing.
+    Ignored,
+}
+
+/// The result of a search. Operations are named by their position in its input.
+pub(super) enum Found {
+    /// This order is legal.
+    Legal(Vec<usize>),
+    /// No order passes the completion of this operation.
+    Illegal(usize),
+    /// The budget ran out, or the algorithm does not apply.
+    Exhausted,
+    /// The model does not support one of the operations. An open one may still get a result that it supports.
+    Unsupported,
+}
+
+/// An object in one state.
+pub(super) trait Object<'a>: Send {
+    /// What an operation is to the model; `None` if it is not supported.
+    fn role(&self, operation: &Operation, values: &mut Values) -> Option<Role>;
+
+    /// Whether the model takes two operations for the same, apart from their outcomes.
+    fn are_same(&self, one: &Operation, other: &Operation) -> bool;
+
+    /// Searches for a legal order from this state. The operations are in order of invocation, each with the index of its
+    /// completion, or `None` if it need not take effect.
+    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found;
+
+    /// The object after these operations; `None` if they are not legal, or if its state is too large.
+    fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>>;
+
+    /// The object after an operation, whatever came before it; `None` unless its result shows the state.
+    fn after_anchor(&self, operation: &Operation) -> Option<Box<dyn Object<'a> + 'a>>;
+
+    /// The result of an operation as the end of a sentence: `returned 3`.
+    fn claim(&self, operation: &Operation) -> String;
+}
+
+struct InState<'a, M: Model> {
+    model: &'a M,
+    algorithm: &'a dyn Algorithm<M>,
+    state: M::State,
+    /// The values that the state refers to, as [`Values::into_list`] gives them.
+    values: Box<[Value]>,
+}
+
+/// The object before its first operation.
+pub(super) fn initial<'a, M: Model>(
+    model: &'a M,
+    algorithm: &'a dyn Algorithm<M>,
+) -> Box<dyn Object<'a> + 'a> {
+    let mut values = Values::default();
+    let state = model.init(&mut values);
+    Box::new(InState { model, algorithm, state, values: values.into_list() })
+}
+
+impl<'a, M: Model> InState<'a, M> {
+    /// The parsed operation; `None` if it is ignored or not supported.
+    fn op(&self, operation: &Operation, values: &mut Values) -> Option<M::Op> {
+        match self.model.parse(operation, values).ok()? {
+            Parsed::Required(op) | Parsed::Optional(op) => Some(op),
+            Parsed::Ignored => None,
+        }
+    }
+
+    fn with(&self, state: M::State, values: Values) -> Option<Box<dyn Object<'a> + 'a>> {
+        let (model, algorithm, values) = (self.model, self.algorithm, values.into_list());
+        (values.len() <= MAX_VALUES).then(|| Box::new(Self { model, algorithm, state, values }) as _)
+    }
+}
+
+impl<'a, M: Model> Object<'a> for InState<'a, M> {
+    fn role(&self, operation: &Operation, values: &mut Values) -> Option<Role> {
+        Some(match self.model.parse(operation, values).ok()? {
+            Parsed::Required(op) => Role::Required { observes: self.model.depends_on_state(&op) },
+            Parsed::Optional(_) => Role::Optional,
+            Parsed::Ignored => Role::Ignored,
+        })
+    }
+
+    fn are_same(&self, one: &Operation, other: &Operation) -> bool {
+        let values = &mut Values::default();
+        self.op(one, values) == self.op(other, values)
+    }
+
+    fn search(&self, operations: &[(&Operation, Option<u64>)], tracker: &BudgetTracker) -> Found {
+        let (mut values, mut sources) = (Values::of_list(&self.values), Vec::new());
+        let mut task = Task { init: self.state.clone(), calls: Vec::with_capacity(operations.len()) };
+        for (source, &(operation, complete)) in operations.iter().enumerate() {
+            match self.model.parse(operation, &mut values) {
+                Ok(Parsed::Required(op) | Parsed::Optional(op)) => {
+                    task.calls.push(Call { op, invoke: operation.invoke_index, complete });
+                    sources.push(source);
+                }
+                Ok(Parsed::Ignored) => {}
+                Err(_) => return Found::Unsupported,
+            }
+        }
+        let step = |state, call: &usize| self.model.step(&state, &task.calls[*call].op);
+        match self.algorithm.decide(self.model, &task, tracker).0 {
+            // A decision procedure of a user may assume that every history begins in the initial state of the model.
+            Finding::Linearizable { order } if order.iter().try_fold(task.init.clone(), step).is_none() => {
+                Found::Exhausted
+            }
+            Finding::Linearizable { order } => {
+                Found::Legal(order.iter().map(|call| sources[*call]).collect())
+            }
+            Finding::NotLinearizable(counterexample) => Found::Illegal(sources[counterexample.stuck]),
+            Finding::Exhausted { .. } => Found::Exhausted,
+        }
+    }
+
+    fn after(&self, order: &[&Operation]) -> Option<Box<dyn Object<'a> + 'a>> {
+        let (mut state, mut values) = (self.state.clone(), Values::of_list(&self.values));
+        for operation in order {
+            state = self.model.step(&state, &self.op(operation, &mut values)?)?;
+        }
+        let mut kept = Values::default();
+        match self.model.renumber(&state, &mut |old| kept.intern(values.value(old))) {
+            Some(renumbered) => self.with(renumbered, kept),
+            None => self.with(state, values),
+        }
+    }
+
+    fn after_anchor(&self, operation: &Operation) -> Option<Box<dyn Object<'a> + 'a>> {
+        let mut values = Values::default();
+        let state = self.model.state_after(&self.op(operation, &mut values)?)?;
+        self.with(state, values)
+    }
+
+    fn claim(&self, operation: &Operation) -> String {
+        let mut values = Values::default();
+        self.op(operation, &mut values).map(|op| self.model.claim(&op, &values)).unwrap_or_default()
+    }
+}

@@ -1,0 +1,294 @@
+//! Compares the online checker with the ordinary one, for every model. The windows are small, so that short histories have many cuts.
+//!
+//! ```text
+//! ORDALIA_SOAK=200000 cargo test --release -p ordalia-checker online -- --ignored --nocapture
+//! ```
+
+use std::cell::Cell as Counted;
+
+use ordalia_checker::linearizable::Model;
+use ordalia_checker::models::{
+    Counter, FencedLock, FifoQueue, Kv, Leader, MultiRegister, Mutex, Register, Set, Stack, UnorderedQueue,
+    VersionedRegister,
+};
+use ordalia_checker::{Budget, Checker, History, Judgement, Linearizable, Verdict};
+use ordalia_history::verdict::{EvidenceFile, MINIMAL, OnlineStatus};
+use ordalia_history::{Operation, Outcome, Process};
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde_json::{Map, Value, json};
+
+use crate::support::objects::{
+    Answer, Cell, Elements, End, Entry, Line, Maker, Numbered, Object, Pair, Tally, Terms, flip, simulate,
+};
+
+/// What the online checker made of a history.
+struct Followed {
+    /// The status after the last event.
+    status: OnlineStatus,
+    judgement: Judgement,
+    files: Vec<EvidenceFile>,
+    /// The number of keys that were read again.
+    reread: usize,
+}
+
+fn history(operations: &[Operation]) -> History {
+    History { events: Vec::new(), operations: operations.to_vec() }
+}
+
+/// Follows the operations, and asks for the status after every `period` events.
+fn follow<M: Model>(
+    checker: &Linearizable<M>,
+    operations: &[Operation],
+    window: usize,
+    period: usize,
+) -> Followed {
+    let events =
+        operations.iter().map(|one| [(one.invoke_index, one), (one.complete_index.unwrap_or(u64::MAX), one)]);
+    let mut events: Vec<_> = events.flatten().collect();
+    events.sort_by_key(|(index, _)| *index);
+    let mut online = checker.online_with_window(&Budget::default(), window);
+    for (number, (index, one)) in (1..).zip(events) {
+        if index == one.invoke_index {
+            let (outcome, output) = (Outcome::Info, Value::Null);
+            online.invoked(&Operation { outcome, output, error: None, complete_index: None, ..one.clone() });
+        } else {
+            online.completed(one);
+        }
+        if number % period == 0 {
+            online.status();
+        }
+    }
+    let (status, reread) = (online.status(), Counted::new(0));
+    let (judgement, files) = online.finish(&|keys| {
+        reread.set(keys.len());
+        Some(history(&Vec::from_iter(operations.iter().filter(|one| keys.contains(&one.key)).cloned())))
+    });
+    Followed { status, judgement, files, reread: reread.get() }
+}
+
+/// Asserts that the two checkers agree, and that a violation that was reported early is one.
+fn compare<M: Model>(checker: &Linearizable<M>, operations: &[Operation], followed: &Followed) {
+    let (expected, files) = checker.check_with_evidence(&history(operations), &Budget::default());
+    let Followed { status, judgement, .. } = followed;
+    assert_eq!((judgement.valid, &judgement.findings), (expected.valid, &expected.findings));
+    assert!(status.violation.is_none() || expected.valid == Verdict::Invalid, "{status:?}");
+    for name in ["keys_checked", "keys_observed", "operations", "crashed", "failing_key_count"] {
+        assert_eq!(judgement.details.get(name), expected.details.get(name), "{name}");
+    }
+    let minimal = |files: &[EvidenceFile]| files.iter().find(|file| file.name == MINIMAL).cloned();
+    assert_eq!(minimal(&followed.files), minimal(&files));
+}
+
+/// Gives most crashed operations a completion, as a client does that gives up. The others stay open.
+fn time_out(rng: &mut ChaCha8Rng, operations: &mut [Operation]) {
+    for one in operations {
+        one.invoke_index *= 2;
+        one.complete_index = match one.complete_index {
+            Some(index) => Some(2 * index),
+            None => rng.random_bool(0.8).then(|| one.invoke_index + 1 + 2 * rng.random_range(0..20)),
+        };
+    }
+}
+
+/// Gives each operation the first process that has none open, so that a lock can be released by its owner.
+fn assign_processes(operations: &mut [Operation]) {
+    let mut busy_until = vec![0; operations.len()];
+    for one in operations {
+        let process = busy_until.iter().position(|end| *end < one.invoke_index).unwrap();
+        busy_until[process] = one.complete_index.unwrap_or(u64::MAX);
+        one.process = Process::Client(process as u64);
+    }
+}
+
+/// How the online checker has decided the histories of a model.
+#[derive(Debug, Default)]
+struct Tried {
+    valid: u64,
+    violated: u64,
+    deferred: u64,
+}
+
+fn random<M: Model>(model: M, make: Maker, rounds: u64) -> (&'static str, Tried) {
+    let (name, checker, mut tried) = (model.name(), Linearizable::new(model), Tried::default());
+    for round in 0..rounds {
+        let rng = &mut ChaCha8Rng::seed_from_u64(round);
+        let domain = [2, 3, 1_000][rng.random_range(0..3)];
+        let (clients, count) = (rng.random_range(1..5), rng.random_range(2..24));
+        let mut operations = simulate(rng, make().as_mut(), clients, count, domain);
+        (0..rng.random_range(0..3)).for_each(|_| flip(rng, &mut operations, make, domain));
+        time_out(rng, &mut operations);
+        assign_processes(&mut operations);
+        let (window, period) = ([1, 2, 4, 8, 16][rng.random_range(0..5)], rng.random_range(1..9));
+        let followed = follow(&checker, &operations, window, period);
+        let compared = std::panic::AssertUnwindSafe(|| compare(&checker, &operations, &followed));
+        assert!(std::panic::catch_unwind(compared).is_ok(), "{name}, round {round}");
+        *match followed.status.violation {
+            Some(_) => &mut tried.violated,
+            None if followed.reread > 0 => &mut tried.deferred,
+            None => &mut tried.valid,
+        } += 1;
+    }
+    (name, tried)
+}
+
+/// A lock that returns a fencing token.
+#[derive(Default)]
+struct Lock {
+    is_held: bool,
+    token: u64,
+}
+
+impl Object for Lock {
+    fn request(&self, rng: &mut ChaCha8Rng, _: i64) -> (&'static str, Value) {
+        (if rng.random_bool(0.5) { "acquire" } else { "release" }, Value::Null)
+    }
+
+    fn answer(&mut self, f: &str, _: &Value) -> Answer {
+        self.token += 1;
+        match (f, std::mem::replace(&mut self.is_held, f == "acquire")) {
+            ("acquire", true) => Err("held"),
+            ("release", false) => Err("not-held"),
+            _ => Ok(json!(self.token)),
+        }
+    }
+}
+
+fn cas_register() -> Box<dyn Object> {
+    Box::new(Cell { value: Value::Null, with_cas: true })
+}
+
+fn random_of_all(rounds: u64) -> Vec<(&'static str, Tried)> {
+    vec![
+        random(Register::new(Value::Null), || Box::<Cell>::default(), rounds),
+        random(Register::with_cas(Value::Null), cas_register, rounds),
+        random(VersionedRegister::default(), || Box::<Numbered>::default(), rounds),
+        random(Kv::default(), || Box::new(Entry { value: None, missing: Value::Null }), rounds),
+        random(Kv::new(json!("")), || Box::new(Entry { value: None, missing: json!("") }), rounds),
+        random(MultiRegister::new(Map::new()), || Box::<Pair>::default(), rounds),
+        random(Leader, || Box::<Terms>::default(), rounds),
+        random(Set::default(), || Box::<Elements>::default(), rounds),
+        random(FifoQueue::default(), || Box::new(Line::new(End::Front)), rounds),
+        random(UnorderedQueue::default(), || Box::new(Line::new(End::Anywhere)), rounds),
+        random(Stack::default(), || Box::new(Line::new(End::Back)), rounds),
+        random(Counter::new(0), || Box::<Tally>::default(), rounds),
+        random(Mutex::default(), || Box::<Lock>::default(), rounds),
+        random(FencedLock, || Box::<Lock>::default(), rounds),
+    ]
+}
+
+#[test]
+fn random_histories_of_every_model_get_the_ordinary_verdict() {
+    for (name, tried) in random_of_all(40) {
+        assert!(tried.valid > 0 && tried.violated > 0, "{name}: {tried:?}");
+    }
+}
+
+#[test]
+#[ignore = "runs for minutes; the command is at the top of this file"]
+fn soak() {
+    let histories = std::env::var("ORDALIA_SOAK").map_or(200_000, |text| text.parse().unwrap());
+    for (name, tried) in random_of_all(histories / random_of_all(0).len() as u64) {
+        println!("{name}: {tried:?}");
+    }
+}
+
+/// Operations of one client after each other: the name and the value of each. Reads return their value.
+fn in_turn(
+    key: u64,
+    first: u64,
+    operations: impl IntoIterator<Item = (&'static str, u64)>,
+) -> Vec<Operation> {
+    let operation = |(number, (f, value)): (u64, (&str, u64))| Operation {
+        process: Process::Client(key),
+        f: f.into(),
+        key: Some(key.into()),
+        input: if f == "read" { Value::Null } else { value.into() },
+        output: value.into(),
+        outcome: Outcome::Ok,
+        error: None,
+        node: None,
+        invoked_ns: 4 * number,
+        intended_ns: None,
+        completed_ns: Some(4 * number + 2),
+        invoke_index: 4 * number,
+        complete_index: Some(4 * number + 2),
+    };
+    (first..).zip(operations).map(operation).collect()
+}
+
+fn written_and_read(values: std::ops::Range<u64>) -> impl Iterator<Item = (&'static str, u64)> {
+    values.flat_map(|value| [("write", value), ("read", value)])
+}
+
+fn register() -> Linearizable<Register> {
+    Linearizable::new(Register::with_cas(Value::Null))
+}
+
+#[test]
+fn a_busy_key_with_crashes_is_never_read_again() {
+    let rng = &mut ChaCha8Rng::seed_from_u64(1);
+    let mut operations = simulate(rng, cas_register().as_mut(), 5, 5_000, i64::MAX);
+    time_out(rng, &mut operations);
+    let followed = follow(&register(), &operations, 64, usize::MAX);
+    assert_eq!((followed.judgement.valid, followed.reread), (Verdict::Valid, 0));
+    assert_eq!(followed.status, OnlineStatus { checked: 5_000, ..OnlineStatus::default() });
+}
+
+#[test]
+fn a_stale_read_is_found_after_its_write_was_forgotten() {
+    let operations = in_turn(0, 0, written_and_read(0..100).chain([("read", 3)]));
+    let followed = follow(&register(), &operations, 16, usize::MAX);
+    let violation = followed.status.violation.as_ref().unwrap();
+    assert_eq!((violation.property.as_str(), violation.facts.wrong), ("linearizable", Some(800)));
+    assert_eq!(followed.judgement.kinds(), ["stale-read"]);
+    compare(&register(), &operations, &followed);
+}
+
+#[test]
+fn a_write_that_crashed_or_is_open_may_take_effect_after_many_cuts() {
+    let last = 4 * 400 + 1;
+    for (outcome, complete_index, expected) in [
+        (Outcome::Info, Some(1), Verdict::Valid),
+        (Outcome::Info, None, Verdict::Valid),
+        (Outcome::Ok, Some(last), Verdict::Valid),
+        (Outcome::Fail, Some(last), Verdict::Invalid),
+    ] {
+        // Cuts must go on while it is open, also after one of them has used it.
+        let seen = written_and_read(1..100).chain([("read", 0)]).chain(written_and_read(100..200));
+        let mut operations = in_turn(0, 0, [("write", 0)].into_iter().chain(seen));
+        operations[0] = Operation { outcome, complete_index, ..operations[0].clone() };
+        let followed = follow(&register(), &operations, 2, 1);
+        assert_eq!((followed.judgement.valid, followed.reread == 0), (expected, expected == Verdict::Valid));
+        compare(&register(), &operations, &followed);
+    }
+}
+
+#[test]
+fn a_crashed_write_takes_effect_only_once() {
+    let twice = [("write", 0), ("read", 0)].into_iter().chain(written_and_read(1..50)).chain([("read", 0)]);
+    let mut operations = in_turn(0, 0, twice);
+    operations[0].outcome = Outcome::Info;
+    let followed = follow(&register(), &operations, 4, 1);
+    assert_eq!(
+        (followed.judgement.valid, &followed.status.deferred),
+        (Verdict::Invalid, &vec![Some(json!(0))])
+    );
+}
+
+#[test]
+fn only_the_first_invalid_keys_are_read_again_and_all_are_listed() {
+    let key = |key: u64| in_turn(key, 3 * key, [("write", 1), ("write", 2), ("read", 1 + key % 2)]);
+    let operations: Vec<_> = (0..140).flat_map(key).collect();
+    let followed = follow(&register(), &operations, 4, usize::MAX);
+    assert_eq!((followed.reread, &followed.judgement.details["failing_key_count"]), (50, &json!(70)));
+    compare(&register(), &operations, &followed);
+}
+
+#[test]
+fn an_unsupported_operation_makes_the_verdict_unknown() {
+    let operations = in_turn(0, 0, [("write", 1), ("read", 2), ("launch", 3), ("land", 4)]);
+    let followed = follow(&register(), &operations, 4, 1);
+    assert_eq!(followed.judgement.valid, Verdict::Unknown);
+    compare(&register(), &operations, &followed);
+}
