@@ -18,7 +18,7 @@ use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys, key};
 use crate::shared::settings::{reads_value, request_key, with_general};
-use crate::shared::translated::Translated;
+use crate::shared::translated::{Translated, Translation};
 
 /// The name of the second workload, and of its operation.
 pub(crate) const TRANSFER: &str = "transfer";
@@ -158,7 +158,7 @@ impl Workload for Store {
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
         let mut linearizable = models::Kv::default().checker();
         if self.has_transfers {
-            let translate = without_transfers;
+            let translate = Translation::Each(unless_transfer);
             linearizable = Box::new(Translated { name: "linearizable", translate, checker: linearizable });
         }
         let stats = Stats::default()
@@ -169,7 +169,7 @@ impl Workload for Store {
     }
 }
 
-/// The operations on keys.
-fn without_transfers(all: &[Operation]) -> Vec<Operation> {
-    all.iter().filter(|one| one.f != TRANSFER).cloned().collect()
+/// The operation, if it concerns a key.
+fn unless_transfer(one: &Operation) -> Vec<Operation> {
+    Vec::from_iter((one.f != TRANSFER).then(|| one.clone()))
 }

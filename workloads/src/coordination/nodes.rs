@@ -16,7 +16,7 @@ use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys, key};
 use crate::shared::settings::{SESSION_TIMEOUT_MS, key_text, reads_value, with_general};
-use crate::shared::translated::Translated;
+use crate::shared::translated::{Translated, Translation};
 
 /// The generators and checkers of the workload `nodes`.
 pub struct Nodes {
@@ -131,7 +131,7 @@ impl Workload for Nodes {
     }
 
     fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        let (translate, checker) = (in_words_of_kv, models::Kv::default().checker());
+        let (translate, checker) = (Translation::Each(in_words_of_kv), models::Kv::default().checker());
         let stats = Stats::default()
             .expecting(["read", "create", "remove"])
             .observing(&["create", "remove", "replace"], |one| one.f == "remove" || reads_value(one));
@@ -142,12 +142,8 @@ impl Workload for Nodes {
     }
 }
 
-/// The history of each node in the words of a key-value store.
-fn in_words_of_kv(all: &[Operation]) -> Vec<Operation> {
-    all.iter().flat_map(translate).collect()
-}
-
-fn translate(one: &Operation) -> Vec<Operation> {
+/// An operation on a node in the words of a key-value store.
+fn in_words_of_kv(one: &Operation) -> Vec<Operation> {
     let value = one.input.get(0).cloned().unwrap_or_default();
     let with = |f: &str, input| Operation { f: f.into(), input, ..one.clone() };
     match one.f.as_str() {

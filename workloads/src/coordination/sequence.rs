@@ -14,7 +14,7 @@ use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest, 
 
 use crate::shared::keys::{Draws, Keys, keyed};
 use crate::shared::settings::{has_elements, key_text, with_general};
-use crate::shared::translated::Translated;
+use crate::shared::translated::{Translated, Translation};
 
 /// The generators and checkers of the workload `sequence`.
 pub struct Sequence {
@@ -128,8 +128,16 @@ impl Workload for Sequence {
             .sparing(["parent"]);
         with_general(
             vec![
-                Box::new(Translated { name: "numbers", translate: in_words_of_a_counter, checker: numbers }),
-                Box::new(Translated { name: "lists", translate: in_words_of_a_set, checker: nodes }),
+                Box::new(Translated {
+                    name: "numbers",
+                    translate: Translation::Each(in_words_of_a_counter),
+                    checker: numbers,
+                }),
+                Box::new(Translated {
+                    name: "lists",
+                    translate: Translation::Whole(in_words_of_a_set),
+                    checker: nodes,
+                }),
             ],
             stats,
         )
@@ -137,9 +145,8 @@ impl Workload for Sequence {
 }
 
 /// Each node increments the counter of its parent.
-fn in_words_of_a_counter(all: &[Operation]) -> Vec<Operation> {
-    let created = all.iter().filter(|one| one.f == "create");
-    created.map(|one| Operation { f: "increment".into(), ..one.clone() }).collect()
+fn in_words_of_a_counter(one: &Operation) -> Vec<Operation> {
+    Vec::from_iter((one.f == "create").then(|| Operation { f: "increment".into(), ..one.clone() }))
 }
 
 /// A parent is the set of the numbers of its children. If a creation has an unknown outcome, its number is unknown too,

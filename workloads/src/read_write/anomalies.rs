@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use ordalia_checker::wording::{OfKey, by_key, describe, expected, found, of_key, wrong};
 use ordalia_checker::{
     Budget, Checker, Findings, Inputs, Judgement, Measured, Message, Metric, Unit, Verdict, View, message,
-    models,
 };
+use ordalia_history::verdict::OnlineChecker;
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::kv::Guarantee;
 use serde::Deserialize;
+
+use super::atomic::{LINEARIZABLE, OnlineAtomic};
 
 /// Checks one guarantee, if the reads promise it.
 pub(super) struct Promised(pub Guarantee);
@@ -20,11 +22,11 @@ pub(super) struct Promised(pub Guarantee);
 /// A read, and the earlier operation that had a newer value. Without one, nobody wrote the value of the read.
 type Anomaly<'a> = (&'a Operation, Option<&'a Operation>);
 
-fn is_read(one: &Operation) -> bool {
+pub(super) fn is_read(one: &Operation) -> bool {
     one.f == "read" && one.outcome == Outcome::Ok
 }
 
-fn value(one: &Operation) -> &Value {
+pub(super) fn value(one: &Operation) -> &Value {
     if one.f == "read" { &one.output[0] } else { &one.input }
 }
 
@@ -120,16 +122,21 @@ impl Checker for Promised {
             return judgement;
         }
         if self.0 == Guarantee::Atomic {
-            let plain: Vec<Operation> =
-                promised.iter().map(|one| Operation { output: value(one).clone(), ..one.clone() }).collect();
-            return models::Register::with_cas(Value::Null)
-                .checker()
-                .judge(&View { events: seen.events, operations: plain.into() }, budget);
+            return LINEARIZABLE.judge(&View { events: seen.events, operations: promised.into() }, budget);
         }
         for anomaly in by_key(&promised).iter().flat_map(|of| anomalies(of, self.0)) {
             findings.broken("anomaly", || sentence(anomaly));
         }
         findings.conclude()
+    }
+
+    fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+        (self.0 == Guarantee::Atomic).then(|| Box::new(OnlineAtomic::new(budget)) as _)
+    }
+
+    /// For the other guarantees, only a later read may show that the target does not promise them.
+    fn judges_prefixes(&self) -> bool {
+        matches!(self.0, Guarantee::Authentic | Guarantee::Atomic)
     }
 
     fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {

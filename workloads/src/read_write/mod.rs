@@ -3,6 +3,7 @@
 //! An answer names its [`Guarantee`]; one that names none is atomic. Anomalies that it does not rule out are counted.
 
 mod anomalies;
+mod atomic;
 mod balance;
 
 use anomalies::Promised;

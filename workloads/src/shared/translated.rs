@@ -3,15 +3,29 @@
 //! A workload names its operations as the service does, and some of them concern no object of the model. So the
 //! operations are translated first, and the others are left out.
 
-use ordalia_checker::{Budget, Checker, Judgement, View};
-use ordalia_history::Operation;
+use ordalia_checker::{Budget, Checker, History, Judgement, View, clients};
+use ordalia_history::verdict::{EvidenceFile, OnlineChecker, OnlineStatus, Reread};
+use ordalia_history::{Operation, Outcome, Value};
+
+/// Translates one operation to some on the same key, with the same invocation. One that is open must become those that it may
+/// have done.
+pub(crate) type TranslateOne = fn(&Operation) -> Vec<Operation>;
+
+/// How the operations of clients are translated.
+#[derive(Clone, Copy)]
+pub(crate) enum Translation {
+    /// Each operation alone.
+    Each(TranslateOne),
+    /// All operations together. Later ones can change the translation of earlier ones, so only a whole history is judged.
+    Whole(fn(&[Operation]) -> Vec<Operation>),
+}
 
 /// A checker of the translated history.
 pub(crate) struct Translated {
     /// The name of the checker in `verdict.json`.
     pub(crate) name: &'static str,
     /// The translation of the clients' operations.
-    pub(crate) translate: fn(&[Operation]) -> Vec<Operation>,
+    pub(crate) translate: Translation,
     /// The checker that knows the words of the translation.
     pub(crate) checker: Box<dyn Checker>,
 }
@@ -22,7 +36,63 @@ impl Checker for Translated {
     }
 
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
-        let operations = (self.translate)(&seen.operations);
+        let operations = match self.translate {
+            Translation::Each(translate) => seen.operations.iter().flat_map(translate).collect(),
+            Translation::Whole(translate) => translate(&seen.operations),
+        };
         self.checker.judge(&View { events: seen.events, operations: operations.into() }, budget)
+    }
+
+    fn online(&self, budget: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+        let Translation::Each(translate) = self.translate else { return None };
+        Some(Box::new(Online { name: self.name, translate, inner: self.checker.online(budget)?, surplus: 0 }))
+    }
+
+    fn judges_prefixes(&self) -> bool {
+        matches!(self.translate, Translation::Each(_)) && self.checker.judges_prefixes()
+    }
+}
+
+/// Translates the operations for an online checker.
+struct Online<'a> {
+    name: &'static str,
+    translate: TranslateOne,
+    inner: Box<dyn OnlineChecker + 'a>,
+    /// How many more completions the inner checker has seen than this one.
+    surplus: i64,
+}
+
+impl OnlineChecker for Online<'_> {
+    fn invoked(&mut self, operation: &Operation) {
+        (self.translate)(operation).iter().for_each(|one| self.inner.invoked(one));
+    }
+
+    fn completed(&mut self, operation: &Operation) {
+        let (outcome, output) = (Outcome::Info, Value::Null);
+        let open = Operation { outcome, output, error: None, ..operation.clone() };
+        let mut ended = (self.translate)(operation);
+        // What the operation may have done, and has not, must be ended too.
+        let undone = (self.translate)(&open).into_iter().skip(ended.len());
+        ended.extend(undone.map(|one| Operation { outcome: Outcome::Fail, ..one }));
+        ended.iter().for_each(|one| self.inner.completed(one));
+        self.surplus += ended.len() as i64 - 1;
+    }
+
+    fn status(&mut self) -> OnlineStatus {
+        let mut status = self.inner.status();
+        status.checked = status.checked.saturating_add_signed(-self.surplus);
+        status.violation.iter_mut().for_each(|finding| self.name.clone_into(&mut finding.property));
+        status
+    }
+
+    fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+        let Self { name, translate, inner, .. } = *self;
+        let (judgement, _) = inner.finish(&|keys| {
+            let History { events, operations } = reread(keys)?;
+            let operations = clients(&operations).flat_map(|(_, one)| translate(one)).collect();
+            Some(History { events, operations })
+        });
+        // The evidence would name operations that the history does not have.
+        (judgement.of_property(name), Vec::new())
     }
 }

@@ -1,0 +1,80 @@
+//! Checks `atomic` while the history grows: linearizability, as long as the reads promise it.
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use ordalia_checker::{Budget, Checker, Judgement, Verdict, models};
+use ordalia_history::verdict::{EvidenceFile, OnlineChecker, OnlineStatus, Reread};
+use ordalia_history::{Operation, Value};
+use ordalia_vocabulary::kv::Guarantee;
+use serde::Deserialize;
+
+use super::anomalies::{Promised, is_read, value};
+use crate::shared::translated::{Translated, Translation};
+
+/// Linearizability of the values, without the guarantees that reads return with them.
+pub(super) static LINEARIZABLE: LazyLock<Translated> = LazyLock::new(|| Translated {
+    name: "atomic",
+    translate: Translation::Each(|one| vec![Operation { output: value(one).clone(), ..one.clone() }]),
+    checker: models::Register::with_cas(Value::Null).checker(),
+});
+
+/// The online checker of `atomic`.
+pub(super) struct OnlineAtomic {
+    /// `None` once a read has promised less. Then the whole history is judged at its end.
+    inner: Option<Box<dyn OnlineChecker>>,
+    /// All keys, each with whether a read has promised that it is atomic. The answer that a key is absent promises nothing.
+    keys: HashMap<Option<Value>, bool>,
+    completed: u64,
+    budget: Budget,
+}
+
+impl OnlineAtomic {
+    pub(super) fn new(budget: &Budget) -> Self {
+        Self { inner: LINEARIZABLE.online(budget), keys: HashMap::new(), completed: 0, budget: *budget }
+    }
+}
+
+impl OnlineChecker for OnlineAtomic {
+    fn invoked(&mut self, operation: &Operation) {
+        self.inner.iter_mut().for_each(|inner| inner.invoked(operation));
+    }
+
+    fn completed(&mut self, operation: &Operation) {
+        self.completed += 1;
+        let is_promised = self.keys.entry(operation.key.clone()).or_default();
+        if is_read(operation) {
+            match Guarantee::deserialize(&operation.output[1]) {
+                Ok(Guarantee::Atomic) => *is_promised = true,
+                Err(_) if operation.output.is_array() => {}
+                _ => self.inner = None,
+            }
+        }
+        self.inner.iter_mut().for_each(|inner| inner.completed(operation));
+    }
+
+    fn status(&mut self) -> OnlineStatus {
+        let Some(inner) = &mut self.inner else {
+            return OnlineStatus { checked: self.completed, ..OnlineStatus::default() };
+        };
+        let (mut status, is_promised) =
+            (inner.status(), |key: &Option<Value>| self.keys.get(key) == Some(&true));
+        status.violation.take_if(|finding| !is_promised(&finding.facts.key));
+        status.deferred.retain(is_promised);
+        status
+    }
+
+    fn finish(self: Box<Self>, reread: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+        let Self { inner, keys, budget, .. } = *self;
+        if let Some(inner) = inner.filter(|_| keys.values().any(|is_promised| *is_promised)) {
+            return inner.finish(reread);
+        }
+        let checker = Promised(Guarantee::Atomic);
+        let Some(history) = reread(&Vec::from_iter(keys.into_keys())) else {
+            let mut judgement = Judgement::new(Verdict::Unknown);
+            judgement.unknown("unread", "the history could not be read again, to be checked as a whole");
+            return (judgement.of_property(checker.name()), Vec::new());
+        };
+        (checker.check(&history, &budget), Vec::new())
+    }
+}
