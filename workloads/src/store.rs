@@ -80,6 +80,7 @@ impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
         if let Some(last) = last.filter(|last| last.kind == EventType::Ok) {
             self.observe(last);
+            self.draws.forget_retired(&mut self.seen);
         }
         let key = key(self.draws.object());
         let choice = self.draws.rng.random_range(0..1000);

@@ -62,6 +62,7 @@ impl ClientGenerator for Client {
     fn next(&mut self, last: Option<&Event>) -> Option<Op> {
         if let Some(last) = last {
             self.observe(last);
+            self.draws.forget_retired(&mut self.seen);
         }
         let (number, choice) = self.draws.operation();
         // Every value is written only once, so a read identifies the write that it saw.

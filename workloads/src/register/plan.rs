@@ -1,5 +1,7 @@
 //! The operations of the load, in order.
 
+use std::collections::BTreeSet;
+
 use ordalia_generator::{LoadShape, Op};
 use ordalia_history::Value;
 use rand::{RngExt, SeedableRng};
@@ -52,10 +54,10 @@ impl Plan {
 
     /// The keys of the first `operations` operations, sorted.
     pub(crate) fn keys_used(mut self, operations: u64) -> Vec<u64> {
-        let mut keys: Vec<u64> = (0..operations).map(|_| self.step().0).collect();
-        keys.sort_unstable();
-        keys.dedup();
-        keys
+        let mut keys = BTreeSet::new();
+        // `collect` would first make a list with an entry for each operation.
+        keys.extend((0..operations).map(|_| self.step().0));
+        keys.into_iter().collect()
     }
 
     fn fresh_key(&mut self, least: u64, most: u64) -> Active {

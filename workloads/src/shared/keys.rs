@@ -4,6 +4,7 @@
 //! history of an object stays short, and checking stays fast however long the test runs. Each thread counts its own
 //! operations, so the threads change to the new objects at about the same time.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -13,6 +14,9 @@ use ordalia_generator::{Generator, Op, Thread, WorkloadSettings};
 use ordalia_history::Value;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+
+/// How many objects a thread may remember although they are no longer in use.
+const MOST_RETIRED: u64 = 256;
 
 /// The objects of a workload.
 #[derive(Clone)]
@@ -100,6 +104,17 @@ impl Draws {
         let drawn = (self.object(), self.rng.random_range(0..100));
         self.done += 1;
         drawn
+    }
+
+    /// Removes the objects that are no longer in use from what the thread knows, when there are many of them.
+    pub(crate) fn forget_retired<T>(&self, known: &mut BTreeMap<String, T>) {
+        let Keys { active, stay, .. } = self.keys;
+        if known.len() as u64 > 3 * active + MOST_RETIRED {
+            let first = (self.done / stay).saturating_sub(1) * active;
+            known.retain(|name, _| {
+                name.trim_start_matches('k').parse().is_ok_and(|number: u64| number >= first)
+            });
+        }
     }
 
     /// A value that no other operation writes.

@@ -1,5 +1,7 @@
 //! The requests that nodes have got, and the answers that are allowed.
 
+use std::collections::BTreeMap;
+
 use ordalia_generator::Reply;
 use ordalia_history::OpError;
 use ordalia_node::{ErrorCode, NodeId, Value};
@@ -12,6 +14,9 @@ use crate::clients::reply_of;
 /// A node and the number of its start.
 pub(super) type Incarnation = (NodeId, u32);
 
+/// So many of the latest requests are remembered at least. A late answer to an older one is dropped without a check.
+const REMEMBERED: usize = 1 << 15;
+
 struct Call {
     client: String,
     node: NodeId,
@@ -20,10 +25,12 @@ struct Call {
     answered_by: Option<Incarnation>,
 }
 
-/// All requests. The `msg_id` of each is its place, from 1.
+/// The requests. The `msg_id` of each is its number, from 1.
 #[derive(Default)]
 pub(super) struct Calls {
-    all: Vec<Call>,
+    /// The latest requests, and those for which a client still waits.
+    remembered: BTreeMap<u64, Call>,
+    count: u64,
     /// Whether a fault has repeated a message. A forwarded request may then be answered twice.
     pub has_duplicates: bool,
     served: u64,
@@ -32,23 +39,31 @@ pub(super) struct Calls {
 
 impl Calls {
     pub fn count(&self) -> u64 {
-        self.all.len() as u64
+        self.count
     }
 
     pub fn open(&mut self, client: &str, node: NodeId, kind: &str) -> (u64, oneshot::Receiver<Reply>) {
         let (waiting, answer) = oneshot::channel();
-        self.all.push(Call {
-            client: client.to_owned(),
-            node,
-            kind: kind.to_owned(),
-            waiting: Some(waiting),
-            answered_by: None,
-        });
+        self.count += 1;
+        if self.count.is_multiple_of(REMEMBERED as u64) {
+            let is_awaited = |call: &Call| call.waiting.as_ref().is_some_and(|waiting| !waiting.is_closed());
+            self.remembered.retain(|id, call| id + REMEMBERED as u64 > self.count || is_awaited(call));
+        }
+        self.remembered.insert(
+            self.count,
+            Call {
+                client: client.to_owned(),
+                node,
+                kind: kind.to_owned(),
+                waiting: Some(waiting),
+                answered_by: None,
+            },
+        );
         (self.count(), answer)
     }
 
     fn get(&mut self, id: u64) -> Option<&mut Call> {
-        self.all.get_mut(usize::try_from(id).ok()?.checked_sub(1)?)
+        self.remembered.get_mut(&id)
     }
 
     /// Gives a client its reply, unless it has one, or has given up.
@@ -63,6 +78,9 @@ impl Calls {
         let id = body["in_reply_to"]
             .as_u64()
             .ok_or("expected \"in_reply_to\" with the msg_id of a request in a message to a client")?;
+        if (1..=self.count).contains(&id) && !self.remembered.contains_key(&id) {
+            return Ok(id);
+        }
         let has_duplicates = self.has_duplicates;
         let call = self
             .get(id)
@@ -85,8 +103,11 @@ impl Calls {
 
     /// Ends the requests that wait for a node.
     pub fn abandon(&mut self, node: NodeId) {
-        for waiting in
-            self.all.iter_mut().filter(|call| call.node == node).filter_map(|call| call.waiting.take())
+        for waiting in self
+            .remembered
+            .values_mut()
+            .filter(|call| call.node == node)
+            .filter_map(|call| call.waiting.take())
         {
             let _ = waiting.send(Reply::Lost(OpError::with_text(
                 "connection-closed",
@@ -105,5 +126,25 @@ impl Calls {
     /// How many requests of clients were served, of how many.
     pub fn served(&self) -> (u64, u64) {
         (self.served, self.ended)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn old_requests_are_forgotten_unless_a_client_waits() {
+        let (mut calls, node) = (Calls::default(), NodeId::new(1));
+        let (awaited, mut reply) = calls.open("c0", node, "write");
+        (0..3 * REMEMBERED).for_each(|_| drop(calls.open("c1", node, "write")));
+        assert!(calls.remembered.len() <= 2 * REMEMBERED);
+        let mut answer = |client, id: u64| {
+            calls.answer((node, 1), client, &json!({"type": "write_ok", "in_reply_to": id}))
+        };
+        assert_eq!((answer("c0", awaited), answer("c1", 2)), (Ok(awaited), Ok(2)));
+        assert!(answer("c1", u64::MAX).is_err() && reply.try_recv().unwrap().is_answered());
     }
 }

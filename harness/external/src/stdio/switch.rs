@@ -1,5 +1,6 @@
 //! Decides where each message goes, and checks that nodes keep to the protocol. It never waits.
 
+use std::collections::VecDeque;
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,8 @@ use crate::big_integers;
 const FLOOD_LINES: u64 = 100_000;
 const FLOOD_BYTES: usize = 1 << 30;
 const FLOOD_TIME: Duration = Duration::from_secs(15);
+/// So many of the latest messages between nodes are remembered.
+const REMEMBERED: usize = 1 << 20;
 /// The sender of the hub's own requests.
 pub(super) const OWN_CLIENT: &str = "c9999";
 const TOPOLOGY: &str = "topology";
@@ -66,8 +69,10 @@ pub(super) struct Switch {
     pub trace: Trace,
     pub traffic: Traffic,
     services: Services,
-    /// The sender of each message between nodes, and whether it has arrived.
-    sent: Vec<(NodeId, bool)>,
+    /// The sender of each of the latest messages between nodes, and whether it has arrived.
+    sent: VecDeque<(NodeId, bool)>,
+    /// The number of the messages before those.
+    forgotten: usize,
     /// The request that each incarnation gets once, from when a client first makes it.
     topology: Option<Body>,
     token: String,
@@ -114,7 +119,8 @@ impl Switch {
             trace: Trace::create(&place.trace)?,
             traffic: Traffic::default(),
             services: Services::default(),
-            sent: Vec::new(),
+            sent: VecDeque::new(),
+            forgotten: 0,
             topology: None,
             token: place.token.clone(),
             rng: ChaCha8Rng::seed_from_u64(place.seed),
@@ -232,8 +238,12 @@ impl Switch {
         match to {
             Some(to) if to == node => Ok(Onward::Back(text.to_owned(), 1)),
             Some(to) => {
-                let number = self.sent.len();
-                self.sent.push((node, false));
+                let number = self.forgotten + self.sent.len();
+                if self.sent.len() == REMEMBERED {
+                    self.sent.pop_front();
+                    self.forgotten += 1;
+                }
+                self.sent.push_back((node, false));
                 self.trace.add(|| Happened::Sent { node, to, message: number as u64, text: summary(body) });
                 // The proxies tell messages apart by the beginning of their body, so the type must come first.
                 let body = Body::deserialize(body).map_or_else(|_| body.to_string(), |body| body.to_string());
@@ -289,7 +299,12 @@ impl Switch {
             return None;
         }
         let message: u64 = number.parse().ok()?;
-        let (from, has_arrived) = self.sent.get_mut(message as usize)?;
+        let Some(position) = (message as usize).checked_sub(self.forgotten) else {
+            // It may have arrived before.
+            self.calls.has_duplicates = true;
+            return self.give(node, text.to_owned()).then_some(());
+        };
+        let (from, has_arrived) = self.sent.get_mut(position)?;
         self.calls.has_duplicates |= std::mem::replace(has_arrived, true);
         let from = *from;
         self.give(node, text.to_owned())
