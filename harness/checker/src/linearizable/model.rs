@@ -27,7 +27,8 @@ pub trait Model: Send + Sync {
     /// The state of the object before the first operation.
     fn init(&self, values: &mut Values) -> Self::State;
 
-    /// Parses a recorded operation, and says whether it must or may have taken effect.
+    /// Parses a recorded operation, and says whether it must or may have taken effect. The online checker also parses
+    /// operations that are still open, as crashed ones. So a crashed operation must allow all that it could with any result.
     ///
     /// # Errors
     /// Fails if the model does not have such an operation, or if its value has the wrong shape.

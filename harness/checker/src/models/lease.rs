@@ -168,6 +168,18 @@ impl Model for Lease {
         vec![Box::new(TokenOrder)]
     }
 
+    fn state_after(&self, op: &LeaseOp) -> Option<LeaseState> {
+        let LeaseOp::Acquire(process, Some(token)) = *op else { return None };
+        Some(LeaseState { last: Some(token.number), holder: Some((process, true)) })
+    }
+
+    fn renumber(&self, state: &LeaseState, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<LeaseState> {
+        Some(LeaseState {
+            holder: state.holder.map(|(process, has_token)| (new(process), has_token)),
+            ..*state
+        })
+    }
+
     fn show_state(&self, state: &LeaseState, _: &Values) -> String {
         let token = state.last.map_or("no token yet".to_owned(), |last| format!("token {last}"));
         match state.holder {

@@ -246,6 +246,10 @@ impl Model for RevisionRegister {
         Some(Some((value, Revision::Known(returned?))))
     }
 
+    fn renumber(&self, state: &Revised, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Revised> {
+        Some(state.clone().map(|(value, revision)| (new(value), revision)))
+    }
+
     fn show_state(&self, state: &Revised, values: &Values) -> String {
         match state {
             Some((value, Revision::Known(revision))) => {

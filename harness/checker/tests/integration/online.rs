@@ -8,8 +8,8 @@ use std::cell::Cell as Counted;
 
 use ordalia_checker::linearizable::Model;
 use ordalia_checker::models::{
-    Counter, FencedLock, FifoQueue, Kv, Leader, MultiRegister, Mutex, Register, Set, Stack, UnorderedQueue,
-    VersionedRegister,
+    Counter, FencedLock, FifoQueue, Kv, Leader, Lease, MultiRegister, Mutex, Register, RevisionRegister, Set,
+    Stack, UnorderedQueue, VersionedRegister,
 };
 use ordalia_checker::{Budget, Checker, History, Judgement, Linearizable, Verdict};
 use ordalia_history::verdict::{EvidenceFile, MINIMAL, OnlineStatus};
@@ -173,6 +173,8 @@ fn random_of_all(rounds: u64) -> Vec<(&'static str, Tried)> {
         random(Stack::default(), || Box::new(Line::new(End::Back)), rounds),
         random(Counter::new(0), || Box::<Tally>::default(), rounds),
         random(Mutex::default(), || Box::<Lock>::default(), rounds),
+        random(Lease, || Box::<Lock>::default(), rounds),
+        random(RevisionRegister::default(), || Box::<Numbered>::default(), rounds),
         random(FencedLock, || Box::<Lock>::default(), rounds),
     ]
 }
