@@ -115,6 +115,8 @@ impl Draft {
 
     fn has_plain_others(&mut self) -> bool {
         self.others.sort_by(|one, other| one.0.cmp(&other.0));
-        self.others.windows(2).all(|pair| pair[0].0 != pair[1].0) && !self.has_other(|_| true)
+        self.others.windows(2).all(|pair| pair[0].0 != pair[1].0)
+            && self.others.iter().all(|(name, _)| name != super::fields::REBALANCES)
+            && !self.has_other(|_| true)
     }
 }

@@ -164,6 +164,22 @@ fn flatten(record: Map<String, Value>) -> Map<String, Value> {
     record
 }
 
+/// The field in which Jepsen's Kafka tests note which keys were rebalanced during a transaction.
+pub(super) const REBALANCES: &str = "rebalance-log";
+
+/// Makes the rebalances a step of their transaction, because an event has no further fields.
+fn with_rebalances(mut record: Map<String, Value>) -> Map<String, Value> {
+    let Some(log) = record.get(REBALANCES).and_then(Value::as_array) else { return record };
+    let keys = log.iter().filter_map(|rebalance| rebalance["keys"].as_array()).flatten().cloned().collect();
+    if let Some(Value::Array(steps)) = record.get_mut("value")
+        && steps.first().is_some_and(Value::is_array)
+    {
+        steps.push(vec!["rebalance".into(), Value::Array(keys)].into());
+        record.remove(REBALANCES);
+    }
+    record
+}
+
 /// The fields of one record, each with its position in [`Columns::all`]. A field counts as used only when it is taken.
 pub(super) struct Fields<'a, 'i> {
     pub columns: &'a mut Columns<'i>,
@@ -181,7 +197,7 @@ impl<'a, 'i> Fields<'a, 'i> {
     ) -> Result<Self, ParseError> {
         let is_of_jepsen = ["type", "f", "process", "value"].iter().all(|name| record.contains_key(*name));
         let mut fields = Self { columns, best: Default::default(), others: Vec::new(), is_of_jepsen };
-        for (name, value) in flatten(record) {
+        for (name, value) in with_rebalances(flatten(record)) {
             let at = fields.columns.find(&name, line)?;
             fields.place(at, value);
         }

@@ -3,6 +3,7 @@
 mod files;
 mod forms;
 mod jepsen;
+mod logs;
 
 use std::fs;
 use std::io::{BufRead, BufReader};
