@@ -25,4 +25,6 @@ ordalia_node::bugs! {
         "a session that ends also removes nodes that were removed and created again by others";
     WatchRemoved = "watch-removed",
         "a persistent watch ends when its node is removed";
+    WatchReplaced = "watch-replaced",
+        "a one-shot watch replaces the persistent watch that its session has on the node";
 }

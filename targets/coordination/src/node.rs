@@ -93,6 +93,7 @@ impl Node for Coordination {
         ("sequence-reused", &["sequence"]),
         ("old-owner", &["nodes"]),
         ("watch-removed", &["events"]),
+        ("watch-replaced", &["events"]),
         ("lease-kept", &["transfer"]),
     ];
     const CLAIMS: &[Claim] = &[

@@ -355,6 +355,9 @@ impl Tree {
         }
         let seen = read(&self.nodes, view, path)?;
         state.watched.insert(path.to_owned());
+        if mode == WatchMode::Once && self.bugs.has(Bug::WatchReplaced) {
+            self.watches.remove(session, path);
+        }
         self.watches.set(session, path, view, mode);
         Ok(seen)
     }

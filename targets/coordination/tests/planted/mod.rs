@@ -59,6 +59,11 @@ fn a_watch_that_ends_with_its_node_is_found() {
 }
 
 #[test]
+fn a_persistent_watch_that_a_one_shot_watch_replaces_is_found() {
+    assert_found("watch-replaced", "events", "events");
+}
+
+#[test]
 fn the_specification_finds_wrong_replies_states_and_events_among_random_requests() {
     for bug in ["version-ignored", "half-multi", "sequence-reused", "watch-removed"] {
         let is_found = |seed| {

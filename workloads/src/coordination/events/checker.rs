@@ -2,15 +2,16 @@
 //!
 //! Source: watches in Hunt et al., *ZooKeeper*, USENIX ATC 2010, §2.1, and persistent watches of ZooKeeper 3.6.
 //!
-//! Assumptions: the value of `watch`, `unwatch` and `poll` begins with the number of the session, and the key of an
-//! operation is the path of the node. `watch` completes with the node's version, or null if there is no node. `create`
+//! Assumptions: the value of `watch`, `watch_once`, `unwatch` and `poll` begins with the number of the session, and the key of an
+//! operation is the path of the node. Both watches complete with the node's version, or null if there is no node. `create`
 //! and `write` complete with the node's version and the zxid. `poll` and `next` complete with events. A poll is
 //! linearizable: it has all events up to its invocation. Then:
 //! - the events of a session are numbered without gaps, and their zxids do not decrease;
 //! - the events of a node continue the answer to `watch` and each other: a node is created only if there is none, and
 //!   versions increase by one;
 //! - a poll, or an earlier one, has all writes that were acknowledged before it and began after the watch was set;
-//! - no write that began after an `unwatch` is reported, and events agree with the answers to the writes.
+//! - no write that began after an `unwatch` is reported, and events agree with the answers to the writes;
+//! - a one-shot watch reports the next change and no other, and does not affect a persistent watch of the same node.
 //!
 //! Without this property a client waits for ever for a node that is already there again. If it is unknown whether a
 //! `watch` took effect, the session's events of this node are not checked.
@@ -21,6 +22,9 @@ use ordalia_checker::wording::{describe, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message, wording};
 use ordalia_history::{Operation, Outcome, Value};
 use ordalia_vocabulary::coordination::{Change, Event};
+
+use super::WATCH_ONCE;
+use super::one_shot::{OneShots, continues};
 
 /// Checks the events of watches.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,9 +48,10 @@ struct Session<'a> {
     last: (u64, u64),
     /// The watches by path; `None` if it is unknown when the watch was set.
     watches: BTreeMap<&'a str, Option<Watch<'a>>>,
+    one_shots: BTreeMap<&'a str, OneShots<'a>>,
 }
 
-/// A watch of one node.
+/// A persistent watch of one node.
 struct Watch<'a> {
     set: &'a Operation,
     unset: Option<&'a Operation>,
@@ -54,6 +59,8 @@ struct Watch<'a> {
     version: Option<u64>,
     /// The zxid of the last event.
     zxid: u64,
+    /// How many of the next events need not continue the one before them, because of earlier one-shot watches.
+    loose: usize,
 }
 
 impl Checker for Events {
@@ -149,13 +156,18 @@ fn shown(event: &Event) -> String {
 impl<'a> Session<'a> {
     /// Records that a watch was set or removed.
     fn set(&mut self, one: &'a Operation, path: &'a str) {
+        let one_shots = self.one_shots.entry(path).or_default();
         match (one.f.as_str(), one.outcome) {
             (_, Outcome::Fail) => {}
+            (WATCH_ONCE, _) => one_shots.set(one),
             ("watch", outcome) => {
-                let watch = || Watch { set: one, unset: None, version: one.output.as_u64(), zxid: 0 };
+                // Each of them may still report an older change, and the first event of this watch follows a gap.
+                let loose = if one_shots.unfired == 0 { 0 } else { one_shots.unfired + 1 };
+                let watch = || Watch { set: one, unset: None, version: one.output.as_u64(), zxid: 0, loose };
                 self.watches.entry(path).or_insert_with(|| (outcome == Outcome::Ok).then(watch));
             }
             ("unwatch", _) => {
+                one_shots.unset(one);
                 if let Some(Some(watch)) = self.watches.get_mut(path) {
                     watch.unset = watch.unset.or(Some(one));
                 }
@@ -178,35 +190,22 @@ impl<'a> Session<'a> {
             });
         }
         self.last = (event.number, event.zxid);
-        let Some(Some(watch)) = self.watches.get_mut(event.path.as_str()) else { return };
-        let continues = match (event.what, watch.version) {
-            (Change::Created, None) => event.version == Some(0),
-            (Change::Changed, Some(before)) => event.version == before.checked_add(1),
-            (Change::Removed, Some(_)) => true,
-            _ => false,
-        };
-        if !continues {
-            findings.broken("skipped", || {
-                let before = watch.version.map_or("there was no node".to_owned(), |version| {
-                    format!("the node had version {version}")
-                });
-                message!("{} returned {}, but before it {before}", wrong(poll), shown(event))
-            });
-        }
-        (watch.version, watch.zxid) = (event.version, event.zxid);
-        let removal = watch.unset.filter(|unset| unset.outcome == Outcome::Ok);
-        if let Some((unset, write)) = removal.zip(find(event, writes))
-            && unset.complete_index < Some(write.operation.invoke_index)
-        {
-            findings.broken("unwatched", || {
-                let (polled, unset, wrote) = (wrong(poll), describe(unset), describe(write.operation));
-                message!("{} returned {}: {}, which began after {}", polled, shown(event), wrote, unset)
-            });
+        let (path, mut none) = (event.path.as_str(), OneShots::default());
+        let one_shots = self.one_shots.get_mut(path).unwrap_or(&mut none);
+        one_shots.tell(event);
+        match self.watches.get_mut(path) {
+            Some(Some(watch)) if watch.unset.is_some() && one_shots.may_outlast => watch.zxid = event.zxid,
+            Some(Some(watch)) => watch.tell(poll, event, writes, findings),
+            Some(None) => {}
+            None if one_shots.unfired > 0 => one_shots.unfired -= 1,
+            None => findings.broken("unwatched", || {
+                message!("{} returned {}, but all watches of this node had fired", wrong(poll), shown(event))
+            }),
         }
     }
 
     /// Checks that the events so far have all writes that were acknowledged before the poll. Returns their number.
-    fn check_complete(&self, poll: &Operation, writes: &Writes<'_>, findings: &mut Findings) -> usize {
+    fn check_complete(&mut self, poll: &Operation, writes: &Writes<'_>, findings: &mut Findings) -> usize {
         let mut judged = 0;
         for (path, watch) in self.watches.iter().filter_map(|(path, watch)| Some((*path, watch.as_ref()?))) {
             let until = watch.unset.map_or(poll.invoke_index, |unset| unset.invoke_index);
@@ -228,6 +227,52 @@ impl<'a> Session<'a> {
                 });
             }
         }
+        judged + self.check_fired(poll, writes, findings)
+    }
+
+    /// Checks that each one-shot watch has fired if a write was acknowledged between it and the poll. Returns the number of
+    /// watches that have fired since the last poll, or should have.
+    fn check_fired(&mut self, poll: &Operation, writes: &Writes<'_>, findings: &mut Findings) -> usize {
+        let mut judged = 0;
+        for (path, one_shots) in &mut self.one_shots {
+            judged += std::mem::take(&mut one_shots.fired);
+            one_shots.armed.retain(|armed| {
+                let mut of_path = writes.get(path).into_iter().flatten();
+                let Some(write) = of_path.find(|write| armed.is_due(write.operation, poll)) else { return true };
+                findings.broken("lost", || {
+                    let (polled, set, wrote) = (wrong(poll), describe(armed.set), describe(write.operation));
+                    message!("{} and the polls before it lack the event of {} on {path}, although {} came after it", polled, set, wrote)
+                });
+                judged += 1;
+                false
+            });
+        }
         judged
+    }
+}
+
+impl Watch<'_> {
+    /// Checks that an event continues the earlier ones of its node, and that the watch was still set.
+    fn tell(&mut self, poll: &Operation, event: &Event, writes: &Writes<'_>, findings: &mut Findings) {
+        if self.loose > 0 {
+            self.loose -= 1;
+        } else if !continues(self.version, event) {
+            findings.broken("skipped", || {
+                let before = self.version.map_or("there was no node".to_owned(), |version| {
+                    format!("the node had version {version}")
+                });
+                message!("{} returned {}, but before it {before}", wrong(poll), shown(event))
+            });
+        }
+        (self.version, self.zxid) = (event.version, event.zxid);
+        let removal = self.unset.filter(|unset| unset.outcome == Outcome::Ok);
+        if let Some((unset, write)) = removal.zip(find(event, writes))
+            && unset.complete_index < Some(write.operation.invoke_index)
+        {
+            findings.broken("unwatched", || {
+                let (polled, unset, wrote) = (wrong(poll), describe(unset), describe(write.operation));
+                message!("{} returned {}: {}, which began after {}", polled, shown(event), wrote, unset)
+            });
+        }
     }
 }

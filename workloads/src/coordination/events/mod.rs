@@ -2,8 +2,12 @@
 //!
 //! Each client has a session, watches the nodes in use, changes them, and asks for its events. From time to time it
 //! closes its session and opens another one.
+//!
+//! A session sets one-shot watches too: on nodes that it watches persistently, where they must not disturb that watch, and on
+//! others, where each must fire.
 
 mod checker;
+mod one_shot;
 
 use std::collections::BTreeSet;
 
@@ -24,6 +28,9 @@ pub(crate) static CHECKERS: &[CheckerInfo] = &[CheckerInfo {
     about: "a watch reports every change of a node once, in order, also when the node is created again",
     make: |_| Box::new(checker::Events),
 }];
+
+/// The operation that sets a one-shot watch. `watch` sets a persistent one.
+const WATCH_ONCE: &str = "watch_once";
 
 /// For how many operations a client keeps its session.
 const SESSION_OPERATIONS: u64 = 80;
@@ -62,21 +69,26 @@ struct Session {
     number: u64,
     /// The number of the last event received.
     seen: u64,
-    /// The nodes that the session has watched.
+    /// The nodes on which the session has set a persistent watch.
     watched: BTreeSet<String>,
+    /// The nodes on which the session has set a one-shot watch.
+    watched_once: BTreeSet<String>,
     /// For how many more operations the session is used.
     left: u64,
 }
 
 impl Session {
     fn new(number: u64) -> Self {
-        Self { number, seen: 0, watched: BTreeSet::new(), left: SESSION_OPERATIONS }
+        let (watched, watched_once) = Default::default();
+        Self { number, seen: 0, watched, watched_once, left: SESSION_OPERATIONS }
     }
 
     /// Remembers the result of a successful operation.
     fn observe(&mut self, last: &Event) {
+        let path = last.key.as_ref().and_then(Value::as_str).map(str::to_owned);
         match &*last.f {
-            "watch" => self.watched.extend(last.key.as_ref().and_then(Value::as_str).map(str::to_owned)),
+            "watch" => self.watched.extend(path),
+            WATCH_ONCE => self.watched_once.extend(path),
             "poll" => {
                 let newest = last.value.as_array().and_then(|events| events.last()?.get("number")?.as_u64());
                 self.seen = newest.unwrap_or(self.seen);
@@ -113,13 +125,17 @@ impl ClientGenerator for Client {
         };
         session.left = session.left.saturating_sub(1);
         let value = self.draws.fresh();
+        let is_persistent = session.watched.contains(&path);
+        let is_new = !is_persistent && !session.watched_once.contains(&path);
         let (f, value) = match choice {
             _ if session.left == 0 => ("close", json!([session.number])),
-            _ if !session.watched.contains(&path) => ("watch", json!([session.number])),
-            0..40 => ("poll", json!([session.number, session.seen])),
-            40..60 => ("create", value),
-            60..75 => ("write", value),
-            75..90 => ("remove", Value::Null),
+            _ if is_new => (if choice < 70 { "watch" } else { WATCH_ONCE }, json!([session.number])),
+            0..35 => ("poll", json!([session.number, session.seen])),
+            35..40 if !is_persistent => ("watch", json!([session.number])),
+            35..45 => (WATCH_ONCE, json!([session.number])),
+            45..63 => ("create", value),
+            63..77 => ("write", value),
+            77..90 => ("remove", Value::Null),
             90..97 => ("next", Value::Null),
             _ => ("unwatch", json!([session.number])),
         };
@@ -148,6 +164,7 @@ impl Workload for Events {
             "open" => Ask::OpenSession { timeout_ms: SESSION_TIMEOUT_MS },
             "close" => Ask::CloseSession { session: number(0) },
             "watch" => Ask::Exists { path, watch: Some(WatchMode::Persistent), session: Some(number(0)) },
+            WATCH_ONCE => Ask::Exists { path, watch: Some(WatchMode::Once), session: Some(number(0)) },
             "unwatch" => Ask::Unwatch { session: number(0), path },
             "poll" if process % 2 == 1 => Ask::Heartbeat { session: number(0), seen: number(1) },
             "poll" => Ask::Events { session: number(0), after: number(1), wait_ms: WAIT_MS },
@@ -167,7 +184,9 @@ impl Workload for Events {
         };
         match (op.f, reply.answer()) {
             ("open", Some(SessionOpened { session })) => Completion::ok(session.into()),
-            ("watch", Some(Existence { stat })) => Completion::ok(json!(stat.map(|stat| stat.version))),
+            ("watch" | WATCH_ONCE, Some(Existence { stat })) => {
+                Completion::ok(json!(stat.map(|stat| stat.version)))
+            }
             ("poll" | "next", Some(Alive { events })) => Completion::ok(json!(events)),
             ("poll" | "next", _) => Completion::unread(op, reply),
             ("create", Some(Created { stat, .. })) => Completion::ok(json!([stat.version, stat.created])),
@@ -185,7 +204,7 @@ impl Workload for Events {
             .observing(&["create", "write", "remove"], |one| one.f == "poll" && has_elements(&one.output));
         with_general(
             vec![Box::new(checker::Events)],
-            stats.sparing(["open", "close", "watch", "unwatch", "next"]),
+            stats.sparing(["open", "close", "watch", WATCH_ONCE, "unwatch", "next"]),
         )
     }
 }

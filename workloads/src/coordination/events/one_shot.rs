@@ -1,0 +1,66 @@
+//! The one-shot watches that a session has set on one node.
+
+use ordalia_history::{Operation, Outcome};
+use ordalia_vocabulary::coordination::{Change, Event};
+
+/// Whether an event is the next change of a node that has this version, or that does not exist.
+pub(super) fn continues(version: Option<u64>, event: &Event) -> bool {
+    match (event.what, version) {
+        (Change::Created, None) => event.version == Some(0),
+        (Change::Changed, Some(before)) => event.version == before.checked_add(1),
+        (Change::Removed, Some(_)) => true,
+        _ => false,
+    }
+}
+
+/// A watch that was certainly set, and whose event has not come yet.
+pub(super) struct Armed<'a> {
+    pub set: &'a Operation,
+    /// The invocation of the first `unwatch` after it.
+    until: u64,
+}
+
+impl Armed<'_> {
+    /// Whether a write has certainly fired the watch before a poll, if no earlier change did.
+    pub fn is_due(&self, write: &Operation, poll: &Operation) -> bool {
+        Some(write.invoke_index) > self.set.complete_index
+            && write.complete_index < Some(self.until.min(poll.invoke_index))
+    }
+}
+
+#[derive(Default)]
+pub(super) struct OneShots<'a> {
+    pub armed: Vec<Armed<'a>>,
+    /// The most events that the watches can still report.
+    pub unfired: usize,
+    /// The number of armed watches whose events have come.
+    pub fired: usize,
+    /// Whether a watch may take effect after an `unwatch`, so that not all events end with it.
+    pub may_outlast: bool,
+    has_unwatch: bool,
+    /// Whether an `unwatch` has an unknown outcome, so that it may remove any later watch.
+    has_stray_unwatch: bool,
+}
+
+impl<'a> OneShots<'a> {
+    /// Records a `watch_once` that did not fail.
+    pub fn set(&mut self, set: &'a Operation) {
+        self.unfired += 1;
+        self.may_outlast |= self.has_unwatch || set.outcome == Outcome::Info;
+        if set.outcome == Outcome::Ok && !self.has_stray_unwatch {
+            self.armed.push(Armed { set, until: u64::MAX });
+        }
+    }
+
+    /// Records an `unwatch` that did not fail.
+    pub fn unset(&mut self, unwatch: &Operation) {
+        self.has_unwatch = true;
+        self.has_stray_unwatch |= unwatch.outcome == Outcome::Info;
+        self.armed.iter_mut().for_each(|armed| armed.until = armed.until.min(unwatch.invoke_index));
+    }
+
+    /// Records an event of the node. One event fires all watches that wait for it.
+    pub fn tell(&mut self, event: &Event) {
+        self.fired += self.armed.extract_if(.., |armed| continues(armed.set.output.as_u64(), event)).count();
+    }
+}
