@@ -69,6 +69,10 @@ impl Checker for EchoChecker {
         NAME
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
         let mut judgement = Judgement::new(Verdict::Valid);
         let answered = seen.operations.iter().filter(|one| one.outcome == Outcome::Ok);

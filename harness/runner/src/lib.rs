@@ -13,6 +13,7 @@
 //! | `interactive/` | faults and operations that a person asks for |
 //! | `service/` | the external service that nodes call over HTTP |
 //! | `recording/` | the history, the log of the faults, and the logs of the nodes |
+//! | `live_check/` | the check of the history while it grows |
 //! | `blame/` | evidence of who has failed: the clients, the controller, or the nodes |
 //! | [`target`] | the interface to a system under test |
 //! | [`placement`] | where the processes of the nodes run |
@@ -23,6 +24,7 @@ pub mod doctor;
 mod error;
 mod faults;
 mod interactive;
+mod live_check;
 mod load;
 pub mod network;
 pub mod placement;
@@ -36,6 +38,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 pub use error::{NotReady, RunError};
 pub use interactive::{Done, Order, OrderError, Orders, Remote};
+pub use live_check::LiveCheck;
 pub use recording::recorder::Recorder;
 pub use target::builtin::BuiltIn;
 pub use test::node_state::{Health, NodeState};

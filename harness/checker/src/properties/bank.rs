@@ -36,6 +36,10 @@ impl Checker for Bank {
         "bank"
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["wrong-total", "negative", "wrong-accounts"]);
         let mut reads = 0;

@@ -75,6 +75,10 @@ impl Checker for Counter {
         Inputs { initial: Some(self.initial.into()), ..Inputs::default() }
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["out-of-bounds"]);
         let mut reads = 0;

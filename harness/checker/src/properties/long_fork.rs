@@ -40,6 +40,10 @@ impl Checker for LongFork {
         "long-fork"
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["fork"]);
         let mut groups = Groups::new();

@@ -43,6 +43,10 @@ impl Checker for Monotonic {
         "monotonic"
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings =
             Findings::of(&["backwards-in-process", "backwards-in-real-time", "backwards-in-list"]);

@@ -25,6 +25,10 @@ impl Checker for UniqueIds {
         "unique-ids"
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, _budget: &Budget) -> Judgement {
         let mut findings = Findings::of(&["duplicated"]);
         let mut first: HashMap<&Value, &Operation> = HashMap::new();

@@ -21,6 +21,10 @@ impl Checker for Isolation {
         Self::NAME
     }
 
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+
     fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
         Builder::of(seen.events).map_or_else(
             |(event, why)| {

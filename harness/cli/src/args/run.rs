@@ -20,6 +20,9 @@ pub struct RunArgs {
     /// Run up to this number of tests with consecutive seeds, and stop at the first that is not valid
     #[arg(long, value_name = "NUMBER", default_value_t = 1, help_heading = "Test", value_parser = clap::value_parser!(u64).range(1..))]
     pub test_count: u64,
+    /// End the test at the first violation
+    #[arg(long, help_heading = "Test")]
+    pub fail_fast: bool,
     /// Draw everything that is not given from the seed, as `sim` does
     #[arg(long, help_heading = "Test")]
     pub draw: bool,
@@ -46,6 +49,7 @@ impl RunArgs {
             executable: self.executable.clone(),
             direct: self.direct,
             draw: self.draw,
+            fail_fast: self.fail_fast,
             seeds: self.seed.map(Seeds::from).unwrap_or_default(),
             ..self.target.plan(&self.test, Mode::Real)
         }

@@ -20,8 +20,9 @@ use crate::view::{View, waiting};
 pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     let plan = match &args.repeat {
         Some(directory) => {
-            args.target.check_alone(&TestPlan { executable: None, ..args.plan() })?;
-            let plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
+            args.target.check_alone(&TestPlan { executable: None, fail_fast: false, ..args.plan() })?;
+            let mut plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
+            plan.fail_fast |= args.fail_fast;
             args.target.check_is(&plan.target, catalog.default_target())?;
             consent::ask_unless_made_here(catalog, directory, &plan, args.yes)?;
             plan
@@ -56,7 +57,9 @@ fn run_one(
     if let Some(note) = test.note() {
         note!("{note}");
     }
-    let view = View::new(&test.settings().plan.target_words(), args.output.display.plain).with_keys();
+    let view = View::new(&test.settings().plan.target_words(), args.output.display.plain)
+        .with_keys()
+        .with_live_check();
     let (directory, verdict) = test.run(&view, interrupted.clone())?;
     drop(view);
     if read_json::<Schedule>(&directory.schedule(), "a schedule")

@@ -64,6 +64,15 @@ pub(super) fn leader(progress: &Progress) -> String {
     }
 }
 
+/// How far the check of a running test is: `checked 12,290`. `None` if the history is checked only at the end.
+pub(super) fn check(progress: &Progress) -> Option<String> {
+    let check = progress.check.as_ref()?;
+    Some(match &check.violation {
+        Some(violation) => format!("{} is violated", violation.property),
+        None => format!("checked {}", count(check.checked)),
+    })
+}
+
 impl Board {
     pub fn begin_run(&mut self) {
         self.progress = None;

@@ -14,7 +14,7 @@ use ratatui::widgets::{
     Block, Borders, HighlightSpacing, Paragraph, RenderDirection, Row, Sparkline, Table, TableState, Wrap,
 };
 
-use super::board::{Board, Tally};
+use super::board::{Board, Tally, check};
 
 /// The smallest terminal: columns and rows.
 const LEAST: (u16, u16) = (60, 18);
@@ -48,9 +48,10 @@ fn parts(frame: &mut Frame<'_>, board: &Board) {
     let heights =
         [Length(1), Length(of_tally as u16), Length(of_run.min(room - of_tally) as u16), Fill(1), Length(1)];
     let [head, many, one, events, foot] = Layout::vertical(heights).areas(frame.area());
-    let title = shorten(&board.title, usize::from(head.width).saturating_sub(board.phase.len() + 2));
+    let phase = phase(board);
+    let title = shorten(&board.title, usize::from(head.width).saturating_sub(phase.width() + 2));
     frame.render_widget(Line::from(title).bold(), head);
-    frame.render_widget(Line::from(board.phase.as_str().cyan()).right_aligned(), head);
+    frame.render_widget(phase.right_aligned(), head);
     board.tally.iter().for_each(|counted| tally(frame, many, counted));
     board.progress.iter().for_each(|now| run(frame, one, board, now));
     if !board.events.is_empty() {
@@ -126,6 +127,14 @@ fn run(frame: &mut Frame<'_>, area: Rect, board: &Board, now: &Progress) {
         let line = Sparkline::default().data(readings).direction(RenderDirection::RightToLeft).style(colour);
         frame.render_widget(line.block(part(&titles[at])), halves[at]);
     }
+}
+
+/// The phase, and how far the check is.
+fn phase(board: &Board) -> Line<'_> {
+    let is_violated = |now: &Progress| now.check.as_ref().is_some_and(|check| check.violation.is_some());
+    let colour = if board.progress.as_ref().is_some_and(is_violated) { Color::Red } else { Color::Green };
+    let check = board.progress.as_ref().and_then(check).map(|check| format!("{check}  ").fg(colour));
+    Line::from_iter(check.into_iter().chain([board.phase.as_str().cyan()]))
 }
 
 /// A line with each fault as a bar of its letter, and one with the cursor.

@@ -31,6 +31,7 @@ pub struct View {
     board: Arc<Mutex<Board>>,
     screen: Option<Screen>,
     orders: Mutex<Option<Orders>>,
+    shows_live_check: bool,
     begun: Instant,
     printed: Mutex<Instant>,
 }
@@ -44,6 +45,7 @@ impl View {
             board,
             screen,
             orders: Mutex::default(),
+            shows_live_check: false,
             begun: Instant::now(),
             printed: Mutex::new(Instant::now()),
         }
@@ -57,6 +59,12 @@ impl View {
             (lock(&self.board).remote, *lock(&self.orders)) = (Some(remote), Some(orders));
         }
         self
+    }
+
+    /// Has the history checked while it grows, and shows how far that is.
+    #[must_use]
+    pub fn with_live_check(self) -> Self {
+        Self { shows_live_check: true, ..self }
     }
 
     /// Shows the progress of many tests. If `tally` has no estimate, all tests are taken to be equally long.
@@ -95,6 +103,10 @@ impl Observer for View {
         lock(&self.board).advance(progress);
     }
 
+    fn shows_live_check(&self) -> bool {
+        self.shows_live_check
+    }
+
     fn note(&self, text: &str) {
         note!("{text}");
     }
@@ -117,13 +129,14 @@ impl Observer for View {
     }
 }
 
-/// `12.3s of 20s · 998 ops/s · ok 12034 fail 311 info 4 · leader n2 (term 7) · kill n3`
+/// `12.3s of 20s · 998 ops/s · ok 12034 fail 311 info 4 · checked 12,290 · leader n2 (term 7) · kill n3`
 fn line(progress: &Progress) -> String {
     let Progress { elapsed, total, ops_per_s, ok, fail, info, faults, .. } = progress;
     let faults = if faults.is_empty() { "no fault".to_owned() } else { faults.join(", ") };
     let (elapsed, total, leader) =
         (elapsed.min(total).as_secs_f64(), total.as_secs_f64(), board::leader(progress));
+    let check = board::check(progress).map(|check| format!(" · {check}")).unwrap_or_default();
     format!(
-        "{elapsed:4.1}s of {total}s · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info} · {leader} · {faults}"
+        "{elapsed:4.1}s of {total}s · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info}{check} · {leader} · {faults}"
     )
 }

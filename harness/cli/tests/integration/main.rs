@@ -15,6 +15,7 @@ mod grpc;
 mod impostors;
 mod isolation;
 mod limits;
+mod live;
 mod locks;
 mod looking;
 mod names;

@@ -55,6 +55,11 @@ pub fn system(target: &str) -> Test<Real> {
 }
 
 impl Test<Real> {
+    /// Ends a run at its first violation. [`Self::assert_valid`] then panics if all checkers of the workload need the whole history.
+    pub fn fail_fast(self) -> Self {
+        self.plan(|plan| plan.fail_fast = true)
+    }
+
     /// Runs the seeds one after the other, until one is not valid. All runs are stored.
     ///
     /// # Panics

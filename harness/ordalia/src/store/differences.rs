@@ -15,7 +15,7 @@ use crate::store::named;
 use crate::test::info_of;
 
 /// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 14] = [
+const ALWAYS_DIFFERENT: [&str; 15] = [
     "assertions",
     "invariants",
     "command",
@@ -28,6 +28,7 @@ const ALWAYS_DIFFERENT: [&str; 14] = [
     "survivors",
     "unresponsive",
     "findings",
+    "live_violation",
     "after",
     "ended_early",
 ];

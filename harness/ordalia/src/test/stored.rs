@@ -68,6 +68,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         liveness: info.liveness_ms.map(Duration::from_millis),
         check_time: info.check_time_ms.map(Duration::from_millis),
         check_memory: info.check_memory_bytes,
+        fail_fast: info.fail_fast,
         direct: !info.simulated && !info.proxied && !info.namespaces,
         target: info.target_file.as_ref().unwrap_or(&info.target.name).clone(),
         beyond_assumptions: !info.beyond_assumptions.is_empty(),

@@ -1,5 +1,6 @@
 //! Runs the phases of one test.
 
+mod checking;
 pub(crate) mod node_state;
 pub(crate) mod observer;
 pub(crate) mod settings;
@@ -32,7 +33,7 @@ use crate::world::World;
 use crate::world::heal::heal;
 use crate::world::monitor::{SharedView, mark_logs, watch};
 use crate::world::wires::has_router;
-use crate::{Recorder, RunError, TestSettings};
+use crate::{LiveCheck, Recorder, RunError, TestSettings};
 
 /// How long nodes may take to stop by themselves.
 const STOP_GRACE: Duration = Duration::from_secs(2);
@@ -47,12 +48,15 @@ struct Test<'a> {
     info: RunInfo,
     node_events: NodeEventsInfo,
     interrupt: watch::Receiver<bool>,
+    live_check: Option<watch::Receiver<LiveCheck>>,
 }
 
 /// Runs one test against real processes and records it. For the verdict, call
 /// [`judge_directory`](ordalia_store::record::judge_directory).
 ///
 /// If the nodes get network namespaces, the calling thread stays in their network, so it should be a thread of its own.
+///
+/// With [`TestPlan::fail_fast`], the first violation ends the test: the faults end, and the nodes are stopped.
 ///
 /// When `interrupt` becomes true, the load ends early. The test is still completed in order.
 ///
@@ -67,13 +71,24 @@ pub async fn run_test(
 ) -> Result<RunDirectory, RunError> {
     check_test(target, settings)?;
     let info = describe(target, settings);
+    checking::check_fail_fast(&workload.checkers_for(&info.target.options), settings)?;
     let test = format!("{}.{}", info.target.name, info.workload);
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
     let node_events = NodeEventsInfo::default();
-    let mut test = Test { target, workload, settings, observer, directory, info, node_events, interrupt };
+    let mut test = Test {
+        target,
+        workload,
+        settings,
+        observer,
+        directory,
+        info,
+        node_events,
+        interrupt,
+        live_check: None,
+    };
     let outcome = test.run().await;
     if let Err(error) = &outcome {
         test.info.ended_early = Some(error.to_string());
@@ -105,7 +120,9 @@ impl Test<'_> {
         self.node_events.load_start_ns = ordalia_host::monotonic_ns().saturating_sub(recorder.now_ns());
         write_json(&self.directory.node_events_json(), &self.node_events)?;
         events.begin(&recorder);
+        self.start_live_check(&path)?;
         let outcome = self.run_phases(&world, &recorder).await;
+        self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         recorder.sync().map_err(recording(&path))?;
         self.info.deaths.extend(world.deaths(recorder.now_ns()).await);
@@ -194,13 +211,18 @@ impl Test<'_> {
     ) -> Result<(), RunError> {
         let recorder = Arc::clone(load.recorder);
         self.observer.phase("load and faults");
-        self.load_under_faults(world, load, view).await?;
+        let flow = self.load_under_faults(world, load, view).await?;
         if *self.interrupt.borrow() {
             self.info.ended_early = Some("it was interrupted".to_owned());
         }
         self.end_phase("load", 0, &recorder);
         load.audit.end_load();
         world.check_target()?;
+        if flow.is_break() {
+            // All faults have ended. Whether the cluster recovers would not change the verdict.
+            self.info.findings.extend(self.target.inspector().findings());
+            return Ok(());
+        }
         let suspended = load.interpreter.suspend(recorder.now_ns());
 
         self.observer.phase("healing");
@@ -370,6 +392,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         liveness_ms: Some(span::in_ms(plan.liveness())),
         faults: faults(plan),
         fault_interval_ms: span::in_ms(plan.real_fault_interval()),
+        fail_fast: plan.fail_fast,
         proxied: !plan.direct && !has_router(target, settings),
         namespaces: has_router(target, settings),
         target_file: TestPlan::is_file(&plan.target).then(|| plan.target.clone()),

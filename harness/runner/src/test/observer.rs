@@ -7,7 +7,7 @@ use ordalia_history::verdict::Verdict;
 use ordalia_nemesis::{Injection, Schedule};
 use ordalia_node::NodeId;
 
-use crate::{NodeState, Orders};
+use crate::{LiveCheck, NodeState, Orders};
 
 /// The progress of a test.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -34,6 +34,8 @@ pub struct Progress {
     pub nodes: Vec<NodeState>,
     /// The leader with its term, if one is known.
     pub leader: Option<(NodeId, Option<u64>)>,
+    /// How far the history is checked; `None` if it is checked only at the end.
+    pub check: Option<LiveCheck>,
 }
 
 /// Receives the progress of a test.
@@ -46,6 +48,11 @@ pub trait Observer: Send + Sync {
 
     /// Called several times per second during the load.
     fn progress(&self, _progress: &Progress) {}
+
+    /// Whether the history is to be checked while it grows, for [`Progress::check`]. This takes some processor time.
+    fn shows_live_check(&self) -> bool {
+        false
+    }
 
     /// A message for the user.
     fn note(&self, _text: &str) {}

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,13 +26,14 @@ use crate::{NodeState, Progress, Recorder, RunError, lock};
 const PROGRESS_PERIOD: Duration = Duration::from_millis(250);
 
 impl Test<'_> {
-    /// Runs the load and the faults concurrently until the time limit, and reports the progress.
+    /// Runs the load and the faults concurrently until the time limit, and reports the progress. Breaks if a violation
+    /// has ended the test.
     pub(super) async fn load_under_faults(
         &mut self,
         world: &World<'_>,
         load: &mut Load<'_>,
         view: &SharedView,
-    ) -> Result<(), RunError> {
+    ) -> Result<ControlFlow<()>, RunError> {
         let (recorder, counts, plan) = (Arc::clone(load.recorder), load.counts, &self.settings.plan);
         let (history, faults) =
             (self.directory.history().path().to_owned(), self.directory.faults().path().to_owned());
@@ -41,7 +43,11 @@ impl Test<'_> {
         let driver = Driver::new(world, &journal, &self.settings.schedule, recorder.start());
         self.observer.schedule(&self.settings.schedule);
         let loading = async {
-            let outcome = load.run(self.workload.load(), plan.time_limit(), &mut ended).await;
+            let outcome = tokio::select! {
+                outcome = load.run(self.workload.load(), plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
+                // The open operations stay without a completion, because each could take until its timeout.
+                () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
+            };
             stop.send_replace(true);
             outcome.map_err(recording(&history))
         };
@@ -82,13 +88,13 @@ impl Test<'_> {
                 end.send_replace(true);
             }
         };
-        tokio::select! {
-            outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome.map(|_| ())?,
-            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &driver, view)) } => {}
-        }
+        let flow = tokio::select! {
+            outcome = async { tokio::try_join!(loading, faulting, obeying) } => outcome?.0,
+            _ = async { tokio::join!(interrupting, self.report_progress(&recorder, counts, &driver, view)) } => ControlFlow::Continue(()),
+        };
         journal.sync().map_err(recording(&faults))?;
         let schedule = driver.nemesis.borrow().schedule();
-        self.record_changes(schedule, ended_ms.get())
+        self.record_changes(schedule, ended_ms.get()).map(|()| flow)
     }
 
     /// Records the test as it really was, so that it can be judged and repeated.
@@ -139,6 +145,7 @@ impl Test<'_> {
                 leader,
                 nodes: NodeState::all(statuses, &injections),
                 injections,
+                check: self.live_check(),
             });
         }
     }

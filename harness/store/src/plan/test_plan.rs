@@ -106,6 +106,9 @@ pub struct TestPlan {
     /// Whether a real test draws its open settings from its seed, as a simulated one always does.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub draw: bool,
+    /// Whether a real test ends at the first violation that is found while it runs.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fail_fast: bool,
     /// The time limit of the checkers. Beyond it the verdict is unknown.
     #[serde(
         rename = "check_time_ms",
@@ -212,6 +215,9 @@ impl TestPlan {
         }
         if self.draw && self.mode == Mode::Real {
             command.word("--draw");
+        }
+        if self.fail_fast && self.mode == Mode::Real {
+            command.word("--fail-fast");
         }
         command.flag_if("--invariant", self.invariant.as_ref());
         if self.no_invariants {

@@ -152,6 +152,9 @@ pub struct RunInfo {
     /// The memory limit of the checkers, in bytes; absent for the default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub check_memory_bytes: Option<u64>,
+    /// Whether the run was to end at its first violation.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fail_fast: bool,
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
@@ -171,6 +174,9 @@ pub struct RunInfo {
     /// Violations that were found during the run, and not by a checker of the history.
     #[serde(default, deserialize_with = "findings", skip_serializing_if = "Vec::is_empty")]
     pub findings: Vec<Finding>,
+    /// The first violation that a checker found in the history while it grew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub live_violation: Option<Finding>,
     /// The times at which the controller was stopped or overloaded, in order. Clients, proxies and probes did not run then.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stalls: Vec<ordalia_history::verdict::Interval>,
@@ -217,6 +223,11 @@ impl RunInfo {
             time: self.check_time_ms.map_or(default.time, Duration::from_millis),
             memory_bytes: self.check_memory_bytes.unwrap_or(default.memory_bytes),
         }
+    }
+
+    /// Whether a violation has ended the run during its load. Then it has no recovery and no final phase.
+    pub fn has_failed_fast(&self) -> bool {
+        self.fail_fast && self.live_violation.is_some() && self.heal.is_none() && self.ended_early.is_none()
     }
 
     /// Records the budget of the checkers.

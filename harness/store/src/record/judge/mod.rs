@@ -7,6 +7,7 @@
 mod answers;
 mod blame;
 mod directory;
+mod early;
 mod final_phase;
 mod liveness;
 mod names;
@@ -75,6 +76,7 @@ fn conclude(
     }
     add_findings(run.info, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
+    early::account_for_live_check(run.info, checkers, &mut verdict);
     mark_expected(run.info, &mut verdict);
     add_context(run, &mut verdict);
     verdict

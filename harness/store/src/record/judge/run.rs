@@ -47,6 +47,7 @@ pub(super) fn judge_run(info: &RunInfo, is_torn: bool) -> Judgement {
             }
             judgement.detail("heal_ms", heal.took_ms);
         }
+        None if info.has_failed_fast() => judgement.detail("failed_fast", true),
         None if info.ended_early.is_none() => {
             judgement.unknown(
                 "no-end",

@@ -1,0 +1,112 @@
+//! Checks the history while the test runs.
+//!
+//! A thread reads `history.jsonl` as it is written. So the clients never wait for the checkers, and a check that falls behind
+//! needs no memory for its backlog. The verdict does not come from here: the stored history is judged after the run, as always.
+
+mod follower;
+mod tail;
+
+use std::path::Path;
+use std::time::{Duration, Instant};
+use std::{io, thread};
+
+use follower::Follower;
+use ordalia_history::verdict::{Budget, Checker, Finding, Scope};
+use ordalia_history::{Paired, Pairing};
+use tail::Tail;
+use tokio::sync::watch;
+
+/// The shortest time between two reports of the thread.
+const PERIOD: Duration = Duration::from_millis(100);
+
+/// Work that is repeated is followed by a rest that is so many times as long, which leaves the processors to the nodes.
+const REST: u32 = 4;
+
+/// How far the check of a running test is.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct LiveCheck {
+    /// The number of completed operations of clients that all live checkers have decided.
+    pub checked: u64,
+    /// The first violation. The check ends with it.
+    pub violation: Option<Finding>,
+    /// Messages for the user about what is no longer checked, the oldest first.
+    pub notes: Vec<String>,
+}
+
+/// Whether a checker can judge a test that is still running. The events of nodes join the history only at its end.
+pub(crate) fn is_live(checker: &dyn Checker) -> bool {
+    checker.judges_prefixes() && checker.scope() == Scope::Clients
+}
+
+/// Starts to follow a history. The thread ends at the first violation, or when all receivers are dropped.
+///
+/// With `is_thorough`, what no online checker decides is checked too, in ever longer prefixes of the history. Without it, the
+/// result is `None` if no checker works online.
+///
+/// # Errors
+/// Fails if the thread cannot be started.
+pub(crate) fn start(
+    mut checkers: Vec<Box<dyn Checker>>,
+    history: &Path,
+    budget: Budget,
+    is_thorough: bool,
+) -> io::Result<Option<watch::Receiver<LiveCheck>>> {
+    checkers.retain(|one| is_live(one.as_ref()) && (is_thorough || one.online(&budget).is_some()));
+    if checkers.is_empty() {
+        return Ok(None);
+    }
+    let ((sender, receiver), history) = (watch::channel(LiveCheck::default()), history.to_owned());
+    thread::Builder::new().name("live check".to_owned()).spawn(move || {
+        let follower = |checker| Follower::new(Box::as_ref(checker), &history, budget, is_thorough);
+        if let Err(error) = follow(&mut Vec::from_iter(checkers.iter().map(follower)), &history, &sender) {
+            let note =
+                format!("the history is checked only at the end, because it cannot be read now: {error}");
+            sender.send_modify(|check| check.notes.push(note));
+        }
+    })?;
+    Ok(Some(receiver))
+}
+
+fn follow(
+    followers: &mut [Follower<'_>],
+    history: &Path,
+    sender: &watch::Sender<LiveCheck>,
+) -> io::Result<()> {
+    let (mut tail, mut pairing, mut check) = (Tail::open(history)?, Pairing::default(), LiveCheck::default());
+    while check.violation.is_none() && !sender.is_closed() {
+        let has_caught_up = feed(followers, &mut tail, &mut pairing)?;
+        let begun = Instant::now();
+        followers.iter_mut().for_each(Follower::catch_up);
+        let rest = PERIOD.max(begun.elapsed() * REST).min(10 * PERIOD);
+        check.checked = u64::MAX;
+        for follower in followers.iter_mut() {
+            follower.report(&mut check)?;
+        }
+        sender.send_replace(check.clone());
+        if has_caught_up {
+            thread::sleep(rest);
+        }
+    }
+    Ok(())
+}
+
+/// Passes new events to the followers for one period at most. Returns whether there are no more.
+fn feed(followers: &mut [Follower<'_>], tail: &mut Tail, pairing: &mut Pairing) -> io::Result<bool> {
+    let begun = Instant::now();
+    while begun.elapsed() < PERIOD {
+        let Some((event, _)) = tail.next_event()? else { return Ok(true) };
+        match pairing.push(&event).map_err(io::Error::other)? {
+            Paired::Invoked(_, one) if one.is_client() => {
+                followers.iter_mut().for_each(|each| each.invoked(one))
+            }
+            Paired::Completed(_, one) if one.is_client() => {
+                followers.iter_mut().for_each(|each| each.completed(&one));
+            }
+            _ => {}
+        }
+    }
+    Ok(false)
+}
+
+#[cfg(test)]
+mod tests;

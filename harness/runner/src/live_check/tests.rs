@@ -1,0 +1,103 @@
+use std::fs::File;
+use std::io::Write;
+
+use ordalia_history::verdict::{EvidenceFile, Judgement, OnlineChecker, OnlineStatus, Reread, Verdict, View};
+use ordalia_history::{Event, EventType, Operation, Process, Value, jsonl};
+
+use super::*;
+
+/// Objects to the result `"wrong"`. Its online form decides nothing, and defers the key 1.
+struct Objects {
+    is_online: bool,
+}
+
+struct Defers;
+
+impl Checker for Objects {
+    fn name(&self) -> &str {
+        "objects"
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut judgement = Judgement::new(Verdict::Valid);
+        for one in seen.operations.iter().filter(|one| one.output == "wrong") {
+            judgement.broken("wrong", format!("event {}", one.invoke_index));
+        }
+        judgement
+    }
+
+    fn online(&self, _: &Budget) -> Option<Box<dyn OnlineChecker + '_>> {
+        self.is_online.then(|| Box::new(Defers) as _)
+    }
+
+    fn judges_prefixes(&self) -> bool {
+        true
+    }
+}
+
+impl OnlineChecker for Defers {
+    fn invoked(&mut self, _: &Operation) {}
+
+    fn completed(&mut self, _: &Operation) {}
+
+    fn status(&mut self) -> OnlineStatus {
+        OnlineStatus { deferred: vec![Some(1.into())], ..OnlineStatus::default() }
+    }
+
+    fn finish(self: Box<Self>, _: &Reread<'_>) -> (Judgement, Vec<EvidenceFile>) {
+        (Judgement::new(Verdict::Unknown), Vec::new())
+    }
+}
+
+/// The lines of one operation for each result. The key of each is its number.
+fn lines(results: &[&str]) -> Vec<u8> {
+    let mut lines = Vec::new();
+    for (number, result) in (0..).zip(results) {
+        for (at, kind, value) in [(0, EventType::Invoke, Value::Null), (1, EventType::Ok, (*result).into())] {
+            let event = Event::new(2 * number + at, 0, Process::Client(0), kind, "read".into(), value);
+            jsonl::write_event(&mut lines, &Event { key: Some(number.into()), ..event }).unwrap();
+        }
+    }
+    lines
+}
+
+fn started(
+    is_online: bool,
+    lines: &[u8],
+    budget: Budget,
+) -> (tempfile::NamedTempFile, watch::Receiver<LiveCheck>) {
+    let mut file = tempfile::NamedTempFile::new().unwrap();
+    file.write_all(lines).unwrap();
+    let receiver = start(vec![Box::new(Objects { is_online })], file.path(), budget, true).unwrap().unwrap();
+    (file, receiver)
+}
+
+async fn until(receiver: &mut watch::Receiver<LiveCheck>, is: fn(&LiveCheck) -> bool) -> LiveCheck {
+    tokio::time::timeout(Duration::from_secs(60), receiver.wait_for(is)).await.unwrap().unwrap().clone()
+}
+
+#[tokio::test]
+async fn a_line_is_read_when_it_is_complete() {
+    let lines = lines(&["right", "wrong"]);
+    let (first, rest) = lines.split_at(lines.len() - 5);
+    let (file, mut receiver) = started(false, first, Budget::default());
+    assert_eq!(until(&mut receiver, |check| check.checked == 1).await.violation, None);
+    File::options().append(true).open(file.path()).unwrap().write_all(rest).unwrap();
+    let violation = until(&mut receiver, |check| check.violation.is_some()).await.violation.unwrap();
+    assert_eq!((violation.property.as_str(), violation.sentence().as_str()), ("objects", "event 2"));
+}
+
+#[tokio::test]
+async fn only_the_deferred_keys_are_checked_in_prefixes() {
+    let (_file, mut receiver) = started(true, &lines(&["wrong", "wrong"]), Budget::default());
+    let violation = until(&mut receiver, |check| check.violation.is_some()).await.violation.unwrap();
+    assert_eq!(violation.sentence(), "event 2");
+}
+
+#[tokio::test]
+async fn a_prefix_that_is_too_large_is_not_left_out_in_silence() {
+    let (_file, mut receiver) =
+        started(false, &lines(&["wrong"]), Budget { memory_bytes: 100, ..Budget::default() });
+    let check = until(&mut receiver, |check| !check.notes.is_empty()).await;
+    assert!(check.violation.is_none() && check.notes[0].contains("--check-memory"), "{check:?}");
+}
