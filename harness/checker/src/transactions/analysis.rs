@@ -27,7 +27,7 @@ pub struct Analysis<'h> {
     /// The level that decides the verdict.
     pub level: Level,
     pub(crate) facts: Facts<'h>,
-    pub(crate) unplaced: Groups<Id>,
+    unplaced: OnceCell<Groups<Id>>,
     /// The whole graph, and the readers of each version.
     whole: OnceCell<(Graph, Groups<Id>)>,
     /// The same without the anti-dependencies of predicate reads and without real time, for repeatable read.
@@ -93,7 +93,7 @@ impl<'h> Analysis<'h> {
         let (facts, level) = (Facts::of(history), meant(history, Level(base, order)));
         Self {
             level,
-            unplaced: facts.unplaced(),
+            unplaced: OnceCell::new(),
             facts,
             whole: OnceCell::new(),
             of_items: OnceCell::new(),
@@ -135,11 +135,20 @@ impl<'h> Analysis<'h> {
         self.findings().into_iter().find(|found| self.meant(level).implies(found.level))
     }
 
+    /// For each key, the versions whose place nothing shows.
+    pub(crate) fn unplaced(&self) -> &Groups<Id> {
+        self.unplaced.get_or_init(|| self.facts.unplaced())
+    }
+
+    /// The edges that all graphs have.
+    pub(crate) fn dependencies(&self) -> Edges<'_> {
+        Edges::dependencies(&self.facts, |key| self.unplaced().get(key))
+    }
+
     pub(crate) fn whole(&self) -> &(Graph, Groups<Id>) {
         self.whole.get_or_init(|| {
-            let (mut edges, readers) =
-                (Edges::dependencies(&self.facts, &self.unplaced), self.facts.readers());
-            edges.add_anti_dependencies(&self.unplaced, &readers);
+            let (mut edges, readers) = (self.dependencies(), self.facts.readers());
+            edges.add_anti_dependencies(self.unplaced(), &readers);
             edges.add_real_time();
             (edges.graph(), readers)
         })
@@ -147,9 +156,8 @@ impl<'h> Analysis<'h> {
 
     fn of_items(&self) -> &(Graph, Groups<Id>) {
         self.of_items.get_or_init(|| {
-            let (mut edges, readers) =
-                (Edges::dependencies(&self.facts, &self.unplaced), self.facts.item_readers());
-            edges.add_anti_dependencies(&self.unplaced, &readers);
+            let (mut edges, readers) = (self.dependencies(), self.facts.item_readers());
+            edges.add_anti_dependencies(self.unplaced(), &readers);
             (edges.graph(), readers)
         })
     }
@@ -179,7 +187,7 @@ impl<'h> Analysis<'h> {
     }
 
     pub(crate) fn visible(&self, level: Level) -> Result<Result<Graph, Finding>, &'static str> {
-        Ok(Visibility::new(&self.facts, level, self.budget.memory_bytes)?.check(&self.unplaced))
+        Ok(Visibility::new(&self.facts, level, self.budget.memory_bytes)?.check(self.dependencies()))
     }
 
     pub(crate) fn search(&self, level: Level) -> Result<Vec<Id>, Stop> {
@@ -198,7 +206,7 @@ impl<'h> Analysis<'h> {
             bytes: self.budget.memory_bytes,
             deadline: Instant::now().checked_add(self.budget.time),
         };
-        search(&self.facts, View::new(graph, level), &self.unplaced, readers, limits)
+        search(&self.facts, View::new(graph, level), self.unplaced(), readers, limits)
     }
 
     /// In a serial order, appends that nobody has read may come in any order.
@@ -206,8 +214,8 @@ impl<'h> Analysis<'h> {
         let has_update = |key| self.facts.known(self.facts.root(key)).child != NONE;
         let is_cursor = base == Base::CursorStability;
         let has_updates = is_cursor && self.facts.versions.iter().any(|known| known.child != NONE);
-        (0..self.unplaced.count()).any(|key| {
-            match (self.facts.history.is_list(key), self.unplaced.get(key).len()) {
+        (0..self.unplaced().count()).any(|key| {
+            match (self.facts.history.is_list(key), self.unplaced().get(key).len()) {
                 (true, open) => open > 1 && (base == Base::SnapshotIsolation || is_cursor && has_update(key)),
                 (false, open) => open > 0 && (!is_cursor || has_updates),
             }

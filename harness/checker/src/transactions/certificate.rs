@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use super::cases::{Cases, Node};
 use super::edge_kind::Kind;
 use crate::transactions::finding::{Edge, Evidence, Finding, Proof, Step};
-use crate::transactions::graph::{Edges, Graph, View};
+use crate::transactions::graph::{Graph, View};
 use crate::transactions::history::Access;
 use crate::transactions::search::Chain;
 use crate::transactions::{Analysis, Base, Id, Level, NONE, Order, Transactions, cursor};
@@ -95,7 +95,7 @@ impl Analysis<'_> {
         if self.level.0.is_of_visibility() {
             return self.visible(self.level).ok()?.ok();
         }
-        let mut edges = Edges::dependencies(&self.facts, &self.unplaced);
+        let mut edges = self.dependencies();
         edges.add_real_time();
         Some(edges.graph())
     }
@@ -162,7 +162,7 @@ impl Analysis<'_> {
     /// Each step may rest on assumptions. It discharges the opposite of itself, and the last cycle must rest on none.
     fn verify_proof(&self, proof: &Proof) -> Result<(), String> {
         let history = self.facts.history;
-        let heads: BTreeSet<Id> = self.unplaced.pairs().map(|(_, version)| version).collect();
+        let heads: BTreeSet<Id> = self.unplaced().pairs().map(|(_, version)| version).collect();
         let mut assumed: BTreeMap<Id, BTreeSet<(Id, Id)>> = BTreeMap::new();
         let rests_on = |cycle: &[Edge], assumed: &BTreeMap<Id, BTreeSet<_>>| {
             let steps: Option<Vec<_>> =

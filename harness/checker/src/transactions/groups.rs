@@ -13,6 +13,13 @@ impl<T: Copy + Default> Groups<T> {
         Self { starts: vec![0], items: Vec::new() }
     }
 
+    /// No lists yet, but room for so many lists and items.
+    pub fn with_capacity(lists: usize, items: usize) -> Self {
+        let mut starts = Vec::with_capacity(lists + 1);
+        starts.push(0);
+        Self { starts, items: Vec::with_capacity(items) }
+    }
+
     /// Sorts pairs into so many lists, and keeps their order.
     pub fn of(count: usize, pairs: impl Iterator<Item = (Id, T)> + Clone) -> Self {
         let mut starts = vec![0_u32; count + 2];
@@ -32,7 +39,7 @@ impl<T: Copy + Default> Groups<T> {
 
     /// Adds an item to the list that is not closed yet.
     pub fn push(&mut self, item: T) {
-        self.items.push(item);
+        push(&mut self.items, item);
     }
 
     /// The number of items in the list that is not closed yet.
@@ -69,4 +76,14 @@ impl<T: Copy + Default> Groups<T> {
     pub fn pairs(&self) -> impl Iterator<Item = (Id, T)> + Clone {
         (0..self.count()).flat_map(|group| self.get(group).iter().map(move |item| (group, *item)))
     }
+}
+
+/// Adds an item to a table that may become large. The table grows fourfold, because each copy touches new pages, whereas room that
+/// is never used costs only addresses.
+#[inline]
+pub(crate) fn push<T>(table: &mut Vec<T>, item: T) {
+    if table.len() == table.capacity() {
+        table.reserve(3 * table.len());
+    }
+    table.push(item);
 }

@@ -88,8 +88,7 @@ impl Part<'_> {
     }
 
     fn has_key(&self, key: Id) -> bool {
-        self.keys.binary_search(&key).is_ok()
-            && (self.history.key(key).flaw.is_none() || key == self.duplicated)
+        self.keys.binary_search(&key).is_ok() && (self.history.is_judged(key) || key == self.duplicated)
     }
 
     fn has_version(&self, version: Id) -> bool {

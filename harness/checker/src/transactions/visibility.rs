@@ -5,7 +5,7 @@
 //! what is visible. The first two take O(n^1.5) steps for n operations, and causal O(n·k) for k sessions.
 
 use super::edge_kind::Kind;
-use crate::transactions::facts::Facts;
+use crate::transactions::facts::{Facts, Item};
 use crate::transactions::finding::{Case, Evidence, Finding, Subject};
 use crate::transactions::graph::{Edges, Graph, Hop, Paths, View};
 use crate::transactions::groups::Groups;
@@ -38,10 +38,9 @@ impl<'a> Visibility<'a> {
         })
     }
 
-    /// Returns the graph that must be acyclic, or the finding that shows why it is not.
-    pub fn check(&self, unplaced: &Groups<Id>) -> Result<Graph, Finding> {
-        let (history, mut edges, mut of_nothing) =
-            (self.facts.history, Edges::dependencies(self.facts, unplaced), None);
+    /// Adds to the dependencies, and returns the graph that must be acyclic, or the finding that shows why it is not.
+    pub fn check(&self, mut edges: Edges<'_>) -> Result<Graph, Finding> {
+        let (history, mut of_nothing) = (self.facts.history, None);
         self.sights(&mut |sight| match history.writer(sight.version) {
             NONE => of_nothing = of_nothing.or(Some(sight)),
             writer => edges.add(sight.other, Kind::Ww, writer),
@@ -137,7 +136,18 @@ impl<'a> Visibility<'a> {
     fn of_writers(&self, visit: Visit<'_>) {
         let (facts, history) = (self.facts, self.facts.history);
         let (mut last_reader, mut by_key) = (vec![NONE; history.txns.len()], Vec::new());
+        let written: Vec<u128> =
+            (0..history.count()).map(|txn| KeyBits::of(facts.writes.get(txn)).once).collect();
         for reader in (0..history.count()).filter(|reader| facts.reads.get(*reader).len() > 1) {
+            // Most writers have written no other key that their reader has read, and the bits show that.
+            let read = KeyBits::of(facts.reads.get(reader));
+            let may_matter = |&(key, version): &Item| {
+                let others = read.once & !KeyBits::bit(key) | read.twice;
+                written.get(history.writer(version) as usize).is_some_and(|written| written & others != 0)
+            };
+            if !facts.reads.get(reader).iter().any(may_matter) {
+                continue;
+            }
             by_key.clear();
             by_key.extend(
                 (0_u32..).zip(facts.reads.get(reader)).map(|(at, (key, version))| (*key, at, *version)),
@@ -151,8 +161,8 @@ impl<'a> Visibility<'a> {
             }
             for (at, other) in (0..)
                 .zip(facts.reads.get(reader))
+                .filter(|(_, item)| may_matter(item))
                 .map(|(at, item)| (at, history.writer(item.1)))
-                .filter(|(_, other)| *other != NONE)
             {
                 let writes = facts.writes.get(other);
                 if writes.len() < 2 || std::mem::replace(&mut last_reader[other as usize], reader) == reader {
@@ -193,6 +203,27 @@ impl<'a> Visibility<'a> {
             }
             last.extend(self.facts.writes.get(reader).iter().map(|(key, _)| ((txn.process, *key), reader)));
         }
+    }
+}
+
+/// A Bloom filter of some keys, with one bit for each.
+#[derive(Default)]
+struct KeyBits {
+    once: u128,
+    /// The bits that several of the keys have.
+    twice: u128,
+}
+
+impl KeyBits {
+    fn bit(key: Id) -> u128 {
+        1 << (key % u128::BITS)
+    }
+
+    fn of(items: &[Item]) -> Self {
+        items.iter().map(|item| Self::bit(item.0)).fold(Self::default(), |Self { once, twice }, bit| Self {
+            once: once | bit,
+            twice: twice | once & bit,
+        })
     }
 }
 

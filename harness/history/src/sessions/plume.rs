@@ -55,12 +55,20 @@ fn next(input: &mut impl BufRead, line: &mut u64) -> Result<Option<(bool, [i64; 
 
 pub(super) fn read(input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError> {
     // The lines of different sessions may be mixed. So a transaction ends where the next one of its session begins.
-    let (mut input, mut open, mut line) =
-        (std::io::BufReader::with_capacity(1 << 17, input), HashMap::default(), 0);
+    let (mut input, mut line) = (std::io::BufReader::with_capacity(1 << 17, input), 0);
+    let (mut open, mut positions, mut last) = (Vec::new(), HashMap::default(), None);
     while let Some((is_write, [key, value, session, id])) = next(&mut input, &mut line)? {
-        let fresh =
-            || (id, line, SessionTxn { session: session as u64, is_committed: id != -1, ops: Vec::new() });
-        let (current, begun, txn) = open.entry((session, id == -1)).or_insert_with(fresh);
+        let name = (session, id == -1);
+        let at = match last {
+            Some((last_name, at)) if last_name == name => at,
+            _ => *positions.entry(name).or_insert_with(|| {
+                let txn = SessionTxn { session: session as u64, is_committed: id != -1, ops: Vec::new() };
+                open.push((id, line, txn));
+                open.len() - 1
+            }),
+        };
+        last = Some((name, at));
+        let (current, begun, txn) = &mut open[at];
         if *current != id {
             txns(txn, *begun)?;
             (*current, *begun) = (id, line);
@@ -68,7 +76,6 @@ pub(super) fn read(input: impl BufRead, txns: Txns<'_>) -> Result<(), ParseError
         }
         txn.push(is_write, key, value, line)?;
     }
-    let mut last: Vec<_> = open.into_values().collect();
-    last.sort_by_key(|(_, begun, _)| *begun);
-    last.iter().try_for_each(|(_, begun, txn)| txns(txn, *begun))
+    open.sort_by_key(|(_, begun, _)| *begun);
+    open.iter().try_for_each(|(_, begun, txn)| txns(txn, *begun))
 }

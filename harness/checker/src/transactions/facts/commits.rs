@@ -18,7 +18,7 @@ impl Facts<'_> {
     pub fn timestamp(&self, version: Id) -> Option<Timestamp> {
         let timestamp = self.history.commit(self.installer(version)?)?;
         let key = self.history.key_of(version);
-        (self.history.key(key).flaw.is_none() && !self.is_disordered[key as usize]).then_some(timestamp)
+        (self.history.is_judged(key) && !self.is_disordered[key as usize]).then_some(timestamp)
     }
 
     /// Whether the timestamps put one version of a key before another.

@@ -22,7 +22,7 @@ impl Facts<'_> {
             let forks = history
                 .ops
                 .pairs()
-                .filter(|(_, op)| matches!(op.kind, Access::Fork(_)) && history.key(op.key).flaw.is_none());
+                .filter(|(_, op)| matches!(op.kind, Access::Fork(_)) && history.is_judged(op.key));
             forks.for_each(|(txn, op)| self.fork(txn, op));
         }
     }

@@ -57,8 +57,8 @@ impl<'h> Facts<'h> {
         let mut facts = Self {
             history,
             is_committed: history.txns.iter().map(|txn| txn.outcome == Outcome::Ok).collect(),
-            reads: Groups::new(),
-            writes: Groups::new(),
+            reads: Groups::with_capacity(history.txns.len(), history.ops.items()),
+            writes: Groups::with_capacity(history.txns.len(), history.versions.len()),
             kinds: Groups::new(),
             ties: Groups::new(),
             versions: vec![
@@ -89,7 +89,7 @@ impl<'h> Facts<'h> {
 
     /// Whether a key is a list whose reads agree.
     pub fn is_ordered_list(&self, key: Id) -> bool {
-        self.history.is_list(key) && !self.is_disordered[key as usize] && self.history.key(key).flaw.is_none()
+        self.history.is_list(key) && !self.is_disordered[key as usize] && self.history.is_judged(key)
     }
 
     /// Why the history shows nothing, if many transactions tried to write and no other one read any of their writes.
@@ -187,10 +187,15 @@ impl<'h> Facts<'h> {
         for key in history.keys.iter().filter(|key| key.flaw.is_none()) {
             self.observe(key.witness, &key.longest);
         }
+        // One pass over the versions saves a cache miss for each read.
+        let is_ok: Vec<bool> = (0..history.versions.len() as Id)
+            .map(|version| history.outcome_of(version) == Some(Outcome::Ok))
+            .collect();
         for (txn, op) in history.ops.pairs() {
             match op.kind {
                 Access::Write | Access::Prefix(_) | Access::Open(_) => {}
-                _ if history.key(op.key).flaw.is_some() => {}
+                Access::Read if is_ok[op.version as usize] => {}
+                _ if !history.is_judged(op.key) => {}
                 Access::Row(query) | Access::Absent(query) => self.observe_row(txn, &op, query),
                 Access::Read | Access::Fork(_) => self.observe(txn, history.seen(&op)),
             }
@@ -273,7 +278,9 @@ impl<'h> Facts<'h> {
 
     /// The anomalies that need all transactions to be replayed.
     fn check_versions(&mut self) {
-        let is_intermediate = |(_, (_, version)): &(Id, Item)| self.known(*version).overwritten_by != NONE;
+        let is_overwritten: Vec<bool> =
+            self.versions.iter().map(|known| known.overwritten_by != NONE).collect();
+        let is_intermediate = |(_, (_, version)): &(Id, Item)| is_overwritten[*version as usize];
         for (reader, (key, version)) in
             self.reads.pairs().filter(is_intermediate).take(EXAMPLES).collect::<Vec<_>>()
         {

@@ -36,7 +36,7 @@ impl Facts<'_> {
         let mut keys = vec![UNTOUCHED; history.keys.len()];
         for txn in 0..history.count() {
             let ops = if self.is_committed[txn as usize] { history.ops.get(txn) } else { &[] };
-            let ops = ops.iter().filter(|op| history.key(op.key).flaw.is_none());
+            let ops = ops.iter().filter(|op| history.is_judged(op.key));
             for op in ops.clone() {
                 let touched = &mut keys[op.key as usize];
                 if touched.txn != txn {
@@ -74,7 +74,7 @@ impl Facts<'_> {
     fn read(&mut self, op: &Op, touched: &mut Touched) {
         let (history, txn) = (self.history, touched.txn);
         let read = || history.describe_read(txn, op);
-        let subject = Subject::read(history, txn, op.version);
+        let subject = Subject { wrong: txn, key: op.key, found: op.version };
         let version = match self.before_own_writes(op, touched) {
             Ok(Some(version)) => version,
             Ok(None) => return,

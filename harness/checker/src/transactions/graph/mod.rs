@@ -12,7 +12,7 @@ pub(crate) use view::{Hop, Paths, View};
 
 use super::edge_kind::Kind;
 use crate::transactions::facts::Facts;
-use crate::transactions::groups::Groups;
+use crate::transactions::groups::{Groups, push};
 use crate::transactions::{Id, NONE};
 
 /// The transactions, and after them the junctions.
@@ -29,16 +29,20 @@ pub(crate) struct Edges<'a> {
 }
 
 impl<'a> Edges<'a> {
-    /// All edges but anti-dependencies and real time.
-    pub fn dependencies(facts: &'a Facts<'a>, unplaced: &Groups<Id>) -> Self {
+    /// All edges but anti-dependencies and real time. `unplaced` gives the appends to a key that nobody has read.
+    pub fn dependencies(facts: &'a Facts<'a>, unplaced: impl Fn(Id) -> &'a [Id]) -> Self {
         let history = facts.history;
-        let mut edges = Self { facts, nodes: history.count(), all: Vec::new() };
+        let mut edges = Self {
+            facts,
+            nodes: history.count(),
+            all: Vec::with_capacity(history.ops.items() + history.txns.len()),
+        };
         for key in (0..history.keys.len() as Id).filter(|key| facts.is_ordered_list(*key)) {
             let mut last = NONE;
             for writer in history.key(key).longest.iter().filter_map(|version| facts.installer(*version)) {
                 edges.add(std::mem::replace(&mut last, writer), Kind::Ww, writer);
             }
-            unplaced.get(key).iter().for_each(|version| edges.add(last, Kind::Ww, history.writer(*version)));
+            unplaced(key).iter().for_each(|version| edges.add(last, Kind::Ww, history.writer(*version)));
         }
         for [earlier, later] in facts.successions() {
             for (earlier, later) in
@@ -58,7 +62,7 @@ impl<'a> Edges<'a> {
 
     pub fn add(&mut self, from: Id, kind: Kind, to: Id) {
         if from != to && from != NONE {
-            self.all.push((from, to << 3 | kind as u32));
+            push(&mut self.all, (from, to << 3 | kind as u32));
         }
     }
 

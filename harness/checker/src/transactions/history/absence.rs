@@ -114,7 +114,7 @@ fn registers(history: &Transactions) -> HashMap<Atom, Vec<Id>> {
 }
 
 fn is_register(history: &Transactions, key: Id) -> bool {
-    !history.is_list(key) && history.key(key).flaw.is_none()
+    !history.is_list(key) && history.is_judged(key)
 }
 
 impl<'a> Inference<'a> {

@@ -21,6 +21,11 @@ impl Atom {
     pub fn of_short(integer: i64) -> Self {
         Self(integer)
     }
+
+    /// The atom as a position in an array, if it is an integer from 0.
+    pub fn position(self) -> Option<usize> {
+        self.0.try_into().ok()
+    }
 }
 
 #[derive(Clone, Default)]

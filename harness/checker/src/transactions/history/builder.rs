@@ -9,6 +9,7 @@ use super::rows::Rows;
 use super::steps::{Verb, answers, compare, micro_op};
 use super::tables::Tables;
 use super::{Assumptions, Timestamp, Transactions, Txn};
+use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
 /// The graph has three bits less than an [`Id`] for its vertices, and several vertices for each transaction.
@@ -172,6 +173,7 @@ impl Builder {
     pub fn push_session(&mut self, txn: &SessionTxn) -> Result<(), EventError> {
         let outcome = if txn.is_committed { Outcome::Ok } else { Outcome::Fail };
         self.begin(Process::Client(txn.session), outcome)?;
+        self.tables.prefetch(txn.ops.iter().map(|op| (op.key, op.value.unwrap_or(0))));
         let ops = txn.ops.iter().map(|op| MicroOp {
             verb: if op.is_write { MicroVerb::Write } else { MicroVerb::Read },
             key: op.key,
@@ -226,15 +228,18 @@ impl Builder {
             (history.processes.len() as Id - 1, NONE)
         });
         let previous = if outcome == Outcome::Ok { std::mem::replace(last, id) } else { *last };
-        history.txns.push(Txn {
-            outcome,
-            process: *process,
-            node: 0,
-            previous,
-            after: 0,
-            events: [id; 2],
-            times: [id.into(); 2],
-        });
+        push(
+            &mut history.txns,
+            Txn {
+                outcome,
+                process: *process,
+                node: 0,
+                previous,
+                after: 0,
+                events: [id; 2],
+                times: [id.into(); 2],
+            },
+        );
         Ok(&mut history.txns[id as usize])
     }
 

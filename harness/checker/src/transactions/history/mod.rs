@@ -4,6 +4,7 @@ mod absence;
 mod atoms;
 mod builder;
 mod doubts;
+mod index;
 mod predicate;
 mod rows;
 mod steps;
@@ -30,7 +31,13 @@ pub struct Transactions {
     pub(crate) txns: Vec<Txn>,
     pub(crate) ops: Groups<Op>,
     pub(crate) keys: Vec<Key>,
+    /// Whether each key holds a list or a register; `None` while only nil was read. This and `writers` are needed for each
+    /// operation, so they have small tables of their own.
+    are_lists: Vec<Option<bool>>,
+    has_flaws: bool,
     pub(crate) versions: Vec<Version>,
+    /// The transaction that wrote each version, or `NONE`.
+    writers: Vec<Id>,
     /// The lists that are no prefix of the longest one of their key.
     pub(crate) forks: Groups<Id>,
     /// The predicate reads, in the order of their transactions.
@@ -134,8 +141,6 @@ pub(crate) struct Key {
     pub initial: Id,
     /// The value that `init` has given to the initial version; nil if there is none.
     first_value: Atom,
-    /// Whether the key holds a list or a register; `None` while only nil was read.
-    pub is_list: Option<bool>,
     /// The longest list that was read, and its reader.
     pub longest: Vec<Id>,
     pub witness: Id,
@@ -148,7 +153,6 @@ pub(crate) struct Key {
 pub(crate) struct Version {
     value: Atom,
     pub key: Id,
-    pub writer: Id,
 }
 
 impl Transactions {
@@ -157,7 +161,10 @@ impl Transactions {
             txns: Vec::new(),
             ops: Groups::new(),
             keys: Vec::new(),
+            are_lists: Vec::new(),
+            has_flaws: false,
             versions: Vec::new(),
+            writers: Vec::new(),
             forks: Groups::new(),
             queries: Vec::new(),
             has_rows: false,
@@ -187,12 +194,12 @@ impl Transactions {
 
     /// The name of the model: `list-append` if the history has a list, or else `rw-register`.
     pub fn model(&self) -> &'static str {
-        if self.keys.iter().any(|key| key.is_list == Some(true)) { "list-append" } else { "rw-register" }
+        if self.has_lists() { "list-append" } else { "rw-register" }
     }
 
     /// Whether some key is used as a register.
     pub fn has_registers(&self) -> bool {
-        self.keys.iter().any(|key| key.is_list == Some(false))
+        self.are_lists.contains(&Some(false))
     }
 
     /// The number of transactions that were ok and wrote, but have no commit timestamp. `None` if no transaction has one.
@@ -218,7 +225,16 @@ impl Transactions {
     }
 
     pub(crate) fn is_list(&self, key: Id) -> bool {
-        self.key(key).is_list == Some(true)
+        self.are_lists[key as usize] == Some(true)
+    }
+
+    pub(crate) fn has_lists(&self) -> bool {
+        self.are_lists.contains(&Some(true))
+    }
+
+    /// Whether a key has no flaw.
+    pub(crate) fn is_judged(&self, key: Id) -> bool {
+        !self.has_flaws || self.key(key).flaw.is_none()
     }
 
     pub(crate) fn key_of(&self, version: Id) -> Id {
@@ -226,7 +242,7 @@ impl Transactions {
     }
 
     pub(crate) fn writer(&self, version: Id) -> Id {
-        self.versions[version as usize].writer
+        self.writers[version as usize]
     }
 
     pub(crate) fn is_initial(&self, version: Id) -> bool {

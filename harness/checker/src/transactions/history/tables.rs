@@ -1,22 +1,25 @@
 //! Gives numbers to keys and versions, and adds micro-operations to the last transaction.
 
-use foldhash::HashMap;
 use ordalia_history::{MicroOp, Operand, Outcome, Value};
 
+use super::index::Index;
 use super::steps::Verb;
 use super::{Access, Atom, Flaw, Key, Op, Transactions, Version};
+use crate::transactions::groups::push;
 use crate::transactions::{Id, NONE};
 
 /// A history, with the indices that are needed only while it grows.
 pub(super) struct Tables {
     pub history: Transactions,
-    keys: HashMap<Atom, Id>,
-    versions: HashMap<(Id, Atom), Id>,
+    /// It has only the scope 0.
+    keys: Index,
+    /// Each key is a scope.
+    versions: Index,
 }
 
 impl Default for Tables {
     fn default() -> Self {
-        Self { history: Transactions::empty(), keys: HashMap::default(), versions: HashMap::default() }
+        Self { history: Transactions::empty(), keys: Index::default(), versions: Index::default() }
     }
 }
 
@@ -25,13 +28,13 @@ impl Tables {
     pub fn add(&mut self, verb: Verb, key: &Value, value: &Value) {
         let key = self.history.atoms.of(key);
         let key = self.key(key);
-        let Transactions { assumptions, atoms, keys, .. } = &mut self.history;
+        let Transactions { assumptions, atoms, are_lists, .. } = &mut self.history;
         let is_initial = verb != Verb::Append && *value == assumptions.initial;
         let atom = match value {
             _ if verb == Verb::Delete => Atom::DEAD,
             _ if is_initial => Atom::NIL,
             Value::Null if verb != Verb::Append => Atom::MISSING,
-            Value::Array(elements) if verb == Verb::Read && keys[key as usize].is_list != Some(false) => {
+            Value::Array(elements) if verb == Verb::Read && are_lists[key as usize] != Some(false) => {
                 let elements: Vec<Atom> = elements.iter().map(|element| atoms.of(element)).collect();
                 return self.read_list(key, elements.into_iter());
             }
@@ -53,11 +56,19 @@ impl Tables {
                 let atom = self.history.atoms.of_integer(value);
                 self.access(verb, key, atom);
             }
-            Operand::List(elements) if verb == Verb::Read && self.history.key(key).is_list != Some(false) => {
+            Operand::List(elements)
+                if verb == Verb::Read && self.history.are_lists[key as usize] != Some(false) =>
+            {
                 self.read_list(key, elements.iter().map(|element| Atom::of_short(*element)))
             }
             Operand::List(_) => self.add(verb, &name.into(), &operand.to_value()),
         }
+    }
+
+    /// Loads the versions of these keys and values into the cache. The misses overlap here; later each would wait for the last.
+    pub fn prefetch(&self, items: impl Iterator<Item = (i64, i64)>) {
+        let slots = items.map(|(key, value)| self.versions.slot(self.keys.slot(0, key), value));
+        std::hint::black_box(slots.fold(0, Id::wrapping_add));
     }
 
     fn access(&mut self, verb: Verb, key: Id, value: Atom) {
@@ -74,7 +85,7 @@ impl Tables {
 
     /// Notes that a key is a list, or a register.
     pub fn use_as(&mut self, key: Id, is_list: bool) {
-        if *self.history.keys[key as usize].is_list.get_or_insert(is_list) != is_list {
+        if *self.history.are_lists[key as usize].get_or_insert(is_list) != is_list {
             self.flaw(key, Flaw::ListAndRegister);
         }
     }
@@ -82,9 +93,9 @@ impl Tables {
     pub fn write(&mut self, txn: Id, key: Id, version: Id) {
         let history = &mut self.history;
         match history.outcome_of(version) {
-            _ if history.is_initial(version) => self.flaw(key, Flaw::InitialAgain),
+            None if history.is_initial(version) => self.flaw(key, Flaw::InitialAgain),
             // A client may try again after a failure.
-            None | Some(Outcome::Fail) => history.versions[version as usize].writer = txn,
+            None | Some(Outcome::Fail) => history.writers[version as usize] = txn,
             Some(_) if history.txn(txn).outcome == Outcome::Fail => {}
             Some(_) => {
                 let writers = [history.writer(version), txn];
@@ -119,46 +130,46 @@ impl Tables {
     }
 
     pub fn has_key(&self, name: &Value) -> bool {
-        self.history.atoms.find(name).is_some_and(|name| self.keys.contains_key(&name))
+        self.history.atoms.find(name).is_some_and(|name| self.keys.get(0, name).is_some())
     }
 
     pub fn key(&mut self, name: Atom) -> Id {
-        let Transactions { keys, versions, .. } = &mut self.history;
-        *self.keys.entry(name).or_insert_with(|| {
-            let key = keys.len() as Id;
-            keys.push(Key {
-                name,
-                initial: versions.len() as Id,
-                first_value: Atom::NIL,
-                is_list: None,
-                longest: Vec::new(),
-                witness: NONE,
-                flaw: None,
-            });
-            versions.push(Version { value: Atom::NIL, key, writer: NONE });
+        self.keys.get(0, name).unwrap_or_else(|| {
+            let key = self.history.keys.len() as Id;
+            let initial = self.new_version(key, Atom::NIL);
+            let (first_value, longest) = (Atom::NIL, Vec::new());
+            self.history.keys.push(Key { name, initial, first_value, longest, witness: NONE, flaw: None });
+            self.history.are_lists.push(None);
+            self.keys.insert(0, name, key);
             key
         })
     }
 
     /// The version of a key with this value. Each deletion is a new one.
     pub fn version(&mut self, key: Id, value: Atom) -> Id {
-        let Transactions { keys, versions, has_deletes, .. } = &mut self.history;
-        let mut new = || {
-            versions.push(Version { value, key, writer: NONE });
-            versions.len() as Id - 1
-        };
         match value {
-            Atom::NIL => keys[key as usize].initial,
+            Atom::NIL => self.history.key(key).initial,
             Atom::DEAD => {
-                *has_deletes = true;
-                new()
+                self.history.has_deletes = true;
+                self.new_version(key, value)
             }
-            value => *self.versions.entry((key, value)).or_insert_with(new),
+            _ => self.versions.get(key, value).unwrap_or_else(|| {
+                let version = self.new_version(key, value);
+                self.versions.insert(key, value, version);
+                version
+            }),
         }
+    }
+
+    fn new_version(&mut self, key: Id, value: Atom) -> Id {
+        push(&mut self.history.versions, Version { value, key });
+        push(&mut self.history.writers, NONE);
+        self.history.versions.len() as Id - 1
     }
 
     /// Notes why a key cannot be judged. A duplicate is the mildest reason, so any other one replaces it.
     pub fn flaw(&mut self, key: Id, why: Flaw) {
+        self.history.has_flaws = true;
         let flaw = &mut self.history.keys[key as usize].flaw;
         if flaw.is_none_or(|known| known.is_duplicate() && !why.is_duplicate()) {
             *flaw = Some(why);
@@ -167,27 +178,28 @@ impl Tables {
 
     /// Notes what shows only when all keys and versions are known.
     pub fn close(&mut self) {
-        let Transactions { keys, versions, ops, assumptions, .. } = &mut self.history;
+        let Transactions { keys, are_lists, versions, ops, assumptions, .. } = &mut self.history;
         // In a list nil is the empty list, whatever registers hold at first.
         let reads = if assumptions.initial.is_null() { &mut [] } else { ops.items_mut() };
         for op in reads.iter_mut().filter(|op| op.kind == Access::Read) {
-            let key = &keys[op.key as usize];
-            if key.is_list == Some(true) && versions[op.version as usize].value == Atom::MISSING {
-                op.version = key.initial;
+            if are_lists[op.key as usize] == Some(true)
+                && versions[op.version as usize].value == Atom::MISSING
+            {
+                op.version = keys[op.key as usize].initial;
             }
         }
         for version in 0..versions.len() {
-            let Transactions { keys, versions, atoms, .. } = &self.history;
-            let Version { key, value, writer: NONE } = versions[version] else { continue };
-            if atoms.twin(value).is_some_and(|twin| self.versions.contains_key(&(key, twin)))
-                || atoms.twin(keys[key as usize].name).is_some_and(|twin| self.keys.contains_key(&twin))
+            let Transactions { keys, versions, writers, atoms, .. } = &self.history;
+            let (NONE, Version { key, value }) = (writers[version], versions[version]) else { continue };
+            if atoms.twin(value).is_some_and(|twin| self.versions.get(key, twin).is_some())
+                || atoms.twin(keys[key as usize].name).is_some_and(|twin| self.keys.get(0, twin).is_some())
             {
                 self.flaw(key, Flaw::Twins);
             }
         }
         // A step that we do not know may have changed any key.
         if !self.history.unknown_steps.is_empty() {
-            self.history.keys.iter_mut().for_each(|key| key.flaw = Some(Flaw::UnknownStep));
+            (0..self.history.keys.len() as Id).for_each(|key| self.flaw(key, Flaw::UnknownStep));
         }
     }
 }
