@@ -23,7 +23,7 @@ const OVERHEAD: usize = 50;
 /// The most cases in a sentence.
 const SAID: usize = 4;
 const TOO_MANY: &str = "too many reads leave open which version of an absent row they saw; \
-                        this is never open if each key is changed only once";
+                        change each key fewer times, or raise the time limit";
 
 /// A part of a refutation. A split is followed by one refutation for each version that explains its read, in their order.
 #[derive(Clone, Debug, Serialize, Deserialize)]
