@@ -27,6 +27,11 @@ impl Process {
         matches!(self, Process::Client(_))
     }
 
+    /// Whether the process is a thread of a node or of a service.
+    pub fn is_of_system(self) -> bool {
+        matches!(self, Process::Node(_) | Process::Service(_))
+    }
+
     /// Parses the name of a process; `None` if it is not valid. Clients have numbers, not names.
     pub fn named(text: &str) -> Option<Self> {
         if text == "nemesis" {

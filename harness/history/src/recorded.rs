@@ -2,7 +2,7 @@
 
 use serde_json::{Map, Value};
 
-use crate::{Dropped, Event, EventType, Format, Lines, Numbering, OpError, Reading};
+use crate::{Dropped, Event, EventType, Format, Lines, Numbering, OpError, PackedEvents, Reading};
 
 /// The content of a history file: its events, and whether its last line is incomplete.
 #[derive(Debug, Default)]
@@ -24,6 +24,10 @@ pub struct Recorded {
     pub has_whole_operations: bool,
     /// What was repaired while reading, for the user.
     pub notices: Vec<String>,
+}
+
+fn is_read_of_nil(event: &Event) -> bool {
+    event.kind == EventType::Ok && event.f == "read" && event.value.is_null()
 }
 
 impl Recorded {
@@ -48,19 +52,26 @@ impl Recorded {
     /// other formats. The disadvantage: if a register loses its value, such a read does not show it. So
     /// callers should report how many reads were changed.
     pub fn forget_unknown_reads(&mut self, initial: &Value) -> usize {
-        if !matches!(self.format, Format::Edn | Format::Jepsen) || initial.is_null() {
+        if !self.has_unknown_nil(initial) {
             return 0;
         }
-        let unknown =
-            |event: &&mut Event| event.kind == EventType::Ok && event.f == "read" && event.value.is_null();
         let mut count = 0;
-        for event in self.events.iter_mut().filter(unknown) {
+        for event in self.events.iter_mut().filter(|event| is_read_of_nil(event)) {
             event.kind = EventType::Info;
             event.error = Some(OpError::new("value-unknown"));
             count += 1;
         }
         self.reading.drop_records(Dropped::NilRead, count as u64);
         count + initial.as_object().map_or(0, |registers| self.forget_unknown_steps(registers))
+    }
+
+    /// Whether [`Self::forget_unknown_reads`] may change these events of the file.
+    pub fn may_have_unknown_reads(&self, events: &PackedEvents, initial: &Value) -> bool {
+        self.has_unknown_nil(initial) && (initial.is_object() || events.find(&mut is_read_of_nil).is_some())
+    }
+
+    fn has_unknown_nil(&self, initial: &Value) -> bool {
+        matches!(self.format, Format::Edn | Format::Jepsen) && !initial.is_null()
     }
 
     fn forget_unknown_steps(&mut self, registers: &Map<String, Value>) -> usize {

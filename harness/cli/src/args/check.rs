@@ -69,6 +69,11 @@ impl CheckArgs {
         self.algorithm.as_deref().unwrap_or("auto")
     }
 
+    /// The settings of the reader.
+    pub fn reader(&self) -> ordalia_history::Import {
+        self.import.import(self.budget().memory_bytes)
+    }
+
     /// The limits of each check.
     pub fn budget(&self) -> Budget {
         Budget {

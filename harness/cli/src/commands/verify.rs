@@ -19,7 +19,7 @@ use ordalia_history::verdict::text::{many, shorten};
 use ordalia_store::record::read_text;
 
 use super::check::input::{self, Input};
-use super::check::ties::untie;
+use super::check::ties;
 use super::check::{self, transactions, writes};
 use crate::args::VerifyArgs;
 use crate::exit::Outcome;
@@ -56,11 +56,14 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
                 }
                 return Ok(Some(verdict));
             }
-            Input::Events(recorded) => recorded,
+            Input::Events(events, mut recorded) => {
+                input::unpack(&args.history, &args.import.import(0), &events, &mut recorded)?;
+                recorded
+            }
         };
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
     let mut history = input::history(file, &mut recorded, initial.as_ref())?;
-    let model = check::model(args.model.as_deref(), &history.operations)?;
+    let model = check::model(args.model.as_deref(), (&history.operations).into())?;
     if writes::MODELS.contains(&model.as_str()) {
         writes::interpret(file, &mut history, initial.as_ref(), &mut recorded)?;
     }
@@ -87,12 +90,12 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
 /// The history in the order that a certificate must be about. A violation must not rest on the order of events with equal
 /// times, and a legal order must respect that of each process.
 fn as_checked(history: History, certificate: &Certificate, has_ties: bool) -> History {
-    match has_ties.then(|| untie(&history)).flatten() {
-        Some(untied) if certificate.violation.is_some() => untied.history,
+    match has_ties.then(|| ties::order(history.events.iter().map(ordalia_history::Head::from))).flatten() {
+        Some(untied) if certificate.violation.is_some() => untied.applied_to(&history),
         Some(untied)
             if untied.loosened.is_none() && certificate.history != Fingerprint::of(&history.operations) =>
         {
-            untied.history
+            untied.applied_to(&history)
         }
         _ => history,
     }

@@ -163,13 +163,6 @@ impl PackedEvents {
 }
 
 impl Recorded {
-    /// Does what [`PackedEvents::split_evident_keys`] does.
-    pub fn split_evident_keys(&mut self) -> bool {
-        let mut packed = PackedEvents::default();
-        self.events.iter().for_each(|event| packed.push(event));
-        packed.split_evident_keys().then(|| self.events = packed.iter().collect()).is_some()
-    }
-
     /// If no client operation has an invocation, puts one before each completion. They say nothing about real time. Returns
     /// whether it did.
     pub fn invent_invocations(&mut self) -> bool {

@@ -56,6 +56,9 @@ pub struct PackedEvents {
     len: usize,
     names: Vec<Name>,
     numbers: HashMap<Name, usize>,
+    /// For each name: whether it is that of a client's operation.
+    of_clients: Vec<bool>,
+    of_system: u64,
     bytes: u64,
     unpacked_bytes: u64,
 }
@@ -102,6 +105,16 @@ impl PackedEvents {
         self.unpacked_bytes
     }
 
+    /// The distinct names of the clients' operations.
+    pub fn names_of_clients(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().zip(&self.of_clients).filter(|(_, is)| **is).map(|(name, _)| name.as_str())
+    }
+
+    /// The number of events of nodes and services.
+    pub fn of_system(&self) -> u64 {
+        self.of_system
+    }
+
     /// Appends an event. Its index is not kept.
     pub fn push(&mut self, event: &Event) {
         let (f, node) = (self.number(&event.f), event.node.as_ref().map(|node| self.number(node)));
@@ -113,6 +126,8 @@ impl PackedEvents {
         starts.push(start);
         let weight = pack(event, f, node, bytes) as u64;
         self.len += 1;
+        self.of_clients[f] |= event.process.is_client();
+        self.of_system += u64::from(event.process.is_of_system());
         // A model keeps a copy of a large value, but only numbers for the parts of a small one.
         self.bytes += 64 + 2 * (bytes.len() - start) as u64 + if weight > 400 { weight } else { 0 };
         // The operations have a copy of each value.
@@ -134,6 +149,7 @@ impl PackedEvents {
             self.bytes += 64 + name.len() as u64;
             self.numbers.insert(name.clone(), self.names.len());
             self.names.push(name.clone());
+            self.of_clients.push(false);
             self.names.len() - 1
         })
     }

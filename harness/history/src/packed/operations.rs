@@ -1,6 +1,7 @@
 //! The operations of a history, whether it is packed or not.
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 
 use super::PackedHistory;
 use crate::{Name, Operation, Outcome, Process};
@@ -93,15 +94,13 @@ impl<'a> Operations<'a> {
     }
 
     /// The distinct names of the clients' operations.
-    pub fn names(self) -> std::collections::BTreeSet<&'a str> {
-        let (mut names, mut first) = (std::collections::BTreeSet::new(), Vec::<&Name>::new());
-        for (_, f, _) in self.briefs().filter(|(process, ..)| process.is_client()) {
-            // Most histories have a few names, of which all operations have copies.
-            if !first.iter().any(|known| known.is_copy_of(f)) && names.insert(f.as_str()) && first.len() < 8 {
-                first.push(f);
+    pub fn names(self) -> BTreeSet<&'a str> {
+        match self {
+            Self::Listed(operations) => {
+                operations.iter().filter(|one| one.is_client()).map(|one| one.f.as_str()).collect()
             }
+            Self::Packed(history) => history.events().names_of_clients().collect(),
         }
-        names
     }
 
     /// The operations as a list. Packed ones are all unpacked for it.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use ordalia_history::verdict::text::{abridge, count, many, one_line};
-use ordalia_history::{Dropped, NumberedBy, Operation, Outcome, Recorded};
+use ordalia_history::{Dropped, NumberedBy, Operations, Outcome, Recorded};
 use serde::Serialize;
 use serde_json::Value;
 
@@ -41,10 +41,10 @@ pub struct Outcomes {
 
 impl Outcomes {
     /// Counts the outcomes of the clients' operations.
-    pub fn of(operations: &[Operation]) -> Self {
+    pub fn of(operations: Operations<'_>) -> Self {
         let mut outcomes = Self::default();
-        for operation in operations.iter().filter(|one| one.is_client()) {
-            *match operation.outcome {
+        for (.., outcome) in operations.briefs().filter(|(process, ..)| process.is_client()) {
+            *match outcome {
                 Outcome::Ok => &mut outcomes.ok,
                 Outcome::Fail => &mut outcomes.fail,
                 Outcome::Info => &mut outcomes.info,

@@ -12,7 +12,7 @@ use ordalia_checker::{Budget, History, Verdict};
 use ordalia_history::{Event, EventType, Numbering, Operation, Outcome, Process, Value, pair};
 
 use super::properties::LINEARIZABLE;
-use super::ties::untie;
+use super::ties;
 use crate::args::CheckArgs;
 
 /// What the flag needs, for messages.
@@ -62,9 +62,10 @@ pub fn assume(
     let used: HashSet<Process> = history.operations.iter().map(|one| one.process).collect();
     let number = (0..).find(|number| !used.contains(&Process::Client(*number))).unwrap_or_default();
     // Less order can only help, and the verdict is that of the history without the order of equal times.
-    let untied = untie(history);
+    let untied = ties::order(history.events.iter().map(ordalia_history::Head::from))
+        .map(|order| order.applied_to(history));
     let mut writes = Vec::new();
-    for (key, operations) in by_key(untied.as_ref().map_or(history, |untied| &untied.history)) {
+    for (key, operations) in by_key(untied.as_ref().unwrap_or(history)) {
         let mut candidates = candidates(&operations);
         let fits = |value: &Value| {
             let mut alone =

@@ -4,7 +4,7 @@ use ordalia::Failure;
 use ordalia_checker::linearizable::{MODELS, ModelInfo, Words};
 use ordalia_checker::transactions::Isolation;
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
-use ordalia_history::Operation;
+use ordalia_history::Operations;
 
 use super::transactions::is_model;
 use crate::args::CheckArgs;
@@ -33,7 +33,7 @@ pub fn as_transactions(args: &CheckArgs) -> Result<Option<bool>, Failure> {
 
 /// An unknown verdict, if the names of the operations say too little to guess their model. For a test of another tool,
 /// which needs no flags, it is also unknown if no model has them.
-pub fn too_little(operations: &[Operation], is_test: bool) -> Option<TestVerdict> {
+pub fn too_little(operations: Operations<'_>, is_test: bool) -> Option<TestVerdict> {
     let (words, mut judgement) = (Words::of(operations), Judgement::new(Verdict::Unknown));
     if let Some(only) = ["read", "add"].into_iter().find(|name| words.has(&[name], &[])) {
         let why =
@@ -51,7 +51,7 @@ pub fn too_little(operations: &[Operation], is_test: bool) -> Option<TestVerdict
 ///
 /// # Errors
 /// Fails if no model is given, and the operations fit none or several.
-pub fn model(named: Option<&str>, operations: &[Operation]) -> Result<String, Failure> {
+pub fn model(named: Option<&str>, operations: Operations<'_>) -> Result<String, Failure> {
     if let Some(named) = named {
         return Ok(named.to_owned());
     }
@@ -93,10 +93,9 @@ fn fitting_models(words: &Words<'_>) -> Vec<&'static str> {
 }
 
 /// The other models that support the operations.
-pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> {
+pub fn other_models(model: &str, operations: Operations<'_>) -> Vec<&'static str> {
     let fits = |info: &&ModelInfo| {
-        info.name != model
-            && (info.make)(None, "auto").is_ok_and(|other| other.fits(operations.into()).is_ok())
+        info.name != model && (info.make)(None, "auto").is_ok_and(|other| other.fits(operations).is_ok())
     };
     MODELS.iter().filter(fits).map(|info| info.name).collect()
 }
@@ -104,7 +103,7 @@ pub fn other_models(model: &str, operations: &[Operation]) -> Vec<&'static str> 
 #[cfg(test)]
 mod tests {
     use ordalia_checker::History;
-    use ordalia_history::Event;
+    use ordalia_history::{Event, Operation};
 
     use super::*;
 

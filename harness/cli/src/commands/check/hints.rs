@@ -7,6 +7,7 @@ use ordalia_checker::{Budget, History, TestVerdict, Verdict};
 use ordalia_history::{Numbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
 
+use super::loaded::Loaded;
 use super::properties::{BANK, LINEARIZABLE};
 use super::{any_initial, make};
 use crate::streams::note;
@@ -35,11 +36,11 @@ struct Trial<'a> {
 }
 
 /// The flags with which a history that is not linearizable would be.
-pub fn of(history: &History, model: &str, initial: Option<&Value>) -> Vec<String> {
-    if history.events.len() > MOST_EVENTS {
+pub fn of(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String> {
+    if history.event_count() > MOST_EVENTS {
         return Vec::new();
     }
-    let trial = Trial { history, model, initial };
+    let trial = Trial { history: &history.listed(), model, initial };
     let mut hints = Vec::from_iter(trial.coerced().or_else(|| trial.split()).or_else(|| trial.unwritten()));
     if model == "multi-register" {
         hints.push("hint: to judge these transactions by an isolation level, use --level".to_owned());
@@ -48,14 +49,14 @@ pub fn of(history: &History, model: &str, initial: Option<&Value>) -> Vec<String
 }
 
 /// Names the weaker properties that an invalid history has, if the user has not asked for the stronger one.
-pub fn add_weaker(catalog: &Catalog, history: &History, verdict: &mut TestVerdict, is_guessed: bool) {
+pub fn add_weaker(catalog: &Catalog, history: &Loaded, verdict: &mut TestVerdict, is_guessed: bool) {
     for (name, judgement) in verdict.checkers.iter_mut().filter(|(_, one)| one.valid == Verdict::Invalid) {
-        let is_tried = is_guessed && name == LINEARIZABLE && history.events.len() <= MOST_EVENTS;
+        let is_tried = is_guessed && name == LINEARIZABLE && history.event_count() <= MOST_EVENTS;
         let model = judgement.details.get("model").and_then(Value::as_str).filter(|_| is_tried);
         let holds = |name: &str| {
             let info = catalog.checkers().find(|info| info.name == name);
             info.is_some_and(|info| {
-                (info.make)(&Value::Null).check(history, &budget()).valid == Verdict::Valid
+                (info.make)(&Value::Null).check(&history.listed(), &budget()).valid == Verdict::Valid
             })
         };
         let hint = match WEAKER.iter().find(|(of, weaker, _)| Some(*of) == model && holds(weaker)) {

@@ -7,7 +7,10 @@ use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_checker::transactions::{Assumptions, Builder, Transactions};
 use ordalia_history::verdict::text::{many, value};
-use ordalia_history::{Dropped, Event, Import, Outcome, ReadError, Recorded, Streamed, Value, too_large};
+use ordalia_history::{
+    Dropped, Event, Import, Outcome, PackedEvents, PairError, Process, ReadError, Recorded, Streamed, Value,
+    too_large,
+};
 use ordalia_store::record::type_processes;
 
 use super::{flags, keys};
@@ -19,7 +22,8 @@ const LOOKED_AT: usize = 200;
 pub enum Input {
     /// The transactions, and all that is known about their file apart from its events.
     Transactions(Box<Transactions>, Recorded),
-    Events(Recorded),
+    /// The events, and all else that is known about their file.
+    Events(PackedEvents, Recorded),
 }
 
 /// Whether an event is a transaction in Elle's form. Those of Knossos have `read` and `write`, and use multi-register.
@@ -78,6 +82,52 @@ pub fn recorded(file: &Path, import: &Import) -> Result<Recorded, Failure> {
     Ok(recorded)
 }
 
+/// Reads all events like [`recorded`], and leaves them packed.
+fn packed(file: &Path, import: &Import) -> Result<(PackedEvents, Recorded), Failure> {
+    let (mut events, recorded) = import.read_packed(file).map_err(failure)?;
+    // Only the runs of earlier versions have nodes among their clients, and with very high numbers.
+    if !has_ties(file) && events.heads().any(|head| matches!(head.process, Process::Client(1_000_000..))) {
+        events.edit(&mut |event| type_processes(file, std::slice::from_mut(event)));
+    }
+    tell(file, &recorded);
+    Ok((events, recorded))
+}
+
+/// Checks that packed events may be unpacked.
+///
+/// # Errors
+/// Fails if they would need more memory than a history may take.
+pub fn demand_room(
+    file: &Path,
+    import: &Import,
+    events: &PackedEvents,
+    source: &Recorded,
+) -> Result<(), Failure> {
+    let most = import.most_bytes.unwrap_or(u64::MAX);
+    let Some(beyond) = events.first_beyond(most) else { return Ok(()) };
+    Err(anyhow!("{}: {}", source.lines.location(file, beyond), too_large(most)).into())
+}
+
+/// Puts packed events into their source.
+///
+/// # Errors
+/// Fails if they would need more memory than a history may take.
+pub fn unpack(
+    file: &Path,
+    import: &Import,
+    events: &PackedEvents,
+    source: &mut Recorded,
+) -> Result<(), Failure> {
+    demand_room(file, import, events, source)?;
+    source.events = events.iter().collect();
+    Ok(())
+}
+
+/// The error for events that cannot be paired.
+pub fn unpaired(file: &Path, source: &Recorded, error: PairError) -> Failure {
+    anyhow!("{}: {}", source.lines.location(file, error.index()), error.renumbered(&source.numbering)).into()
+}
+
 /// Reads a history as transactions or as operations on objects. If `as_transactions` is `None`, the kind is guessed.
 pub fn read(
     file: &Path,
@@ -110,19 +160,24 @@ pub fn read_keys(
     {
         return Ok(input);
     }
-    let mut recorded = recorded(file, import)?;
+    let (mut events, mut recorded) = packed(file, import)?;
     flags::for_reading(&recorded.reading)?;
-    if recorded.split_evident_keys() {
+    if events.split_evident_keys() {
         notice(
             &mut recorded,
             "each value begins with a key, so the keys are checked independently, as with --plain-keys",
         );
     }
     if !as_transactions.unwrap_or_else(|| {
-        recorded.events.iter().filter(|event| event.process.is_client()).take(LOOKED_AT).any(is_of_elle)
+        events
+            .iter()
+            .filter(|event| event.process.is_client())
+            .take(LOOKED_AT)
+            .any(|event| is_of_elle(&event))
     }) {
-        return Ok(Input::Events(recorded));
+        return Ok(Input::Events(events, recorded));
     }
+    unpack(file, import, &events, &mut recorded)?;
     keys::keep_steps(&mut recorded, keys)?;
     let history = builder()
         .finish_with(&recorded.events)
@@ -177,9 +232,8 @@ pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) ->
             many(unknown_reads, "read")
         );
     }
-    let mut history = History::new(std::mem::take(&mut recorded.events)).map_err(|error| {
-        anyhow!("{}: {}", recorded.lines.location(file, error.index()), error.renumbered(&recorded.numbering))
-    })?;
+    let mut history = History::new(std::mem::take(&mut recorded.events))
+        .map_err(|error| unpaired(file, recorded, error))?;
     for operation in history.operations.iter_mut().filter(|one| one.outcome == Outcome::Ok) {
         let Some(completion) = operation.complete_index.and_then(|index| history.events.get(index as usize))
         else {

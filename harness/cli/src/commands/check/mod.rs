@@ -10,6 +10,7 @@ pub mod input;
 pub mod jepsen;
 mod keys;
 mod levels;
+mod loaded;
 mod objects;
 mod observation;
 mod output;
@@ -56,7 +57,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
         args.model.iter().try_for_each(|model| make(model, initial, args.algorithm()).map(drop))?;
         flags::for_objects(args, args.model.as_deref(), &others, initial)?;
     }
-    let import = args.import.import(args.budget().memory_bytes);
+    let import = args.reader();
     args.file = jepsen::history_file(&args.file)?;
     let test = Test::of(args);
     let is_any = any_initial::is_asked(args);
@@ -70,15 +71,19 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
             }
             waiting("checking", || transactions::check(catalog, args, test.as_ref(), &history, &source))
         }
-        Input::Events(mut source) => {
-            if args.model.is_none() && args.checkers.is_empty() && !is_any {
+        Input::Events(events, mut source) => {
+            let mut packed = Some(events);
+            let is_guessed = args.model.is_none() && args.checkers.is_empty() && !is_any;
+            if let Some(events) = packed.take_if(|events| is_guessed && !recognition::is_of_registers(events))
+            {
+                loaded::unpack(args, &events, &mut source)?;
                 args.checkers.extend(recognition::checker(catalog, &mut source, test.as_ref()));
             }
             test.iter().for_each(|test| test.configure_bank(args, &mut source));
             let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());
             let of_test = of_test.and_then(|test| test.initial(&mut source));
             let initial = initial.or(of_test.as_ref());
-            objects::check(catalog, args, test.as_ref(), initial, source)
+            objects::check(catalog, args, test.as_ref(), initial, (packed, source))
         }
     }
 }

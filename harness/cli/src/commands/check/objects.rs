@@ -6,16 +6,17 @@ use std::time::Instant;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
-use ordalia_checker::{Checker, History, Scope, TestVerdict, Verdict, wording};
+use ordalia_checker::{Checker, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
-use ordalia_history::{Dropped, Numbering, Process, Recorded, Value};
+use ordalia_history::{Dropped, Numbering, PackedEvents, Recorded, Value};
 
 use super::jepsen::Test;
+use super::loaded::Loaded;
 use super::renumber::renumber;
-use super::ties::{Untied, untie};
+use super::ties::Order;
 use super::{
-    account, any_initial, choice, draw, flags, hints, input, keys, make, observation, output, progress,
-    properties, report, writes,
+    account, any_initial, choice, draw, flags, hints, input, make, observation, output, progress, properties,
+    report, writes,
 };
 use crate::args::CheckArgs;
 use crate::commands::interrupt;
@@ -47,13 +48,13 @@ impl Found {
     }
 }
 
-/// Checks the events of a file, and prints the verdict.
+/// Checks the events of a file, and prints the verdict. They are in their source, unless they are still packed.
 pub fn check(
     catalog: &Catalog,
     args: &CheckArgs,
     test: Option<&Test>,
     initial: Option<&Value>,
-    mut source: Recorded,
+    (packed, mut source): (Option<PackedEvents>, Recorded),
 ) -> Outcome {
     let others = properties::named(catalog, args, initial)?;
     flags::for_objects(args, args.model.as_deref(), &others, initial)?;
@@ -67,39 +68,39 @@ pub fn check(
     if uses_sessions {
         input::demand_plain_sessions(&source)?;
     }
-    properties::allow_completions_only(args, &mut source)?;
-    let mut history = input::history(&args.file, &mut source, initial)?;
-    keys::keep(&mut history.operations, &args.keys, &mut source)?;
+    let mut history = Loaded::new(args, packed, &mut source, initial)?;
     if others.iter().all(|checker| checker.scope() == Scope::Clients) {
-        let of_nodes = history
-            .events
-            .iter()
-            .filter(|event| matches!(event.process, Process::Node(_) | Process::Service(_)));
-        source.reading.drop_records(Dropped::NoClient, of_nodes.count() as u64);
+        source.reading.drop_records(Dropped::NoClient, history.events_of_nodes());
     }
     let is_guessed = args.model.is_none() && args.checkers.is_empty();
-    let outcomes = account::Outcomes::of(&history.operations);
+    let outcomes = account::Outcomes::of(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(args);
-    let mut verdict = match choice::too_little(&history.operations, test.is_some()).filter(|_| is_guessed) {
-        Some(unknown) => {
-            let html = args.html.as_ref().filter(|_| !has_report);
-            for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
-                note!("ordalia: {} was not written: the model is unknown", path.display());
+    let mut verdict =
+        match is_guessed.then(|| choice::too_little(history.operations(), test.is_some())).flatten() {
+            Some(unknown) => {
+                let html = args.html.as_ref().filter(|_| !has_report);
+                for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
+                    note!("ordalia: {} was not written: the model is unknown", path.display());
+                }
+                unknown
             }
-            unknown
-        }
-        None => {
-            let checks = Checks { has_report, ..Checks::new(args, initial, others, &history)? };
-            if uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model)) {
-                writes::interpret(&args.file, &mut history, initial, &mut source)?;
+            None => {
+                let checks = Checks { has_report, ..Checks::new(args, initial, others, &history)? };
+                let has_writes =
+                    uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
+                if has_writes && writes::have_results(history.operations()) {
+                    writes::interpret(&args.file, history.listed_mut(args, &source)?, initial, &mut source)?;
+                }
+                if any_initial::is_asked(args) {
+                    checks.assume_any_initial(history.listed_mut(args, &source)?, &mut source)?;
+                }
+                let verdict = checks.judge(&mut history, &source)?;
+                observation::require(history.operations(), verdict)
             }
-            checks.assume_any_initial(&mut history, &mut source)?;
-            observation::require(&history, checks.judge(&history, &source)?)
-        }
-    };
+        };
     hints::add_weaker(catalog, &history, &mut verdict, is_guessed);
-    test.iter().for_each(|test| test.demands.judge(&history.operations, &mut verdict));
-    if has_report {
+    test.iter().for_each(|test| test.demands.judge(history.operations(), &mut verdict));
+    if has_report && let Loaded::Listed(history) = history {
         report::write(catalog, args, test, (history, &source), &verdict)?;
     }
     if args.display.json {
@@ -119,12 +120,12 @@ impl<'a> Checks<'a> {
         args: &'a CheckArgs,
         initial: Option<&'a Value>,
         others: Vec<Box<dyn Checker>>,
-        history: &History,
+        history: &Loaded,
     ) -> Result<Self, Failure> {
         let mut checks =
             Self { args, initial, linearizable: None, others, progress: Arc::default(), has_report: false };
         if properties::with_linearizable(args) {
-            let model = choice::model(args.model.as_deref(), &history.operations)?;
+            let model = choice::model(args.model.as_deref(), history.operations())?;
             flags::for_objects(args, Some(&model), &checks.others, initial)?;
             let checker = make(&model, initial, args.algorithm())?;
             checks.linearizable = Some((model, checker));
@@ -138,10 +139,13 @@ impl<'a> Checks<'a> {
         self.linearizable.as_ref().map(|(model, _)| model.as_str())
     }
 
-    /// Gives each key the initial value that fits it, if `--initial any` asks for that.
-    fn assume_any_initial(&self, history: &mut History, source: &mut Recorded) -> Result<(), Failure> {
+    /// Gives each key the initial value that fits it, as `--initial any` asks.
+    fn assume_any_initial(
+        &self,
+        history: &mut ordalia_checker::History,
+        source: &mut Recorded,
+    ) -> Result<(), Failure> {
         match &self.linearizable {
-            _ if !any_initial::is_asked(self.args) => Ok(()),
             Some((model, checker)) if any_initial::supports(model, history) => {
                 input::notice(
                     source,
@@ -154,17 +158,20 @@ impl<'a> Checks<'a> {
     }
 
     /// Checks a history, and writes the requested files. Events are named as in the file.
-    fn judge(&self, history: &History, source: &Recorded) -> Result<TestVerdict, Failure> {
+    fn judge(&self, history: &mut Loaded, source: &Recorded) -> Result<TestVerdict, Failure> {
         let mut found = self.examine(history);
         // Less order can only help, so it matters only for a history that is invalid.
         let is_in_doubt = found.verdict() == Verdict::Invalid && input::has_ties(&self.args.file);
-        let untied = is_in_doubt.then(|| untie(history)).flatten();
-        let (history, numbering) = match &untied {
-            Some(untied) => {
-                found = self.examine_untied(untied, &found);
-                (&untied.history, &source.numbering.reordered(untied.order.iter().copied()))
+        let untied = is_in_doubt.then(|| history.untied()).flatten();
+        let mut for_report = None;
+        let numbering = match untied {
+            Some(order) => {
+                let tied = std::mem::replace(history, history.reordered(&order));
+                for_report = Some(tied).filter(|_| self.args.html.is_some());
+                found = self.examine_untied(history, &order, &found);
+                &source.numbering.reordered(order.former)
             }
-            None => (history, &source.numbering),
+            None => &source.numbering,
         };
         let mut verdict = found.others;
         if let Some(mut examination) = found.linearizable {
@@ -173,16 +180,19 @@ impl<'a> Checks<'a> {
         }
         self.qualify(&mut verdict, source);
         verdict.checkers.values_mut().for_each(|judgement| renumber(judgement, numbering));
+        if let Some(tied) = for_report {
+            *history = tied;
+        }
         Ok(verdict)
     }
 
     /// Runs all checkers, and displays the progress. An interrupt ends the check.
-    fn examine(&self, history: &History) -> Found {
+    fn examine(&self, history: &Loaded) -> Found {
         let budget = self.args.budget();
         let linearizable = self.linearizable.as_ref().map(|(_, checker)| {
             let _display = progress::Display::start(Arc::clone(&self.progress), self.args.display.plain);
             let started = Instant::now();
-            let mut examination = checker.examine(history, &budget, &self.progress);
+            let mut examination = checker.examine_operations(history.operations(), &budget, &self.progress);
             examination.judgement.detail("seconds", started.elapsed().as_secs_f64());
             examination
         });
@@ -190,9 +200,9 @@ impl<'a> Checks<'a> {
     }
 
     /// Checks again without the order that equal times gave. `tied` is what was found with that order.
-    fn examine_untied(&self, untied: &Untied, tied: &Found) -> Found {
-        let mut found = self.examine(&untied.history);
-        let Some(index) = untied.loosened else { return found };
+    fn examine_untied(&self, untied: &Loaded, order: &Order, tied: &Found) -> Found {
+        let mut found = self.examine(untied);
+        let Some(index) = order.loosened else { return found };
         let others = found.others.checkers.values_mut().zip(tied.others.checkers.values());
         let linearizable = found
             .linearizable
@@ -215,7 +225,7 @@ impl<'a> Checks<'a> {
     /// Adds hints to the result for linearizability, and writes the requested files.
     fn explain(
         &self,
-        history: &History,
+        history: &Loaded,
         numbering: &Numbering,
         examination: &mut Examination,
     ) -> Result<(), Failure> {
@@ -225,9 +235,9 @@ impl<'a> Checks<'a> {
         let (checker, initial, judgement) = (checker.as_ref(), *initial, &mut examination.judgement);
         if judgement.valid == Verdict::Unknown
             && examination.keys.is_empty()
-            && checker.fits((&history.operations).into()).is_err()
+            && checker.fits(history.operations()).is_err()
         {
-            judgement.detail("other_models", choice::other_models(model, &history.operations));
+            judgement.detail("other_models", choice::other_models(model, history.operations()));
         }
         let hints = if judgement.valid == Verdict::Invalid && !any_initial::is_asked(args) {
             hints::of(history, model, initial)
@@ -238,6 +248,8 @@ impl<'a> Checks<'a> {
         if !hints.is_empty() {
             judgement.detail("hints", hints);
         }
+        // The history is packed only if no file is to be written.
+        let Loaded::Listed(history) = history else { return Ok(()) };
         let checked =
             CheckedHistory { model, initial, checker, history, found: examination, budget: args.budget() };
         checked.write(args.certificate.as_deref(), args.minimal.as_deref())?;

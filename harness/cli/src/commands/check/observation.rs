@@ -1,8 +1,10 @@
 //! A history passes only if it shows something: a system that refuses or forgets all writes breaks few models.
 
-use ordalia_checker::{History, TestVerdict, Verdict};
+use std::collections::HashSet;
+
+use ordalia_checker::{TestVerdict, Verdict};
 use ordalia_history::verdict::text::{count, many};
-use ordalia_history::{Operation, Outcome, Value};
+use ordalia_history::{Operation, Operations, Outcome, Value};
 
 /// The number of updates from which one must be observed. A shorter history is taken for an example, and judged as it is.
 const MANY_UPDATES: usize = 10;
@@ -14,8 +16,8 @@ const READS: [&str; 2] = ["read", "get"];
 const BLIND_UPDATES: [&str; 4] = ["write", "put", "append", "transfer"];
 
 /// Makes a valid verdict unknown if many updates were tried, and no operation shows that any took effect.
-pub fn require(history: &History, mut verdict: TestVerdict) -> TestVerdict {
-    if let Some(why) = unobserved(&history.operations).filter(|_| verdict.valid == Verdict::Valid) {
+pub fn require(operations: Operations<'_>, mut verdict: TestVerdict) -> TestVerdict {
+    if let Some(why) = (verdict.valid == Verdict::Valid).then(|| unobserved(operations)).flatten() {
         for (name, mut judgement) in std::mem::take(&mut verdict.checkers) {
             judgement.unknown("nothing-observed", why.clone());
             verdict.add(&name, judgement);
@@ -24,26 +26,52 @@ pub fn require(history: &History, mut verdict: TestVerdict) -> TestVerdict {
     verdict
 }
 
-fn unobserved(operations: &[Operation]) -> Option<String> {
-    let of_clients = operations.iter().filter(|one| one.is_client());
-    let (reads, updates): (Vec<&Operation>, Vec<_>) =
-        of_clients.partition(|one| READS.contains(&one.f.as_str()));
-    let results =
-        Vec::from_iter(reads.iter().filter(|read| read.outcome == Outcome::Ok).map(|read| &read.output));
-    let committed = Vec::from_iter(updates.iter().filter(|update| update.outcome == Outcome::Ok));
-    let is_unobserved = if committed.is_empty() {
-        // The objects may have had any value at first.
-        results.windows(2).all(|pair| pair[0] == pair[1])
-    } else {
-        committed.iter().all(|update| BLIND_UPDATES.contains(&update.f.as_str()))
-            && results.iter().all(|result| is_blank(result))
-            // A read of 0 shows a write of 0.
-&& !committed.iter().any(|update| is_blank(&update.input) && results.contains(&&update.input))
-    };
-    (is_unobserved && updates.len() >= MANY_UPDATES).then(|| {
-        let (committed, all) = (count(committed.len() as u64), many(updates.len(), "update"));
+fn unobserved(operations: Operations<'_>) -> Option<String> {
+    let mut seen = Seen::default();
+    let observation = operations.find(&mut |_, one| one.is_client() && seen.add(one));
+    // Without any update, the objects may have had any value at first.
+    let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
+    (!is_observed && seen.updates >= MANY_UPDATES).then(|| {
+        let (committed, all) = (count(seen.committed), many(seen.updates, "update"));
         format!("nothing was observed: {committed} of {all} succeeded, and no read shows the effect of any")
     })
+}
+
+/// What the operations of clients have shown so far.
+#[derive(Default)]
+struct Seen {
+    updates: usize,
+    committed: u64,
+    first_result: Option<Value>,
+    results_vary: bool,
+    /// Whether something counts as an observation as soon as an update has succeeded.
+    shows_state: bool,
+    /// The blank values that were read, and that were written. A read of 0 shows a write of 0.
+    blank: [HashSet<Value>; 2],
+}
+
+impl Seen {
+    /// Adds an operation. Returns whether an update is certainly observed by now.
+    fn add(&mut self, one: &Operation) -> bool {
+        let is_update = !READS.contains(&one.f.as_str());
+        self.updates += usize::from(is_update);
+        if one.outcome != Outcome::Ok {
+            return false;
+        }
+        let value = if is_update { &one.input } else { &one.output };
+        if is_update {
+            self.committed += 1;
+            self.shows_state |= !BLIND_UPDATES.contains(&one.f.as_str());
+        } else {
+            self.results_vary |= self.first_result.get_or_insert_with(|| value.clone()) != value;
+            self.shows_state |= !is_blank(value);
+        }
+        if is_blank(value) {
+            self.blank[usize::from(is_update)].insert(value.clone());
+            self.shows_state |= self.blank[usize::from(!is_update)].contains(value);
+        }
+        self.committed > 0 && self.shows_state
+    }
 }
 
 /// Whether a value is what an object has before its first update.

@@ -6,10 +6,11 @@ use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia_checker::linearizable::Progress;
 use ordalia_checker::properties::Bank;
-use ordalia_checker::{Budget, Checker, History, Judgement, TestVerdict, Verdict};
+use ordalia_checker::{Budget, Checker, Judgement, TestVerdict, Verdict};
 use ordalia_history::{Recorded, Value};
 use ordalia_store::plan::unknown;
 
+use super::loaded::Loaded;
 use crate::args::CheckArgs;
 use crate::streams::note;
 
@@ -77,7 +78,7 @@ pub fn named(
 pub fn judge(
     checkers: &[Box<dyn Checker>],
     budget: &Budget,
-    history: &History,
+    history: &Loaded,
     progress: &Progress,
 ) -> TestVerdict {
     let mut verdict = TestVerdict { valid: Verdict::Valid, ..TestVerdict::compose(BTreeMap::new()) };
@@ -87,7 +88,7 @@ pub fn judge(
             judgement.unknown("interrupted", "the check was interrupted");
             judgement
         } else {
-            checker.check(history, budget)
+            checker.check(&history.listed(), budget)
         };
         verdict.add(checker.name(), judgement);
     }

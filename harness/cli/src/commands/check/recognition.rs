@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use ordalia::Catalog;
-use ordalia_history::{Event, EventType, Recorded, Value};
+use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
 
 use super::input::notice;
 use super::jepsen::Test;
@@ -115,6 +115,18 @@ impl<'a> Shape<'a> {
         self.has(&["add"], &["read"])
             && (self.read.is_number() || self.read.is_null() && self.has_final_reads)
     }
+}
+
+/// Whether a history is plainly one of registers or of a key-value store, so that no rule applies, and its events can stay
+/// packed.
+pub fn is_of_registers(events: &PackedEvents) -> bool {
+    const NAMES: [&str; 7] = ["read", "write", "cas", "swap", "get", "put", "append"];
+    let mut is_result =
+        |event: &Event| event.f == "read" && event.kind == EventType::Ok && !event.value.is_null();
+    let mut has_collections =
+        || events.find(&mut is_result).is_some_and(|read| read.value.is_array() || read.value.is_object());
+    events.names_of_clients().all(|name| NAMES.contains(&name))
+        && !(events.names_of_clients().any(|name| name == "read") && has_collections())
 }
 
 /// The checker of a history, if it is recognised and the catalog has it. A notice gives the reason.

@@ -7,52 +7,63 @@
 use std::collections::HashSet;
 
 use ordalia_checker::History;
-use ordalia_history::{Event, EventType, Process};
+use ordalia_history::{Event, EventType, Head, Process};
 
-/// A history in which no operations of different processes are ordered by equal times.
-pub struct Untied {
-    pub history: History,
+/// An order of events in which no operations of different processes are ordered by equal times.
+pub struct Order {
     /// The former index of each event.
-    pub order: Vec<u64>,
+    pub former: Vec<u64>,
     /// The index of an event at whose time the order within processes was given up too, if there is one. Then the history may be
     /// valid although the real one is not.
     pub loosened: Option<u64>,
 }
 
-/// Reorders a history so that equal times order no operations of different processes. `None` if they order none already.
-pub fn untie(history: &History) -> Option<Untied> {
-    let instants = || history.events.chunk_by(|one, next| one.time == next.time);
-    if !instants().any(orders_processes) {
-        return None;
-    }
-    let (mut events, mut loosened) = (Vec::with_capacity(history.events.len()), None);
-    for instant in instants() {
-        let first = events.len();
-        events.extend_from_slice(instant);
-        if orders_processes(instant) && !reorder(&mut events[first..]) {
-            loosened.get_or_insert(first as u64);
+/// Reorders events so that equal times order no operations of different processes. `None` if they order none already.
+pub fn order(events: impl Iterator<Item = Head>) -> Option<Order> {
+    let (mut events, mut instant, mut order) = (events.peekable(), Vec::new(), None);
+    while let Some(event) = events.next() {
+        instant.push(event);
+        if events.peek().is_some_and(|next| next.time == event.time) {
+            continue;
         }
+        if instant.len() > 1 && orders_processes(&instant) {
+            let first = instant[0].index;
+            let order = order.get_or_insert_with(|| Order { former: (0..first).collect(), loosened: None });
+            if !reorder(&mut instant) {
+                order.loosened.get_or_insert(first);
+            }
+        }
+        order.iter_mut().for_each(|order| order.former.extend(instant.iter().map(|event| event.index)));
+        instant.clear();
     }
-    let order: Vec<u64> = events.iter().map(|event| event.index).collect();
-    let mut new = vec![0; events.len()];
-    for (index, event) in (0..).zip(&mut events) {
-        new[std::mem::replace(&mut event.index, index) as usize] = index;
-    }
-    let mut operations = history.operations.clone();
-    for operation in &mut operations {
-        operation.invoke_index = new[operation.invoke_index as usize];
-        operation.complete_index = operation.complete_index.map(|index| new[index as usize]);
-    }
-    operations.sort_by_key(|operation| operation.invoke_index);
-    Some(Untied { history: History { events, operations }, order, loosened })
+    order
 }
 
-fn is_completion(event: &Event) -> bool {
+impl Order {
+    /// The history with its events in this order.
+    pub fn applied_to(&self, history: &History) -> History {
+        let mut new = vec![0; self.former.len()];
+        let moved = |(index, former): (u64, &u64)| {
+            new[*former as usize] = index;
+            Event { index, ..history.events[*former as usize].clone() }
+        };
+        let (events, mut operations) =
+            ((0..).zip(&self.former).map(moved).collect(), history.operations.clone());
+        for operation in &mut operations {
+            operation.invoke_index = new[operation.invoke_index as usize];
+            operation.complete_index = operation.complete_index.map(|index| new[index as usize]);
+        }
+        operations.sort_by_key(|operation| operation.invoke_index);
+        History { events, operations }
+    }
+}
+
+fn is_completion(event: &Head) -> bool {
     event.kind != EventType::Invoke && event.process != Process::Nemesis
 }
 
 /// Whether a completion stands before an invocation of another process.
-fn orders_processes(instant: &[Event]) -> bool {
+fn orders_processes(instant: &[Head]) -> bool {
     let (mut completed, mut are_several) = (None, false);
     instant.iter().any(|event| {
         if is_completion(event) {
@@ -64,7 +75,7 @@ fn orders_processes(instant: &[Event]) -> bool {
 }
 
 /// Puts invocations before completions. Returns whether each process could keep its own order.
-fn reorder(instant: &mut [Event]) -> bool {
+fn reorder(instant: &mut [Head]) -> bool {
     let (mut completed, mut going_on) = (HashSet::new(), HashSet::new());
     for event in instant.iter() {
         if is_completion(event) {

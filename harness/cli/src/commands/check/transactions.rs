@@ -83,9 +83,9 @@ pub fn check(
     let mut verdict = TestVerdict::compose([(Isolation::NAME.to_owned(), judgement.clone())].into());
     if let Some(test) = test.filter(|test| args.html.is_some() || test.demands.availability.is_some()) {
         // The events were not kept, because most checks do not need them.
-        let mut again = args.import.import(args.budget().memory_bytes).read(&args.file)?;
+        let mut again = args.reader().read(&args.file)?;
         let events = input::history(&args.file, &mut again, None)?;
-        test.demands.judge(&events.operations, &mut verdict);
+        test.demands.judge((&events.operations).into(), &mut verdict);
         report::write(catalog, args, Some(test), (events, source), &verdict)?;
     }
     if args.display.json {

@@ -8,15 +8,17 @@ use anyhow::anyhow;
 use ordalia::Failure;
 use ordalia_checker::History;
 use ordalia_history::verdict::text::{many, value};
-use ordalia_history::{Operation, Outcome, Recorded, Value};
+use ordalia_history::{Operation, Operations, Outcome, Recorded, Value};
 
 use super::input::notice;
 
 /// The models in which a write returns nothing, and that have `swap`.
 pub const MODELS: [&str; 4] = ["register", "cas-register", "kv", "kv-append"];
 
+const WRITES: [&str; 3] = ["write", "put", "set"];
+
 fn is_write(operation: &Operation) -> bool {
-    operation.is_client() && ["write", "put", "set"].contains(&operation.f.as_str())
+    operation.is_client() && WRITES.contains(&operation.f.as_str())
 }
 
 /// Whether a write has returned more than its argument or an acknowledgement.
@@ -24,6 +26,17 @@ fn has_result(write: &Operation) -> bool {
     let is_ack =
         write.output == true || write.output.as_str().is_some_and(|word| word.eq_ignore_ascii_case("ok"));
     !write.output.is_null() && write.output != write.input && !is_ack
+}
+
+/// Whether a cas has returned another pair than its argument.
+fn is_other_cas(one: &Operation) -> bool {
+    one.f == "cas" && one.output.get(1).is_some() && one.output != one.input
+}
+
+/// Whether there is anything to [`interpret`].
+pub fn have_results(operations: Operations<'_>) -> bool {
+    let has_any = |one: &Operation| is_other_cas(one) || is_write(one) && has_result(one);
+    operations.find_result(&[&WRITES[..], &["cas"]].concat(), &has_any).is_some()
 }
 
 /// Turns writes into swaps if they return the values that they replace, and otherwise says that their results are not checked.
@@ -49,9 +62,7 @@ pub fn interpret(
         )
     };
     let has_outputs = source.reading.used.values().any(|ours| *ours == "output");
-    let is_other_cas =
-        |one: &&Operation| one.f == "cas" && one.output.get(1).is_some() && one.output != one.input;
-    if let Some(cas) = ok().find(is_other_cas).filter(|_| !has_outputs) {
+    if let Some(cas) = ok().find(|one| is_other_cas(one)).filter(|_| !has_outputs) {
         return Err(differs(cas).into());
     }
     let results: Vec<&Operation> = ok().filter(|one| is_write(one) && has_result(one)).collect();

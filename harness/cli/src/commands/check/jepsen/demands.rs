@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ordalia_checker::{Judgement, TestVerdict, Verdict};
 use ordalia_history::verdict::text::{count, many, percent};
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::{Operations, Outcome};
 
 /// The operations of Jepsen's tests of logs that are not meant to succeed.
 const NEVER_OK: [&str; 2] = ["crash", "debug-topic-partitions"];
@@ -20,11 +20,13 @@ pub struct Demands {
 
 impl Demands {
     /// Adds a judgement for each demand that is not met.
-    pub fn judge(self, operations: &[Operation], verdict: &mut TestVerdict) {
+    pub fn judge(self, operations: Operations<'_>, verdict: &mut TestVerdict) {
         let mut kinds = BTreeMap::<&str, (u64, u64)>::new();
-        for one in operations.iter().filter(|one| one.is_client() && self != Self::default()) {
-            let (ok, all) = kinds.entry(&one.f).or_default();
-            (*ok, *all) = (*ok + u64::from(one.outcome == Outcome::Ok), *all + 1);
+        for (_, f, outcome) in
+            operations.briefs().filter(|(process, ..)| process.is_client() && self != Self::default())
+        {
+            let (ok, all) = kinds.entry(f).or_default();
+            (*ok, *all) = (*ok + u64::from(outcome == Outcome::Ok), *all + 1);
         }
         let mut stats = Judgement::new(Verdict::Valid);
         for (f, (_, all)) in kinds.iter().filter(|(f, (ok, _))| *ok == 0 && !NEVER_OK.contains(f)) {

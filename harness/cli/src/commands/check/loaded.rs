@@ -1,0 +1,121 @@
+//! A history of operations on objects, which stays packed unless something needs it as lists.
+//!
+//! The check of linearizability takes either form. A packed history needs a tenth of the memory, and much less time.
+
+use std::borrow::Cow;
+
+use ordalia::Failure;
+use ordalia_checker::History;
+use ordalia_history::{EventType, Head, Operations, PackedEvents, PackedHistory, Recorded, Value};
+
+use super::{any_initial, input, keys, properties, ties};
+use crate::args::CheckArgs;
+
+pub enum Loaded {
+    Listed(History),
+    Packed(PackedHistory),
+}
+
+impl Loaded {
+    /// Pairs the events of a file. They are in `source`, unless they are still packed.
+    pub fn new(
+        args: &CheckArgs,
+        packed: Option<PackedEvents>,
+        source: &mut Recorded,
+        initial: Option<&Value>,
+    ) -> Result<Self, Failure> {
+        match packed {
+            Some(events) if needs_lists(args, &events, source, initial) => unpack(args, &events, source)?,
+            Some(events) => {
+                let history =
+                    PackedHistory::new(events).map_err(|error| input::unpaired(&args.file, source, error))?;
+                if !history.has_keys_in_completions() {
+                    return Ok(Self::Packed(history));
+                }
+                unpack(args, history.events(), source)?;
+            }
+            None => {}
+        }
+        properties::allow_completions_only(args, source)?;
+        let mut history = input::history(&args.file, source, initial)?;
+        keys::keep(&mut history.operations, &args.keys, source)?;
+        Ok(Self::Listed(history))
+    }
+
+    pub fn operations(&self) -> Operations<'_> {
+        match self {
+            Self::Listed(history) => Operations::Listed(&history.operations),
+            Self::Packed(history) => Operations::Packed(history),
+        }
+    }
+
+    pub fn event_count(&self) -> usize {
+        match self {
+            Self::Listed(history) => history.events.len(),
+            Self::Packed(history) => history.events().len(),
+        }
+    }
+
+    /// The number of events of nodes and services.
+    pub fn events_of_nodes(&self) -> u64 {
+        match self {
+            Self::Listed(history) => {
+                history.events.iter().filter(|event| event.process.is_of_system()).count() as u64
+            }
+            Self::Packed(history) => history.events().of_system(),
+        }
+    }
+
+    /// The history as lists. A packed one is unpacked for it, however long it is.
+    pub fn listed(&self) -> Cow<'_, History> {
+        match self {
+            Self::Listed(history) => Cow::Borrowed(history),
+            Self::Packed(history) => Cow::Owned(history.unpack()),
+        }
+    }
+
+    /// The history as lists that can be changed.
+    ///
+    /// # Errors
+    /// Fails if they need more memory than a history may take.
+    pub fn listed_mut(&mut self, args: &CheckArgs, source: &Recorded) -> Result<&mut History, Failure> {
+        match self {
+            Self::Listed(history) => Ok(history),
+            Self::Packed(history) => {
+                input::demand_room(&args.file, &args.reader(), history.events(), source)?;
+                *self = Self::Listed(history.unpack());
+                self.listed_mut(args, source)
+            }
+        }
+    }
+
+    /// The order of the events in which equal times order no operations of different processes, if that is another one.
+    pub fn untied(&self) -> Option<ties::Order> {
+        match self {
+            Self::Listed(history) => ties::order(history.events.iter().map(Head::from)),
+            Self::Packed(history) => ties::order(history.events().heads()),
+        }
+    }
+
+    pub fn reordered(&self, order: &ties::Order) -> Self {
+        match self {
+            Self::Listed(history) => Self::Listed(order.applied_to(history)),
+            Self::Packed(history) => Self::Packed(history.reordered(&order.former)),
+        }
+    }
+}
+
+/// Puts packed events into their source.
+pub fn unpack(args: &CheckArgs, events: &PackedEvents, source: &mut Recorded) -> Result<(), Failure> {
+    input::unpack(&args.file, &args.reader(), events, source)
+}
+
+/// Whether something will need the history as lists anyway, or will change its events before they are paired.
+fn needs_lists(args: &CheckArgs, events: &PackedEvents, source: &Recorded, initial: Option<&Value>) -> bool {
+    args.checkers.iter().any(|name| name != properties::LINEARIZABLE)
+        || [&args.html, &args.certificate, &args.minimal].into_iter().any(Option::is_some)
+        || !args.keys.is_empty()
+        || any_initial::is_asked(args)
+        || initial.is_some_and(|initial| source.may_have_unknown_reads(events, initial))
+        || !events.heads().any(|head| head.process.is_client() && head.kind == EventType::Invoke)
+}
