@@ -14,6 +14,7 @@ pub struct Lines {
 
 impl Lines {
     /// Adds the line of an event. Events must come in order.
+    #[inline]
     pub(crate) fn note(&mut self, index: u64, line: u64) {
         if !matches!(self.jumps[..], [.., (first, its_line)] if line >= its_line && line - its_line == index - first)
         {

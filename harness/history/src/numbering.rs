@@ -80,6 +80,7 @@ pub(crate) struct Numbers {
 
 impl Numbers {
     /// Adds a record that gives this number of events.
+    #[inline]
     pub fn add(&mut self, index: Option<u64>, line: u64, events: u64) {
         if let Some((last_index, last_line)) = self.last.replace((index, line)) {
             self.shares_line |= line == last_line;

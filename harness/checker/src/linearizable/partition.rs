@@ -24,9 +24,12 @@ pub(super) fn partition<'a, M: Model>(
     operations: impl Into<Operations<'a>>,
 ) -> Result<Vec<KeyTask<M>>, Unsupported> {
     let mut tasks: Vec<KeyTask<M>> = Vec::new();
-    each_with_key(operations.into(), &mut |at, source, operation| {
+    let operations = operations.into();
+    each_with_key(operations, &mut |at, source, operation| {
         if at == tasks.len() {
             tasks.push(KeyTask::new(model, operation.key.clone()));
+            // A long list that grows is copied each time. Often there is one key, and memory that is never written costs nothing.
+            tasks[at].reserve(if at == 0 { operations.len() } else { 0 });
         }
         tasks[at].add(model, source, operation)
     })?;
@@ -67,6 +70,11 @@ impl<M: Model> KeyTask<M> {
         let mut values = Values::default();
         let init = model.init(&mut values);
         Self { key, task: Task { init, calls: Vec::new() }, sources: Vec::new(), values }
+    }
+
+    fn reserve(&mut self, calls: usize) {
+        self.task.calls.reserve_exact(calls);
+        self.sources.reserve_exact(calls);
     }
 
     /// Whether a completed operation shows the state of the object. If none does, every history is legal.

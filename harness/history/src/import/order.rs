@@ -35,6 +35,7 @@ impl Collector {
         }
     }
 
+    #[inline]
     pub fn push(&mut self, event: &mut Event, time: Option<Time>, line: u64) -> Result<(), ParseError> {
         let (index, time) = (self.events.len() as u64, time.unwrap_or(self.last));
         let follows = time >= self.last && (self.last != NO_TIME || index == 0);

@@ -18,7 +18,7 @@ const HAS_ERROR: u8 = 1 << 7;
 const KINDS: [EventType; 4] = [EventType::Invoke, EventType::Ok, EventType::Fail, EventType::Info];
 
 /// The number of events in a block. One long list would be copied whenever it grows, and need twice its memory then.
-const BLOCK_EVENTS: usize = 1 << 12;
+const BLOCK_EVENTS: usize = 1 << 15;
 
 /// The number of names that are compared by their address before the table is asked.
 const FIRST_NAMES: usize = 12;
@@ -135,11 +135,12 @@ impl PackedEvents {
     }
 
     fn begin_block(&mut self) {
-        let (events, bytes) = self.blocks.last_mut().map_or((0, 0), |full| {
-            full.bytes.shrink_to_fit();
-            (BLOCK_EVENTS, full.bytes.len() + full.bytes.len() / 16)
-        });
-        self.blocks.push(Block { starts: Vec::with_capacity(events), bytes: Vec::with_capacity(bytes) });
+        // The full block gets exactly the memory that it needs, and the next one takes over the memory that has grown.
+        let exact = |grown: &mut Vec<u8>| std::mem::replace(grown, grown.clone());
+        let (events, mut bytes) =
+            self.blocks.last_mut().map_or((0, Vec::new()), |full| (BLOCK_EVENTS, exact(&mut full.bytes)));
+        bytes.clear();
+        self.blocks.push(Block { starts: Vec::with_capacity(events), bytes });
     }
 
     #[inline]
@@ -159,7 +160,7 @@ impl PackedEvents {
         &self.names
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn begin(&self, at: usize) -> Begun<'_> {
         let block = &self.blocks[at / BLOCK_EVENTS];
         let mut rest = Cursor(&block.bytes[block.starts[at % BLOCK_EVENTS]..]);
@@ -191,6 +192,7 @@ impl PackedEvents {
     }
 
     /// Reads an event into the place of another one, whose memory is used again.
+    #[inline(always)]
     fn read(&self, begun: Begun<'_>, into: &mut Event) {
         let Event { index, time, process, kind, f, key, value, error, node, intended } = into;
         Head { index: *index, time: *time, process: *process, kind: *kind } = begun.head;
@@ -252,7 +254,7 @@ impl PackedEvents {
 
 /// Appends an event, with these numbers for its name and its node. Returns an estimate of the heap memory of its key and its
 /// value, in bytes.
-#[inline]
+#[inline(always)]
 fn pack(event: &Event, f: usize, node: Option<usize>, bytes: &mut Vec<u8>) -> usize {
     let (role, number) = match event.process {
         Process::Client(number) => (0, number),
@@ -288,22 +290,13 @@ impl<'a> Begun<'a> {
         self.flags & HAS_NODE != 0
     }
 
-    /// The bytes of the key, if there is one.
-    #[inline]
-    pub fn key(mut self) -> Option<&'a [u8]> {
-        (self.flags & HAS_KEY != 0).then(|| self.rest.skip_value())
+    /// The bytes of the key, if there is one, and those of the value.
+    #[inline(always)]
+    pub fn key_and_value(mut self) -> (Option<&'a [u8]>, &'a [u8]) {
+        ((self.flags & HAS_KEY != 0).then(|| self.rest.skip_value()), self.rest.skip_value())
     }
 
-    /// The bytes of the value.
-    #[inline]
-    pub fn value(mut self) -> &'a [u8] {
-        if self.flags & HAS_KEY != 0 {
-            self.rest.skip_value();
-        }
-        self.rest.skip_value()
-    }
-
-    #[inline]
+    #[inline(always)]
     pub fn read_rest(self, names: &[Name], into: Rest<'_>) {
         let (Self { flags, mut rest, .. }, Rest { key, value, node, intended, error }) = (self, into);
         match (key, flags & HAS_KEY != 0) {

@@ -21,8 +21,29 @@ pub struct PackedHistory {
     events: PackedEvents,
     /// The positions of the invocation and the completion of each operation, in order of invocation.
     operations: Vec<[u32; 2]>,
+    differences: Differences,
     /// The groups of operations that were looked at.
     unpacked: Vec<OnceLock<Vec<Operation>>>,
+}
+
+/// How the completions of operations that are ok differ from their invocations.
+#[derive(Clone, Debug)]
+struct Differences {
+    /// Whether a completion has a key that its invocation does not have.
+    in_keys: bool,
+    /// For the number of each name: whether a result may differ from its argument.
+    in_values: Vec<bool>,
+}
+
+impl Differences {
+    #[inline(always)]
+    fn add(&mut self, invocation: Begun<'_>, completion: Begun<'_>) {
+        let ((key, value), (key_after, value_after)) =
+            (invocation.key_and_value(), completion.key_and_value());
+        self.in_keys |= key_after.is_some() && key_after != key;
+        let in_values = &mut self.in_values[completion.f];
+        *in_values = *in_values || value != value_after;
+    }
 }
 
 impl PackedHistory {
@@ -37,8 +58,9 @@ impl PackedHistory {
         let mut operations: Vec<[u32; 2]> = Vec::with_capacity(events.len() / 2 + 1);
         let (mut open, mut previous) = (Open::default(), 0);
         let name = |f: usize| events.names()[f].clone();
+        let mut differences = Differences { in_keys: false, in_values: vec![false; events.names().len()] };
         for at in 0..events.len() {
-            let Begun { head: Head { index, time, process, kind }, f, .. } = events.begin(at);
+            let event @ Begun { head: Head { index, time, process, kind }, f, .. } = events.begin(at);
             if time < previous {
                 return Err(PairError::TimeBackwards { index, time, previous });
             }
@@ -56,19 +78,22 @@ impl PackedHistory {
             }
             let nothing_open = || PairError::NothingOpen { index, process, f: name(f) };
             let [invocation, completion] = &mut operations[open.remove(process).ok_or_else(nothing_open)?];
-            let invoked = events.begin(*invocation as usize).f;
-            if invoked != f {
-                let (open, expected) = ((*invocation).into(), name(invoked));
+            let invoked = events.begin(*invocation as usize);
+            if invoked.f != f {
+                let (open, expected) = ((*invocation).into(), name(invoked.f));
                 return Err(PairError::OtherOperation { index, process, f: name(f), open, expected });
             }
             *completion = at as u32;
+            if kind == EventType::Ok {
+                differences.add(invoked, event);
+            }
         }
-        Ok(Self::of(events, operations))
+        Ok(Self::of(events, operations, differences))
     }
 
-    fn of(events: PackedEvents, operations: Vec<[u32; 2]>) -> Self {
+    fn of(events: PackedEvents, operations: Vec<[u32; 2]>, differences: Differences) -> Self {
         let unpacked = operations.chunks(GROUP).map(|_| OnceLock::new()).collect();
-        Self { events, operations, unpacked }
+        Self { events, operations, differences, unpacked }
     }
 
     /// All events in order of time, with the faults.
@@ -93,23 +118,23 @@ impl PackedHistory {
         let moved = |at: u32| if at == NONE { NONE } else { new[at as usize] };
         let mut operations: Vec<_> = self.operations.iter().map(|both| both.map(moved)).collect();
         operations.sort_unstable();
-        Self::of(self.events.select(&mut order.iter().copied(), &mut |_| {}), operations)
+        Self::of(
+            self.events.select(&mut order.iter().copied(), &mut |_| {}),
+            operations,
+            self.differences.clone(),
+        )
     }
 
     /// Whether an operation that is ok has a key in its completion that its invocation does not have.
     pub fn has_keys_in_completions(&self) -> bool {
-        (0..self.len()).any(|at| {
-            let (invocation, completion) = self.begin(at);
-            let key = completion.filter(|one| one.head.kind == EventType::Ok).and_then(Begun::key);
-            key.is_some() && key != invocation.key()
-        })
+        self.differences.in_keys
     }
 
     pub(super) fn len(&self) -> usize {
         self.operations.len()
     }
 
-    #[inline]
+    #[inline(always)]
     fn begin(&self, at: usize) -> (Begun<'_>, Option<Begun<'_>>) {
         let [invocation, completion] = self.operations[at];
         let completion = (completion != NONE).then(|| self.events.begin(completion as usize));
@@ -125,10 +150,9 @@ impl PackedHistory {
         (head.process, &self.events.names()[f], outcome(head.kind))
     }
 
-    /// Whether it is certain that the operation at a position has completed with the value of its invocation.
-    pub(super) fn is_echo(&self, at: usize) -> bool {
-        let (invocation, completion) = self.begin(at);
-        completion.is_some_and(|completion| completion.value() == invocation.value())
+    /// Whether it is certain that all operations of this name that are ok have their argument as their result.
+    pub(super) fn echoes(&self, name: &str) -> bool {
+        !self.events.names().iter().zip(&self.differences.in_values).any(|(f, differs)| *differs && f == name)
     }
 
     /// An operation to [read](Self::read) into.

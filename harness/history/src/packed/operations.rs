@@ -54,35 +54,31 @@ impl<'a> Operations<'a> {
 
     /// The first operation for which a test holds. The test sees the operations in order, each with its position.
     pub fn find(self, test: &mut dyn FnMut(usize, &Operation) -> bool) -> Option<&'a Operation> {
-        self.find_among(0..self.len(), test)
-    }
-
-    /// The first operation that is ok, has one of these names and another result than its argument, and for which a test holds.
-    /// This is much faster than [`Self::find`] if there are few such operations.
-    pub fn find_result(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
-        let is_echo = |at| matches!(self, Self::Packed(history) if history.is_echo(at));
-        let candidates = self.briefs().enumerate().filter(|(at, (_, f, outcome))| {
-            *outcome == Outcome::Ok && names.contains(&f.as_str()) && !is_echo(*at)
-        });
-        self.find_among(candidates.map(|(at, _)| at), &mut |_, one| one.output != one.input && test(one))
-    }
-
-    fn find_among(
-        self,
-        mut positions: impl Iterator<Item = usize>,
-        test: &mut dyn FnMut(usize, &Operation) -> bool,
-    ) -> Option<&'a Operation> {
         let found = match self {
-            Self::Listed(operations) => positions.find(|at| test(*at, &operations[*at])),
+            Self::Listed(operations) => (0..operations.len()).find(|at| test(*at, &operations[*at])),
             Self::Packed(history) => {
                 let mut operation = PackedHistory::blank(Name::default());
-                positions.find(|at| {
+                (0..history.len()).find(|at| {
                     history.read(*at, &mut operation);
                     test(*at, &operation)
                 })
             }
         };
         found.map(|at| self.at(at))
+    }
+
+    /// The first operation that is ok, has one of these names and another result than its argument, and for which a test holds.
+    /// A packed history knows at once if all such operations return their argument.
+    pub fn find_result(self, names: &[&str], test: &dyn Fn(&Operation) -> bool) -> Option<&'a Operation> {
+        if matches!(self, Self::Packed(history) if names.iter().all(|name| history.echoes(name))) {
+            return None;
+        }
+        self.find(&mut |_, one| {
+            one.outcome == Outcome::Ok
+                && names.contains(&one.f.as_str())
+                && one.output != one.input
+                && test(one)
+        })
     }
 
     /// The process, the name and the outcome of each operation, in order. They are much faster to get than the operations.

@@ -105,9 +105,9 @@ fn writes(count: u64) -> Vec<Event> {
 
 #[test]
 fn operations_are_found_in_every_block() {
-    let events = writes(5000);
+    let events = writes(17_000);
     let (history, listed) = (PackedHistory::new(packed(&events)).unwrap(), pair(&events).unwrap());
-    for at in [0, 63, 64, 2047, 2048, 4999] {
+    for at in [0, 63, 64, 16_383, 16_384, 16_999] {
         assert_eq!(Operations::Packed(&history).at(at), &listed[at]);
     }
 }

@@ -29,7 +29,15 @@ pub(super) fn put_text(bytes: &mut Vec<u8>, text: &str) {
 }
 
 /// Appends a value. Returns an estimate of the heap memory that it takes as a [`Value`], in bytes.
+#[inline(always)]
 pub(super) fn put_value(bytes: &mut Vec<u8>, value: &Value) -> usize {
+    let Some(number) = value.as_u64() else { return put_other(bytes, value) };
+    bytes.push(UNSIGNED);
+    put_number(bytes, number);
+    0
+}
+
+fn put_other(bytes: &mut Vec<u8>, value: &Value) -> usize {
     let mut tagged = |tag, number| {
         bytes.push(tag);
         put_number(bytes, number);
@@ -37,10 +45,9 @@ pub(super) fn put_value(bytes: &mut Vec<u8>, value: &Value) -> usize {
     match value {
         Value::Null => bytes.push(NULL),
         Value::Bool(truth) => bytes.push(if *truth { TRUE } else { FALSE }),
-        Value::Number(number) => match (number.as_u64(), number.as_i64()) {
-            (Some(unsigned), _) => tagged(UNSIGNED, unsigned),
-            (_, Some(negative)) => tagged(NEGATIVE, !negative as u64),
-            _ => tagged(FLOAT, number.as_f64().unwrap_or_default().to_bits()),
+        Value::Number(number) => match number.as_i64() {
+            Some(negative) => tagged(NEGATIVE, !negative as u64),
+            None => tagged(FLOAT, number.as_f64().unwrap_or_default().to_bits()),
         },
         Value::String(text) => {
             bytes.push(STRING);
@@ -68,7 +75,7 @@ pub(super) fn put_value(bytes: &mut Vec<u8>, value: &Value) -> usize {
 pub(super) struct Cursor<'a>(pub &'a [u8]);
 
 impl<'a> Cursor<'a> {
-    #[inline]
+    #[inline(always)]
     pub fn byte(&mut self) -> u8 {
         let Some((byte, rest)) = self.0.split_first() else { return 0 };
         self.0 = rest;
@@ -83,7 +90,7 @@ impl<'a> Cursor<'a> {
         u64::from_le_bytes(*word)
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn number(&mut self) -> u64 {
         let (mut number, mut shift) = (0, 0);
         loop {
@@ -106,8 +113,17 @@ impl<'a> Cursor<'a> {
     }
 
     /// Reads a value into the place of another one, whose memory is used again.
+    #[inline(always)]
     pub fn value(&mut self, into: &mut Value) {
-        match (self.byte(), into) {
+        match self.byte() {
+            NULL => replace(into, Value::Null),
+            UNSIGNED => replace(into, self.number().into()),
+            tag => self.other_value(tag, into),
+        }
+    }
+
+    fn other_value(&mut self, tag: u8, into: &mut Value) {
+        match (tag, into) {
             (STRING, Value::String(text)) => self.text().clone_into(text),
             (STRING, into) => *into = self.text().into(),
             (ARRAY, Value::Array(items)) => {
@@ -119,13 +135,11 @@ impl<'a> Cursor<'a> {
                 let members = (0..self.number()).map(|_| (self.text().to_owned(), self.new_value()));
                 *into = Value::Object(members.collect());
             }
-            (UNSIGNED, into) => replace(into, self.number().into()),
             (NEGATIVE, into) => replace(into, (!self.number() as i64).into()),
             (FLOAT, into) => {
                 *into = Number::from_f64(f64::from_bits(self.number())).map_or(Value::Null, Value::Number)
             }
-            (tag @ (FALSE | TRUE), into) => replace(into, Value::Bool(tag == TRUE)),
-            (_, into) => replace(into, Value::Null),
+            (tag, into) => *into = Value::Bool(tag == TRUE),
         }
     }
 
@@ -150,7 +164,7 @@ impl<'a> Cursor<'a> {
 }
 
 /// An assignment that makes no call to drop a value without heap memory.
-#[inline]
+#[inline(always)]
 fn replace(place: &mut Value, new: Value) {
     match place {
         Value::Null | Value::Bool(_) | Value::Number(_) => std::mem::forget(std::mem::replace(place, new)),
