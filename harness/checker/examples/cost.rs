@@ -72,6 +72,7 @@ fn check(level: Level, file: &Path) -> Result<(), Box<dyn Error>> {
     let recorded = Import::default().stream(file, &mut |streamed| {
         match streamed {
             Streamed::Event(event) => builder.push(event),
+            Streamed::MicroOps(event, steps) => builder.push_micro_ops(event, steps),
             Streamed::Txn(txn) => builder.push_session(txn),
         }
         .map_err(|error| error.to_string())

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::parser::{Parser, ends_word};
 use crate::import::{Draft, Field};
-use crate::{EventType, Process};
+use crate::{EventType, MicroOps, Process};
 
 impl Parser<'_> {
     /// Reads the next operation into a draft. If it is unusual or wrong in any way, this takes nothing and returns false.
@@ -67,7 +67,7 @@ impl Parser<'_> {
 
     #[inline]
     fn member(&mut self, field: Field, draft: &mut Draft) -> Option<()> {
-        let Draft { event, fields, error, names, .. } = draft;
+        let Draft { event, fields, error, names, takes_micro_ops, micro_ops, .. } = draft;
         fields.insert(field).then_some(())?;
         self.next_form().ok()?;
         match field {
@@ -84,7 +84,12 @@ impl Parser<'_> {
                     None => names.learn(self.value().ok()?.as_str()?),
                 });
             }
-            Field::Value if self.peek(0) != Some(b'#') => event.value = self.value().ok()?,
+            Field::Value if self.peek(0) != Some(b'#') => {
+                match takes_micro_ops.then(|| MicroOps::from_edn(self.rest())) {
+                    Some(Some((steps, length))) => (*micro_ops, self.at) = (Some(steps), self.at + length),
+                    _ => event.value = self.value().ok()?,
+                }
+            }
             Field::Value => {
                 let key;
                 (key, event.value) = self.keyed().ok()?;

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::Field;
 use crate::name::Names;
-use crate::{Event, Name};
+use crate::{Event, MicroOps, Name};
 
 /// A set of our fields.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -57,6 +57,10 @@ pub(crate) struct Draft {
     /// The members of the record that are no fields of an event.
     pub others: Vec<(String, Value)>,
     pub names: Names,
+    /// Whether the receiver takes the value of a transaction as [`MicroOps`].
+    pub takes_micro_ops: bool,
+    /// The value, if it was read in that form. The value of the event is null then.
+    pub micro_ops: Option<MicroOps>,
     /// For the names of other members: which of our fields usually has that name.
     roles: HashMap<String, Option<Field>>,
 }
@@ -69,12 +73,18 @@ impl Default for Draft {
             error: Value::Null,
             others: Vec::new(),
             names: Names::default(),
+            takes_micro_ops: false,
+            micro_ops: None,
             roles: HashMap::default(),
         }
     }
 }
 
 impl Draft {
+    pub fn taking_micro_ops(self, takes_micro_ops: bool) -> Self {
+        Self { takes_micro_ops, ..self }
+    }
+
     /// Forgets the last record, but for the fields that the next one must have.
     #[inline]
     pub fn clear(&mut self) {
@@ -88,6 +98,7 @@ impl Draft {
         }
         self.fields = FieldSet::default();
         self.others.clear();
+        self.micro_ops = None;
     }
 
     /// Whether one of the other members has a name that one of these fields may have.

@@ -44,7 +44,8 @@ use crate::encoding::demand_utf8;
 use crate::sessions::{self, SessionTxn};
 use crate::source::{CHUNK_BYTES, open, with_head};
 use crate::{
-    Dropped, Event, Format, PackedEvents, ParseError, ReadError, Recorded, detect, edn, jsonl, porcupine,
+    Dropped, Event, Format, MicroOps, PackedEvents, ParseError, ReadError, Recorded, detect, edn, jsonl,
+    porcupine,
 };
 
 /// An item that [`Import::stream`] passes to its receiver.
@@ -52,6 +53,8 @@ use crate::{
 pub enum Streamed<'a> {
     /// An event of a format that has invocations and completions.
     Event(Event),
+    /// An event whose value is a list of micro-operations on integers. The value in the event itself is null.
+    MicroOps(Event, MicroOps),
     /// A transaction of a format that has only sessions.
     Txn(&'a SessionTxn),
 }
@@ -97,8 +100,9 @@ impl Import {
         bytes: fn(&PackedEvents) -> u64,
     ) -> Result<(PackedEvents, Recorded), ParseError> {
         let mut collector = Collector::new(bytes, self.most_bytes);
-        let mut recorded =
-            self.scan(format, input, path, &mut |event, time, line| collector.push(event, time, line))?;
+        let mut recorded = self.scan(format, input, path, false, &mut |event, _, time, line| {
+            collector.push(event, time, line)
+        })?;
         Ok((collector.finish(&mut recorded), recorded))
     }
 
@@ -119,7 +123,8 @@ impl Import {
         let recorded = if format.has_only_sessions() {
             self.stream_sessions(format, input, path, &mut |txn, line| give(Streamed::Txn(txn), line))
         } else {
-            self.scan(format, &mut input, path, &mut |event, time, line| {
+            let keeps_values = self.keys == Keys::Tagged && !self.coerce && self.nil.is_none();
+            self.scan(format, &mut input, path, keeps_values, &mut |event, micro_ops, time, line| {
                 let time = time
                     .map_or(Some(index.max(last)), |time| time.nanoseconds_like(event.time))
                     .filter(|time| *time >= last);
@@ -129,7 +134,11 @@ impl Import {
                         ParseError::form(line, "times that are integers and rise", "another")
                     })?,
                 );
-                give(Streamed::Event(Event { index: index - 1, time: last, ..event.take() }), line)
+                let event = Event { index: index - 1, time: last, ..event.take() };
+                match micro_ops {
+                    Some(micro_ops) => give(Streamed::MicroOps(event, micro_ops), line),
+                    None => give(Streamed::Event(event), line),
+                }
             })
         };
         recorded.map_err(|error| error.of(path))
@@ -179,18 +188,19 @@ impl Import {
         format: Format,
         input: &mut dyn BufRead,
         path: &Path,
+        takes_micro_ops: bool,
         events: Events<'_>,
     ) -> Result<Recorded, ParseError> {
         let (effects, mut recorded) = (Effects::new(self), Recorded { format, ..Recorded::default() });
         let mut records = Records::new(self, format, &effects);
-        let events: Events<'_> = &mut |event, time, line| {
+        let events: Events<'_> = &mut |event, micro_ops, time, line| {
             effects.adjust(event);
-            events(event, time, line)
+            events(event, micro_ops, time, line)
         };
         let is_own = |name: &String| Field::named(name).is_some();
         let has_own_names =
             self.fields.is_empty() && !self.ignored.iter().any(is_own) && !effects.has_outcomes();
-        let draft = has_own_names.then(Draft::default);
+        let draft = has_own_names.then(|| Draft::default().taking_micro_ops(takes_micro_ops));
         let entries: Entries<'_> = &mut |entry, line| records.take(entry, line, events);
         match format {
             Format::Jsonl => recorded.torn_tail = jsonl::objects::read(input, self, draft, entries)?,

@@ -114,14 +114,14 @@ impl<'a> Records<'a> {
         if event.kind == EventType::Ok && !self.stated_ok.iter().any(|f| f.is_copy_of(&event.f)) {
             self.note_stated_ok(&event.f, line)?;
         }
-        self.count(event, &ignored, Success::Certain, line)?;
+        self.count(event, draft.micro_ops.is_some(), &ignored, Success::Certain, line)?;
         self.has_values = self.has_values
             || fields.has(Field::Value)
             || self.format == Format::Jsonl && fields.has_all(FieldSet::OWN)
             || !is_one_of(&event.f.as_str().into(), &[READS, WRITES].concat());
         self.numbers.add(fields.has(Field::Index).then_some(event.index), line, 1);
         let time = fields.has(Field::Time).then(|| Time::from(event.time));
-        events(event, time, line)
+        events(event, draft.micro_ops.take(), time, line)
     }
 
     /// Notes that the type of a draft has said that an operation of this name was ok.
@@ -178,11 +178,11 @@ impl<'a> Records<'a> {
         }
         let (kind, error) = (outcome.kind, outcome.error.and_then(op_error));
         let mut event = Event { index: 0, time: 0, process, kind, f, key, value, error, node, intended };
-        self.count(&event, &ignored, outcome.success, line)?;
+        self.count(&event, false, &ignored, outcome.success, line)?;
         self.numbers.add(index, line, 1 + u64::from(is_whole));
         self.has_whole_operations |= is_whole;
         match times {
-            Times::Event(time) => events(&mut event, time, line),
+            Times::Event(time) => events(&mut event, None, time, line),
             Times::Whole { call, end } => whole(event, argument, (call, end), line, events),
         }
     }
@@ -202,18 +202,19 @@ impl<'a> Records<'a> {
     fn count(
         &mut self,
         event: &Event,
+        has_micro_ops: bool,
         ignored: &[(usize, Value)],
         success: Success,
         line: u64,
     ) -> Result<(), ParseError> {
         self.of_nemesis += u64::from(event.process == Process::Nemesis);
-        if event.process.is_client() && !event.value.is_null() {
+        if event.process.is_client() && (has_micro_ops || !event.value.is_null()) {
             self.columns.note_value(&event.f);
         }
         if !event.process.is_client() || event.kind == EventType::Invoke {
             return Ok(());
         }
-        self.has_objects = self.has_objects || event.f != "txn" && !has_steps(&event.value);
+        self.has_objects = self.has_objects || !has_micro_ops && event.f != "txn" && !has_steps(&event.value);
         self.columns.ignore(&event.f, ignored, success, line)
     }
 
@@ -340,8 +341,13 @@ fn whole(
         _ => return Err(ParseError::form(line, "a return that is not before its call", "none")),
     };
     let value = argument.unwrap_or_default();
-    events(&mut Event { kind: EventType::Invoke, value, error: None, ..event.clone() }, Some(call), line)?;
-    events(&mut event, Some(end), line)
+    events(
+        &mut Event { kind: EventType::Invoke, value, error: None, ..event.clone() },
+        None,
+        Some(call),
+        line,
+    )?;
+    events(&mut event, None, Some(end), line)
 }
 
 /// An error in Jepsen's format: a keyword, or a vector of a keyword and details, which may be nil.

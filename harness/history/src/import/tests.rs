@@ -6,7 +6,7 @@ use std::path::Path;
 use proptest::prelude::*;
 use proptest::sample::select;
 
-use crate::{Format, Import};
+use crate::{Event, Format, Import, Streamed};
 
 /// The members of a record as EDN and as JSON. Each list has the usual ones more often.
 const MEMBERS: [&[(&str, &str)]; 8] = [
@@ -119,5 +119,29 @@ fn a_piece_of_a_stream_may_end_anywhere() {
         for cut in 1..text.len() {
             assert_eq!(read(&Import::default(), format, text, cut), whole, "{cut}");
         }
+    }
+}
+
+#[test]
+fn a_stream_with_micro_operations_has_the_events_of_the_file() {
+    let edn = "{:process 0, :type :invoke, :f :txn, :value [[:r 1 nil] [:append 1 2]], :x 1}\n{:process 0, :type :ok, :f :txn, :value [[:r 1 [1]] [:append 1 \"2\"]]}";
+    let json = r#"{"index":0,"time":0,"process":0,"type":"ok","f":"step","value": [["w",1,2]],"table":1}
+        {"index":1,"time":1,"process":0,"type":"ok","f":"step","value":[["r",1,null]],"table":2}"#;
+    for (text, expected) in [(edn, 1), (json, 2)] {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, text).unwrap();
+        let (mut events, mut count) = (Vec::new(), 0);
+        let streamed = Import::default().stream(file.path(), &mut |streamed| {
+            count += usize::from(matches!(streamed, Streamed::MicroOps(..)));
+            events.extend(match streamed {
+                Streamed::MicroOps(event, steps) => Some(Event { value: steps.to_value(), ..event }),
+                Streamed::Event(event) => Some(event),
+                Streamed::Txn(_) => None,
+            });
+            Ok(())
+        });
+        let read = Import::default().read(file.path()).unwrap();
+        assert_eq!((events, count), (read.events, expected));
+        assert_eq!(format!("{:?}", streamed.unwrap().reading), format!("{:?}", read.reading));
     }
 }

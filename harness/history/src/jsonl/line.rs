@@ -4,7 +4,7 @@ use serde::Deserialize;
 
 use super::json::{Reader, Refusal};
 use crate::import::{Draft, Field, FieldSet};
-use crate::{Event, EventType, OpError, Process, process};
+use crate::{Event, EventType, MicroOps, OpError, Process, process};
 
 /// The fields that every event has.
 const REQUIRED: [(&str, Field); 5] = [
@@ -40,13 +40,13 @@ pub(super) fn event(text: &[u8], draft: &mut Draft) -> Result<Event, Refusal> {
 /// Gives the fields of a draft the meaning that they have in our own files, where null is the same as no field.
 #[inline]
 pub(super) fn finish_own(draft: &mut Draft) {
-    let Draft { event, fields, error, .. } = draft;
+    let Draft { event, fields, error, micro_ops, .. } = draft;
     if !error.is_null() {
         event.error = OpError::deserialize(error.take()).ok();
     }
     *fields = FieldSet::OWN
         .with_if(Field::Key, event.key.is_some())
-        .with_if(Field::Value, !event.value.is_null())
+        .with_if(Field::Value, !event.value.is_null() || micro_ops.is_some())
         .with_if(Field::Error, event.error.is_some())
         .with_if(Field::Node, event.node.is_some())
         .with_if(Field::Intended, event.intended.is_some());
@@ -103,7 +103,7 @@ fn other_member(reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusa
 #[inline(always)]
 fn member(field: Field, reader: &mut Reader<'_>, draft: &mut Draft) -> Result<(), Refusal> {
     const TIME: &str = "a time: nanoseconds of 64 bits from 0";
-    let Draft { event, fields, error, names, .. } = draft;
+    let Draft { event, fields, error, names, takes_micro_ops, micro_ops, .. } = draft;
     if !fields.insert(field) {
         return reader.refuse(format!("no second \"{}\"", crate::FIELDS[field as usize].0));
     }
@@ -114,7 +114,15 @@ fn member(field: Field, reader: &mut Reader<'_>, draft: &mut Draft) -> Result<()
         Field::Type => event.kind = kind(reader)?,
         Field::F => event.f.assign(reader.known_name(names, "an operation's name in quotes")?),
         Field::Key => event.key = Some(reader.value()?).filter(|key| !key.is_null()),
-        Field::Value => event.value = reader.value()?,
+        Field::Value => {
+            match (*takes_micro_ops && reader.peek().is_some()).then(|| MicroOps::from_json(reader.rest())) {
+                Some(Some((steps, length))) => {
+                    reader.skip(length);
+                    *micro_ops = Some(steps);
+                }
+                _ => event.value = reader.value()?,
+            }
+        }
         Field::Error => *error = reader.value()?,
         _ if reader.take_word(b"null") => {}
         Field::Node => event.node = Some(reader.known_name(names, "a node's name in quotes")?.clone()),

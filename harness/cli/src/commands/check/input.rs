@@ -202,12 +202,21 @@ fn streamed(
 ) -> Result<Option<Input>, Failure> {
     let (mut seen, most) = (0, import.most_bytes.unwrap_or(u64::MAX));
     let read = import.stream(file, &mut |streamed| {
+        let streamed = match streamed {
+            Streamed::MicroOps(event, steps) if !is_certain => {
+                Streamed::Event(Event { value: steps.to_value(), ..event })
+            }
+            other => other,
+        };
         is_certain = is_certain || !matches!(&streamed, Streamed::Event(event) if !is_of_elle(event));
         seen += 1;
         match streamed {
             _ if !is_certain && seen > LOOKED_AT => Err(String::new()),
             _ if builder.bytes() > most => Err(too_large(most)),
             Streamed::Event(event) => builder.push(event).map_err(|error| error.to_string()),
+            Streamed::MicroOps(event, steps) => {
+                builder.push_micro_ops(event, steps).map_err(|error| error.to_string())
+            }
             Streamed::Txn(txn) => builder.push_session(txn).map_err(|error| error.to_string()),
         }
     });
