@@ -4,6 +4,7 @@ mod files;
 mod forms;
 mod jepsen;
 mod logs;
+mod packed;
 
 use std::fs;
 use std::io::{BufRead, BufReader};
