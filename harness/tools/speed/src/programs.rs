@@ -131,7 +131,8 @@ impl Program {
             (Convention::Ordalia, Property::Level(level)) => vec!["check", "--level", level],
             (Convention::Porcupine, Property::Model(model)) => vec![model],
             (Convention::Awdit, Property::Level(level @ "read-committed")) => {
-                vec!["check", "--isolation", level]
+                // Its default stack, of 32 MiB, overflows on a million transactions.
+                vec!["check", "--stack-size", "1024", "--isolation", level]
             }
             (Convention::Porcupine | Convention::Awdit, _) => return None,
         };
