@@ -1,6 +1,6 @@
 //! The interface of the algorithms that decide whether the history of one key is linearizable.
 
-use super::{BudgetTracker, Limit, Model};
+use super::{BudgetTracker, Limit, Model, Rounds};
 
 /// An operation, and the interval in which it took effect, in event indices.
 ///
@@ -13,6 +13,13 @@ pub struct Call<Op> {
     pub invoke: u64,
     /// The index of the call's completion; `None` if the call may take effect at any later time, or never.
     pub complete: Option<u64>,
+}
+
+impl<Op> Call<Op> {
+    /// Another operation in the same interval.
+    pub(super) fn with<Other>(&self, op: Other) -> Call<Other> {
+        Call { op, invoke: self.invoke, complete: self.complete }
+    }
 }
 
 /// The history of one object.
@@ -29,6 +36,35 @@ impl<M: Model> Task<M> {
     pub fn completed(&self) -> usize {
         self.calls.iter().filter(|call| call.complete.is_some()).count()
     }
+
+    /// The most calls that are open at once. Crashed calls stay open.
+    pub(super) fn peak_concurrency(&self) -> usize {
+        peak_concurrency(self.calls.iter().map(|call| call.with(())).collect())
+    }
+
+    /// Whether an order has every completed call, has no call twice, and is allowed by real time and the model.
+    pub(super) fn is_legal(&self, model: &M, order: &[usize]) -> bool {
+        let (mut is_placed, mut last_invoked) = (vec![false; self.calls.len()], 0);
+        let end = order.iter().try_fold(self.init.clone(), |state, at| {
+            let call = self.calls.get(*at)?;
+            let is_in_time = call.complete.is_none_or(|end| end >= last_invoked);
+            last_invoked = last_invoked.max(call.invoke);
+            (is_in_time && !std::mem::replace(&mut is_placed[*at], true))
+                .then(|| model.step(&state, &call.op))?
+        });
+        end.is_some()
+            && self.calls.iter().zip(is_placed).all(|(call, is_placed)| is_placed || call.complete.is_none())
+    }
+}
+
+/// The most of these calls, which are in order of invocation, that are open at once.
+pub(super) fn peak_concurrency(calls: Vec<Call<()>>) -> usize {
+    let mut ends: Vec<u64> = calls.iter().filter_map(|call| call.complete).collect();
+    ends.sort_unstable();
+    let open = (1..).zip(calls).map(|(begun, call): (usize, _)| {
+        begun.saturating_sub(ends.partition_point(|end| *end < call.invoke))
+    });
+    open.max().unwrap_or(0)
 }
 
 /// The result of a search. Calls are named by their position in [`Task::calls`].
@@ -52,6 +88,13 @@ pub enum Finding<S> {
     },
 }
 
+impl<S> Finding<S> {
+    /// Whether the searches have only used up the steps of their round.
+    pub(super) fn is_unfinished(&self) -> bool {
+        matches!(self, Self::Exhausted { limit: Limit::Steps(_), .. })
+    }
+}
+
 /// How far a search had come when its budget ran out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reached {
@@ -69,13 +112,35 @@ pub struct Counterexample<S> {
     /// The call that completes next, and cannot be placed before its completion.
     pub stuck: usize,
     /// The possible states at this point, at most [`Counterexample::MAX_STATES`]. The first is the state
-    /// after `prefix`. Empty if the call is illegal in every reachable state.
+    /// after `prefix`. Empty if no order before the call is known.
     pub states: Vec<S>,
+    /// Whether the states come from all legal orders, and not only from `prefix`.
+    pub has_all_states: bool,
 }
 
 impl<S> Counterexample<S> {
     /// The most states that are kept for the explanation.
     pub const MAX_STATES: usize = 16;
+
+    /// A failure without an order before it.
+    pub(super) fn bare(stuck: usize) -> Self {
+        Self { prefix: Vec::new(), stuck, states: Vec::new(), has_all_states: false }
+    }
+
+    /// A failure with one of the legal orders before it.
+    pub(super) fn after<M: Model<State = S>>(
+        model: &M,
+        task: &Task<M>,
+        prefix: Vec<usize>,
+        stuck: usize,
+    ) -> Self
+    where
+        S: Clone,
+    {
+        let state =
+            prefix.iter().try_fold(task.init.clone(), |state, at| model.step(&state, &task.calls[*at].op));
+        Self { prefix, states: state.into_iter().collect(), ..Self::bare(stuck) }
+    }
 }
 
 /// An algorithm that decides whether a history is linearizable.
@@ -95,5 +160,18 @@ pub trait Algorithm<M: Model>: Send + Sync {
         tracker: &BudgetTracker,
     ) -> (Finding<M::State>, &'static str) {
         (self.search(model, task, tracker), self.name())
+    }
+
+    /// Like `decide`, but may stop with [`Limit::Steps`] to let other keys have their turn. Then it is called again with the
+    /// same `rounds`.
+    fn attempt(
+        &self,
+        model: &M,
+        task: &Task<M>,
+        tracker: &BudgetTracker,
+        rounds: &mut Rounds,
+    ) -> (Finding<M::State>, &'static str) {
+        let _ = rounds;
+        self.decide(model, task, tracker)
     }
 }

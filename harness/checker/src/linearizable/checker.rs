@@ -1,29 +1,25 @@
-//! The checker of linearizability: splits a history by key, and checks the keys in parallel.
+//! The checker of linearizability: splits a history by key, and checks each key.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use ordalia_history::Operations;
 use ordalia_history::verdict::{
     EvidenceFile, Examination, KeyExamination, LinearizabilityChecker, OnlineChecker, Progress, Shrunk,
     Unsupported, Visualization, examine_with_evidence,
 };
-use rayon::iter::{ParallelBridge, ParallelIterator};
-use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::algorithm::{Algorithm, Finding};
 use super::model::Model;
 use super::online::{Online, WINDOW};
-use super::partition::{KeyTask, partition, sorted_by};
+use super::partition::{KeyTask, partition};
 use super::portfolio::Auto;
-use super::tracker::{BudgetTracker, Limit};
+use super::schedule::{Status, in_rounds};
+use super::tracker::BudgetTracker;
 use super::verify::verify;
 use super::{judgement, shrink, visualization};
 use crate::certificate::{Proved, Refusal};
 use crate::{Budget, Certificate, Checker, History, Inputs, Judgement, Verdict, View};
-
-/// The threads that check keys in parallel; `None` if they cannot be started. Rayon's global pool would panic then.
-static THREADS: LazyLock<Option<ThreadPool>> = LazyLock::new(|| ThreadPoolBuilder::new().build().ok());
 
 /// Checks that each key's history is linearizable.
 pub struct Linearizable<M: Model> {
@@ -50,19 +46,18 @@ impl<M: Model> Linearizable<M> {
 
     /// The result for each key, and the algorithm that decided it, in the order of the tasks.
     fn decide(&self, keys: &[KeyTask<M>], tracker: &BudgetTracker) -> Vec<(Finding<M::State>, &'static str)> {
-        let search = |at: usize| self.algorithm.decide(&self.model, &keys[at].task, tracker);
-        let slots: Vec<_> = keys.iter().map(|_| OnceLock::new()).collect();
+        let slots: Vec<_> = keys.iter().map(|_| Mutex::new(None)).collect();
         let sizes = keys.iter().map(|key| key.task.calls.len()).collect::<Vec<_>>();
-        largest_first(&sizes, &|at| _ = slots[at].set(search(at)));
-        let mut findings: Vec<_> = slots.into_iter().filter_map(OnceLock::into_inner).collect();
-        // The keys are checked in parallel and share the memory. A key that ran out of memory is checked
-        // again alone, so that the result does not depend on a race.
-        for (at, finding) in findings.iter_mut().enumerate().filter(|_| keys.len() > 1) {
-            if matches!(finding.0, Finding::Exhausted { limit: Limit::Memory(_), .. }) {
-                *finding = search(at);
-            }
-        }
-        findings
+        in_rounds(&sizes, &|at, rounds| {
+            let decided = self.algorithm.attempt(&self.model, &keys[at].task, tracker, rounds);
+            let status = Status::of(&decided.0);
+            *slots[at].lock().unwrap_or_else(PoisonError::into_inner) = Some(decided);
+            status
+        });
+        slots
+            .into_iter()
+            .filter_map(|slot| slot.into_inner().unwrap_or_else(PoisonError::into_inner))
+            .collect()
     }
 
     /// Checks the operations of clients. Results name operations by their position in `operations`.
@@ -88,7 +83,7 @@ impl<M: Model> Linearizable<M> {
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
         let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
         judgement::conclude(model, operations, &keys, &findings, &mut judgement);
-        judgement.detail("decided_by", tally(&deciders));
+        judgement.detail("decided_by", tally(&findings, &deciders));
         let failures = judgement::failures(model, operations, &keys, &findings);
         let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
         let keys = keys.map(|(((key, finding), algorithm), failure)| KeyExamination {
@@ -155,19 +150,12 @@ impl<M: Model> LinearizabilityChecker for Linearizable<M> {
     }
 }
 
-/// Calls `work` in parallel with each position of `sizes`. It is not generic, so that rayon is compiled once for all models.
-fn largest_first(sizes: &[usize], work: &(dyn Fn(usize) + Sync)) {
-    let positions = sorted_by((0..sizes.len()).collect(), &|at| u64::MAX - sizes[at] as u64).into_iter();
-    match &*THREADS {
-        Some(threads) => threads.install(|| positions.par_bridge().for_each(work)),
-        None => positions.for_each(work),
-    }
-}
-
 /// How many keys each algorithm decided.
-fn tally(deciders: &[&'static str]) -> BTreeMap<&'static str, usize> {
+fn tally<S>(findings: &[Finding<S>], deciders: &[&'static str]) -> BTreeMap<&'static str, usize> {
     let mut tally = BTreeMap::new();
-    deciders.iter().for_each(|name| *tally.entry(*name).or_default() += 1);
+    let decided =
+        findings.iter().zip(deciders).filter(|(finding, _)| !matches!(finding, Finding::Exhausted { .. }));
+    decided.for_each(|(_, name)| *tally.entry(*name).or_default() += 1);
     tally
 }
 

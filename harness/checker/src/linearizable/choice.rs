@@ -2,13 +2,14 @@
 
 use thiserror::Error;
 
+use super::locate::{Suspicion, locate};
 use super::{
     Algorithm, Auto, BudgetTracker, Decision, DecisionProcedure, Finding, Frontier, Limit, Model, Task, Wgl,
 };
 
 /// The algorithms that every model has: name and short description.
 pub const ALGORITHMS: [(&str, &str); 3] = [
-    ("auto", "the default: a polynomial algorithm if one applies, then the frontier search"),
+    ("auto", "the default: a polynomial algorithm if one applies, then several searches in turns"),
     (
         "frontier",
         "all configurations that can be reached, event by event (Lowe's just-in-time linearization)",
@@ -63,9 +64,7 @@ impl<M: Model> Algorithm<M> for Alone<M> {
     fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
         match self.0.decide(model, task, tracker) {
             Ok(Decision::Legal { order }) => Finding::Linearizable { order },
-            Ok(Decision::Illegal { core }) => {
-                super::portfolio::counterexample_of(model, self.0.as_ref(), task, &core, tracker)
-            }
+            Ok(Decision::Illegal { core }) => locate(model, task, Suspicion::Core(&core), tracker),
             Ok(Decision::Abstain(why)) => {
                 Finding::Exhausted { limit: Limit::NotApplicable(why), placed: 0, at: None }
             }

@@ -202,7 +202,7 @@ impl<'a, M: Model> FailureContext<'a, M> {
         let (object, states) = (self.model.object(), self.states());
         let states: Vec<String> = states.into_iter().map(brief).collect();
         let shown = match states.as_slice() {
-            [] => return "no operation that had begun by then explains it".into(),
+            [] => return "no order of the operations that had begun by then explains it".into(),
             many if many.len() >= Counterexample::<M::State>::MAX_STATES => {
                 format!("one of {} values or more", many.len())
             }
@@ -213,7 +213,15 @@ impl<'a, M: Model> FailureContext<'a, M> {
             let outcome = if self.call(call).complete.is_some() { "" } else { ", whose outcome is unknown" };
             message!(", after {}{}{outcome}", self.named(call), events(self.operation(call)))
         });
-        message!("the {object} must have been {shown} at that point{}", setter.unwrap_or_default())
+        let setter = setter.unwrap_or_default();
+        if self.counterexample.has_all_states {
+            message!("the {object} must have been {shown} at that point{}", setter)
+        } else {
+            message!(
+                "no order of the operations allows that; in one of them the {object} was {shown}{}",
+                setter
+            )
+        }
     }
 
     /// The call that produced the last state of the legal order.

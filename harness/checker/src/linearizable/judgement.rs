@@ -3,9 +3,10 @@
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
+use super::algorithm::peak_concurrency;
 use super::explain::FailureContext;
 use super::partition::{KeyTask, sorted_by};
-use super::{Failure, Finding, Model, Reached};
+use super::{Call, Failure, Finding, Limit, Model, Reached};
 use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};
 
@@ -128,10 +129,11 @@ fn describe<M: Model>(context: &FailureContext<'_, M>, judgement: &mut Judgement
     judgement.detail("window", json!({"start_ns": start_ns, "end_ns": end_ns}));
 }
 
-/// Lists the keys whose check ran out of budget, and how far it came.
+/// Lists the keys whose check ran out of budget, and how far it came. Keys that were left because another one is invalid are
+/// only counted.
 fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judgement: &mut Judgement) {
     let mut names = Vec::new();
-    for (key, finding) in keys.iter().zip(findings) {
+    for (key, finding) in keys.iter().zip(findings).filter(|(_, finding)| !finding.is_unfinished()) {
         let Finding::Exhausted { limit, placed, at } = finding else { continue };
         names.push(&key.key);
         if names.len() <= MAX_KEYS {
@@ -139,8 +141,9 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
             let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
             });
+            let advice = advice(*limit, key.task.calls.iter().map(|call| call.with(())).collect());
             let reason = message!(
-                "{}undecided, because {limit} after {placed} of {total} operations were placed{}",
+                "{}undecided, because {limit} after {placed} of {total} operations were placed{}{advice}",
                 of,
                 stood
             );
@@ -154,6 +157,37 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
     judgement.detail("unknown_key_count", names.len());
     names.truncate(MAX_KEYS);
     judgement.detail("unknown_keys", names);
+    let unfinished = findings.iter().filter(|finding| finding.is_unfinished()).count();
+    if unfinished > 0 {
+        judgement.detail("unfinished_key_count", unfinished);
+    }
+}
+
+/// Up to so many concurrent operations, the searches are quick.
+const EASY_CONCURRENCY: usize = 8;
+
+/// What would help with a key that has these calls, as the end of a sentence.
+fn advice(limit: Limit, mut calls: Vec<Call<()>>) -> String {
+    let limit = match limit {
+        Limit::Time(_) => "time",
+        Limit::Memory(_) => "memory",
+        _ => return String::new(),
+    };
+    let crashed = calls.extract_if(.., |call| call.complete.is_none()).count();
+    let concurrent = peak_concurrency(calls);
+    let causes = [
+        (
+            concurrent > EASY_CONCURRENCY,
+            format!("fewer clients on each key ({concurrent} operations were concurrent)"),
+        ),
+        (crashed > 0, format!("longer timeouts or shorter-lived keys ({crashed} of the operations crashed)")),
+    ];
+    let causes: Vec<String> =
+        causes.into_iter().filter_map(|(applies, cause)| applies.then_some(cause)).collect();
+    match causes.join(", or with ") {
+        none if none.is_empty() => format!("; a higher {limit} limit may help"),
+        causes => format!("; a higher {limit} limit may help, and so would a test with {causes}"),
+    }
 }
 
 /// Lists the keys that fail besides the one that is explained. If there is only one, it is the key of the finding.

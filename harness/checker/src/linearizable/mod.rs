@@ -3,18 +3,21 @@
 //!
 //! A [`Model`] is the sequential specification of an object. An [`Algorithm`] decides whether the history of
 //! one object is linearizable. A [`DecisionProcedure`] is a fast algorithm for some histories of one model.
-//! [`Auto`] tries all algorithms in turn. The checker [`Linearizable`] splits a history by key, checks all
-//! keys in parallel within one budget, and explains the failure that came first in time. Every key gets a
-//! verdict: a key that ran out of budget does not hide another that fails.
+//! A [`Guide`] has necessary conditions and a search for the other histories of a model. [`Auto`] lets all
+//! algorithms take turns. The checker [`Linearizable`] splits a history by key, shares one budget among the
+//! keys, and explains the earliest failure that it has found. A hard key does not hide another that fails.
 
 mod algorithm;
 pub(crate) mod barrier;
 mod checker;
 mod choice;
 mod decision_procedures;
+mod effort;
 mod explain;
 mod frontier;
+pub(crate) mod guides;
 mod judgement;
+mod locate;
 mod model;
 pub(crate) mod model_info;
 mod online;
@@ -24,6 +27,8 @@ mod portfolio;
 mod procedure;
 mod reachable;
 mod registry;
+mod rounds;
+mod schedule;
 mod shrink;
 mod tracker;
 mod values;
@@ -39,7 +44,9 @@ pub use decision_procedures::{
     BagRules, CounterRules, Holds, QueueRules, RevisionOrder, SetRules, StackRules, TokenOrder, VersionRules,
     Zones,
 };
+pub use effort::{Allowance, Effort};
 pub use frontier::Frontier;
+pub use guides::{Guide, Guided};
 pub use model::{Dependency, Model, Parsed};
 pub use model_info::{MakeChecker, ModelError, ModelInfo, Words};
 pub use ordalia_history::verdict::{
@@ -50,6 +57,7 @@ pub use portfolio::Auto;
 pub use procedure::{Decision, DecisionProcedure};
 pub use reachable::Reachable;
 pub use registry::linearizability_checker;
+pub use rounds::Rounds;
 pub use tracker::{BudgetTracker, Limit, MemoryReservation};
 pub use values::{ValueId, Values};
 pub use wgl::Wgl;

@@ -6,7 +6,9 @@ use std::hash::Hash;
 use ordalia_history::verdict::Message;
 use ordalia_history::{Operation, Outcome, Value};
 
-use super::{Call, DecisionProcedure, Reachable, Unsupported, ValueId, Values};
+use super::{
+    Call, DecisionProcedure, Guide, Limit, MemoryReservation, Reachable, Task, Unsupported, ValueId, Values,
+};
 
 /// A sequential specification.
 ///
@@ -75,6 +77,32 @@ pub trait Model: Send + Sync {
         Self: Sized,
     {
         Vec::new()
+    }
+
+    /// Necessary conditions and a search that use the structure of this model, prepared for one history.
+    ///
+    /// # Errors
+    /// Fails with [`Limit::NotApplicable`] if the model has none for this history, and if the memory cannot be reserved.
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit>
+    where
+        Self: Sized,
+    {
+        let _ = (task, reservation);
+        Err(Limit::NotApplicable("the model has no guide"))
+    }
+
+    /// A model with fewer states, in which exactly the same orders of this history are legal. It merges states that no call
+    /// of the history can tell apart. `None` if there is no such model.
+    fn reduced(&self, task: &Task<Self>) -> Option<Self>
+    where
+        Self: Sized,
+    {
+        let _ = task;
+        None
     }
 
     /// The state that the operation observed, if its result shows it: the only one in which the operation is legal.

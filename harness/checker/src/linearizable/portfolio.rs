@@ -1,18 +1,21 @@
-//! Tries the algorithms one after the other, the cheapest first.
+//! Tries the cheap algorithms first, and then lets the searches take turns.
+//!
+//! Each search is hopeless on some histories that another decides at once. So they run in rounds, each with a limit on its
+//! steps that grows from round to round. The time is then within a constant factor of that of the best search.
 
-use std::time::Duration;
-
-use super::reachable::unreachable;
+use super::locate::{Suspicion, locate, unexplained};
+use super::rounds::{Rounds, Turn};
 use super::{
-    Algorithm, BudgetTracker, Call, Counterexample, Decision, DecisionProcedure, Finding, Frontier, Limit,
-    Model, Task, Wgl,
+    Algorithm, BudgetTracker, Counterexample, Decision, Finding, Frontier, Guided, Limit, Model, Task, Wgl,
 };
 
-/// The default algorithm. It tries the polynomial algorithms of the model, then looks for results that no
-/// order explains, then runs the frontier search. If that runs out of memory, it tries the depth-first
-/// search, which needs less.
+/// The default algorithm. It tries the polynomial algorithms of the model, and looks for results that no order explains.
+/// Then the frontier search, the model's [`Guide`](super::Guide) and the depth-first search take turns.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Auto;
+
+/// A result, and the name of the algorithm that found it.
+type Decided<M> = (Finding<<M as Model>::State>, &'static str);
 
 impl<M: Model> Algorithm<M> for Auto {
     fn name(&self) -> &'static str {
@@ -23,156 +26,120 @@ impl<M: Model> Algorithm<M> for Auto {
         self.decide(model, task, tracker).0
     }
 
-    fn decide(
-        &self,
-        model: &M,
-        task: &Task<M>,
-        tracker: &BudgetTracker,
-    ) -> (Finding<M::State>, &'static str) {
+    fn decide(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Decided<M> {
+        let mut rounds = Rounds::default();
+        loop {
+            let decided = self.attempt(model, task, tracker, &mut rounds);
+            if !decided.0.is_unfinished() {
+                return decided;
+            }
+        }
+    }
+
+    fn attempt(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker, rounds: &mut Rounds) -> Decided<M> {
+        let decided = Round { model, task, tracker, rounds }.run();
+        decided.unwrap_or_else(|| (rounds.end(), "frontier"))
+    }
+}
+
+/// One round for one key. Each of its algorithms returns `None` if it does not decide.
+struct Round<'a, M: Model> {
+    model: &'a M,
+    task: &'a Task<M>,
+    tracker: &'a BudgetTracker,
+    rounds: &'a mut Rounds,
+}
+
+impl<M: Model> Round<'_, M> {
+    fn run(&mut self) -> Option<Decided<M>> {
+        let is_first = self.rounds.is_first();
+        // The frontier search needs no preparation, decides most histories in this turn, and explains failures best.
+        if is_first && let Some(decided) = self.without_search().or_else(|| self.search(Turn::Frontier, None))
+        {
+            return Some(decided);
+        }
+        if let Some(decided) = self.guided() {
+            return Some(decided);
+        }
+        let reduced = self.model.reduced(self.task);
+        if (!is_first || reduced.is_some())
+            && let Some(decided) = self.search(Turn::Frontier, reduced.as_ref())
+        {
+            return Some(decided);
+        }
+        self.search(Turn::DepthFirst, reduced.as_ref())
+    }
+
+    fn without_search(&mut self) -> Option<Decided<M>> {
+        let Self { model, task, tracker, .. } = *self;
         for procedure in model.decision_procedures() {
             let finding = match procedure.decide(model, task, tracker) {
                 Ok(Decision::Abstain(_)) => continue,
                 Ok(Decision::Legal { order }) => Finding::Linearizable { order },
-                Ok(Decision::Illegal { core }) => match unexplained(model, task, tracker) {
-                    Some(finding) => finding,
-                    None => counterexample_of(model, procedure.as_ref(), task, &core, tracker),
-                },
+                Ok(Decision::Illegal { core }) => unexplained(model, task, tracker)
+                    .unwrap_or_else(|| locate(model, task, Suspicion::Core(&core), tracker)),
                 // Another algorithm may need less memory. If the time is up, it is up for all.
-                Err(_) => continue,
+                Err(limit) => {
+                    self.rounds.note(limit);
+                    continue;
+                }
             };
-            return (finding, procedure.name());
+            return Some((finding, procedure.name()));
         }
-        match unexplained(model, task, tracker) {
-            Some(finding) => (finding, "reachable"),
-            None => search(model, task, tracker),
-        }
+        Some((unexplained(model, task, tracker)?, "reachable"))
     }
-}
 
-/// The most concurrent calls for which the longest legal order is searched. With more, the search may take too long.
-const MAX_CONCURRENCY: usize = 12;
-
-/// A call whose result no order explains, if there is one. If few calls are concurrent up to it, the longest
-/// legal order before it and the possible states are added.
-fn unexplained<M: Model>(model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Option<Finding<M::State>> {
-    let stuck = unreachable(model, task, tracker).ok().flatten()?;
-    let end = task.calls[stuck].complete?;
-    let until = until(task, end);
-    let locating = tracker.slice(LOCATING_TIME, tracker.budget().memory_bytes / 4);
-    if peak_concurrency(&until) <= MAX_CONCURRENCY
-        && let finding @ Finding::NotLinearizable(_) = Frontier.search(model, &until, &locating)
-    {
-        return Some(finding);
+    /// The necessary conditions of the model's guide, and its search.
+    fn guided(&mut self) -> Option<Decided<M>> {
+        let Self { model, task, tracker, .. } = *self;
+        let effort = self.rounds.begin(Turn::Guided, tracker)?;
+        let allowance = self.rounds.allowance(Turn::Guided);
+        let mut reservation = tracker.reservation();
+        let mut name = "conditions";
+        let found = model.guide(task, &mut reservation).and_then(|guide| {
+            if self.rounds.is_first()
+                && let Some(near) = guide.contradiction(tracker)?
+            {
+                return Ok(Guided::Illegal { near });
+            }
+            name = "guided";
+            guide.search(&effort)
+        });
+        drop(reservation);
+        let limit = match found {
+            Ok(Guided::Legal { order }) if task.is_legal(model, &order) => {
+                effort.reach(task.completed());
+                return Some((Finding::Linearizable { order }, name));
+            }
+            Ok(Guided::Illegal { near }) => {
+                return Some((locate(model, task, Suspicion::Near(near, allowance), tracker), name));
+            }
+            Ok(Guided::Legal { .. }) => Limit::NotApplicable("the order of the guided search is not legal"),
+            Err(limit) => limit,
+        };
+        self.rounds.stop(Turn::Guided, limit, &effort, None);
+        None
     }
-    Some(Finding::NotLinearizable(Counterexample { prefix: Vec::new(), stuck, states: Vec::new() }))
-}
 
-/// The most calls that are open at once.
-fn peak_concurrency<M: Model>(task: &Task<M>) -> usize {
-    let mut ends: Vec<u64> = task.calls.iter().filter_map(|call| call.complete).collect();
-    let mut starts: Vec<u64> = task.calls.iter().map(|call| call.invoke).collect();
-    ends.sort_unstable();
-    starts.sort_unstable();
-    let open = (1..).zip(starts).map(|(begun, start)| begun - ends.partition_point(|end| *end < start));
-    open.max().unwrap_or(0)
-}
-
-/// The general searches, which can decide every history.
-fn search<M: Model>(model: &M, task: &Task<M>, tracker: &BudgetTracker) -> (Finding<M::State>, &'static str) {
-    let found = Algorithm::<M>::decide(&Frontier, model, task, tracker);
-    let Finding::Exhausted { limit, placed, at } = found.0 else { return found };
-    if matches!(limit, Limit::Time(_) | Limit::Interrupted) {
-        return found;
-    }
-    match Algorithm::<M>::decide(&Wgl, model, task, tracker) {
-        (Finding::Exhausted { limit, placed: deepest, .. }, _) => {
-            (Finding::Exhausted { limit, placed: placed.max(deepest), at }, found.1)
-        }
-        decided => decided,
-    }
-}
-
-/// The time limit for locating a known failure in the whole history.
-const LOCATING_TIME: Duration = Duration::from_secs(2);
-
-/// Turns a core (calls that have no legal order) into the first completion that fails. It looks in the whole
-/// history if that is fast enough, and else in the core alone.
-pub(super) fn counterexample_of<M: Model>(
-    model: &M,
-    procedure: &dyn DecisionProcedure<M>,
-    task: &Task<M>,
-    core: &[usize],
-    tracker: &BudgetTracker,
-) -> Finding<M::State> {
-    let memory = tracker.budget().memory_bytes / 4;
-    let mut reservation = tracker.reservation();
-    if reservation.charge(memory as usize).is_ok() {
-        let end = core.iter().filter_map(|call| task.calls[*call].complete).max().unwrap_or(u64::MAX);
-        let until = until(task, end);
-        let finding = Frontier.search(model, &until, &tracker.slice(LOCATING_TIME, memory));
-        if matches!(finding, Finding::NotLinearizable(_)) {
-            return finding;
+    /// One of the general searches, on a reduced model if one is given.
+    fn search(&mut self, turn: Turn, reduced: Option<&M>) -> Option<Decided<M>> {
+        let (model, task) = (reduced.unwrap_or(self.model), self.task);
+        let effort = self.rounds.begin(turn, self.tracker)?;
+        let (finding, name) = match turn {
+            Turn::DepthFirst => (Wgl::within(model, task, &effort), "wgl"),
+            _ => (Frontier::within(model, task, &effort), "frontier"),
+        };
+        match finding {
+            Finding::Exhausted { limit, placed, at } => {
+                effort.reach(placed);
+                self.rounds.stop(turn, limit, &effort, at);
+                None
+            }
+            // The states of a reduced model mean nothing to a reader.
+            Finding::NotLinearizable(Counterexample { prefix, stuck, .. }) if reduced.is_some() => {
+                Some((Finding::NotLinearizable(Counterexample::after(self.model, task, prefix, stuck)), name))
+            }
+            decided => Some((decided, name)),
         }
     }
-    drop(reservation);
-    if let Some(found) = first_failing_cut(model, procedure, task, tracker) {
-        return Finding::NotLinearizable(found);
-    }
-    let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
-    let alone = Task { init: task.init.clone(), calls };
-    let whole = |calls: Vec<usize>| calls.into_iter().map(|call| core[call]).collect();
-    match search(model, &alone, tracker).0 {
-        Finding::NotLinearizable(found) => Finding::NotLinearizable(Counterexample {
-            prefix: whole(found.prefix),
-            stuck: core[found.stuck],
-            states: found.states,
-        }),
-        Finding::Linearizable { order } => Finding::Linearizable { order: whole(order) },
-        exhausted @ Finding::Exhausted { .. } => exhausted,
-    }
-}
-
-/// Finds the first completion up to which the history fails, by binary search, and the legal order before it.
-/// `None` if the algorithm abstains from a part of the history.
-fn first_failing_cut<M: Model>(
-    model: &M,
-    procedure: &dyn DecisionProcedure<M>,
-    task: &Task<M>,
-    tracker: &BudgetTracker,
-) -> Option<Counterexample<M::State>> {
-    let silent = tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 4);
-    let decide = |end: u64| procedure.decide(model, &until(task, end), &silent);
-    let mut ends: Vec<(u64, usize)> =
-        task.calls.iter().enumerate().filter_map(|(at, call)| Some((call.complete?, at))).collect();
-    ends.sort_unstable();
-    // The history up to `low` completions is legal, and up to `high` is not.
-    let (mut low, mut high) = (0, ends.len());
-    while low < high {
-        let middle = low + (high - low) / 2;
-        match decide(ends[middle].0) {
-            Ok(Decision::Illegal { .. }) => high = middle,
-            Ok(Decision::Legal { .. }) => low = middle + 1,
-            Ok(Decision::Abstain(_)) | Err(_) => return None,
-        }
-    }
-    let (end, stuck) = *ends.get(low)?;
-    let prefix = match end.checked_sub(1).map(decide) {
-        Some(Ok(Decision::Legal { order })) => order,
-        None => Vec::new(),
-        Some(_) => return None,
-    };
-    let state =
-        prefix.iter().try_fold(task.init.clone(), |state, at| model.step(&state, &task.calls[*at].op))?;
-    Some(Counterexample { prefix, stuck, states: vec![state] })
-}
-
-/// The history up to an event: calls that complete later are pending. Positions do not change, because calls
-/// are sorted by invocation.
-fn until<M: Model>(task: &Task<M>, end: u64) -> Task<M> {
-    let invoked = task.calls.partition_point(|call| call.invoke <= end);
-    let cut = |call: &Call<M::Op>| Call {
-        complete: call.complete.filter(|complete| *complete <= end),
-        ..call.clone()
-    };
-    Task { init: task.init.clone(), calls: task.calls[..invoked].iter().map(cut).collect() }
 }

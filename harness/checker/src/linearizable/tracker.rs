@@ -17,7 +17,7 @@ pub enum Limit {
     /// The limit of working memory, in bytes, was reached.
     #[error("the memory limit of {0} bytes was reached")]
     Memory(u64),
-    /// The number of steps of a short first attempt.
+    /// The steps that a search had in one round.
     #[error("the limit of {0} steps was reached")]
     Steps(u64),
     /// The algorithm cannot decide this history, for the given reason.
@@ -26,6 +26,13 @@ pub enum Limit {
     /// The check was interrupted from outside.
     #[error("the check was interrupted")]
     Interrupted,
+}
+
+impl Limit {
+    /// Whether no algorithm can go on.
+    pub fn ends_check(self) -> bool {
+        matches!(self, Self::Time(_) | Self::Interrupted)
+    }
 }
 
 /// The budget of one check, shared by all its searches.
@@ -69,6 +76,11 @@ impl BudgetTracker {
     /// Reports that so many more completed calls are decided.
     pub fn advance(&self, calls: u64) {
         self.progress.advance(calls);
+    }
+
+    /// Reports that a search has taken so many more steps.
+    pub(super) fn count_steps(&self, steps: u64) {
+        self.progress.count_steps(steps);
     }
 
     /// Checks that the check may go on.

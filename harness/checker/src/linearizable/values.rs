@@ -14,8 +14,7 @@ impl ValueId {
     pub const NIL: ValueId = ValueId(0);
 
     /// The value with that number.
-    #[cfg(test)]
-    pub(crate) fn of(number: u32) -> Self {
+    pub(crate) const fn of(number: u32) -> Self {
         ValueId(number)
     }
 

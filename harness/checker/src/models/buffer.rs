@@ -16,7 +16,8 @@ use ordalia_history::{Operation, Outcome, Value};
 use super::value_set::EverHeld;
 use super::words::{ParseContext, brief};
 use crate::linearizable::{
-    Call, DecisionProcedure, Dependency, Model, Parsed, Reachable, Unsupported, ValueId, Values,
+    Call, DecisionProcedure, Dependency, Guide, Limit, MemoryReservation, Model, Parsed, Reachable, Task,
+    Unsupported, ValueId, Values,
 };
 
 /// A queue or a stack, depending on its discipline.
@@ -84,6 +85,18 @@ pub trait Discipline: Clone + Debug + Default + Send + Sync + 'static {
 
     /// The polynomial algorithms.
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<Buffer<Self>>>>;
+
+    /// See [`Model::guide`].
+    ///
+    /// # Errors
+    /// Fails if the discipline has no guide, or if the memory cannot be reserved.
+    fn guide(
+        task: &Task<Buffer<Self>>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        let _ = (task, reservation);
+        Err(Limit::NotApplicable("the model has no guide"))
+    }
 }
 
 impl<D: Discipline> Buffer<D> {
@@ -191,6 +204,14 @@ impl<D: Discipline> Model for Buffer<D> {
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
         D::decision_procedures()
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        D::guide(task, reservation)
     }
 
     /// Finds a value that was taken more often than it was put in.

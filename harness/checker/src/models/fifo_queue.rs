@@ -5,7 +5,10 @@ use super::persistent::Sequence;
 use super::words::brief;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
-use crate::linearizable::{DecisionProcedure, Linearizable, QueueRules, ValueId, Values};
+use crate::linearizable::{
+    DecisionProcedure, Guide, Limit, Linearizable, MemoryReservation, QueueRules, Task, ValueId, Values,
+    guides,
+};
 
 /// The entry of the model `fifo-queue` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -79,5 +82,12 @@ impl Discipline for Fifo {
 
     fn decision_procedures() -> Vec<Box<dyn DecisionProcedure<FifoQueue>>> {
         vec![Box::new(QueueRules)]
+    }
+
+    fn guide(
+        task: &Task<FifoQueue>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_queue(task, reservation)
     }
 }

@@ -11,8 +11,8 @@ use super::words::is_contradicted;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values,
-    Zones,
+    DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable,
+    Task, Unsupported, ValueId, Values, Zones, guides,
 };
 
 /// `register` for the command line and for lists.
@@ -188,6 +188,14 @@ impl Model for Register {
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
         vec![Box::new(Zones)]
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_register(task, reservation)
     }
 
     fn observes(&self, op: &RegisterOp) -> Option<ValueId> {

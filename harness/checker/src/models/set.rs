@@ -15,8 +15,8 @@ use super::words::{ParseContext, brief};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, checker, list};
 use crate::linearizable::{
-    DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, SetRules, Unsupported, ValueId,
-    Values,
+    DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable,
+    SetRules, Task, Unsupported, ValueId, Values, guides,
 };
 
 /// The entry of the model `set` in the list of models.
@@ -206,6 +206,14 @@ impl Model for Set {
 
     fn renumber(&self, state: &Multiset, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Multiset> {
         Some(state.iter().map(new).collect())
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_set(task, reservation)
     }
 
     fn show_state(&self, state: &Multiset, values: &Values) -> String {

@@ -30,16 +30,17 @@ impl Recorder {
         });
     }
 
-    /// Concurrent writes, and a read of a value that was overwritten before: all their orders must be tried.
-    /// One value is written twice, so that only a search can decide.
+    /// Concurrent writes, and two cas operations that replace the same value: all orders of the writes must be tried.
+    /// That value is written twice, so that only a search can decide.
     fn hard_key(&mut self, key: &str, first_process: u64, writes: u64) {
-        for value in ["old", "new"] {
-            self.event(key, first_process, EventType::Invoke, "write", json!(value));
-            self.event(key, first_process, EventType::Ok, "write", json!(value));
+        for kind in [EventType::Invoke, EventType::Ok, EventType::Invoke, EventType::Ok] {
+            self.event(key, first_process, kind, "write", json!("old"));
         }
         self.writes(key, first_process, writes, EventType::Invoke);
-        self.event(key, first_process + writes, EventType::Invoke, "read", Value::Null);
-        self.event(key, first_process + writes, EventType::Ok, "read", json!("old"));
+        for kind in [EventType::Invoke, EventType::Ok] {
+            self.event(key, first_process + writes, kind, "cas", json!(["old", "one"]));
+            self.event(key, first_process + writes + 1, kind, "cas", json!(["old", "other"]));
+        }
         self.writes(key, first_process, writes, EventType::Ok);
     }
 
@@ -67,28 +68,31 @@ fn too_little_memory_gives_the_same_unknown_verdict_each_time() {
     assert_eq!(judgement.valid, Verdict::Unknown);
     let of = |key, event| {
         format!(
-            "key {key}: undecided, because the memory limit of 1048576 bytes was reached after 26 of 27 operations were placed, at event {event} with "
+            "key {key}: undecided, because the memory limit of 1048576 bytes was reached after 26 of 28 operations were placed, at event {event} with "
         )
     };
-    let reasons = judgement.reasons().into_iter().zip([of("a", 29), of("c", 89)]);
+    let reasons = judgement.reasons().into_iter().zip([of("a", 30), of("c", 92)]);
     assert!(
         reasons.into_iter().all(|(reason, start)| reason.starts_with(&start)),
         "{:?}",
         judgement.reasons()
     );
+    let advice = "a higher memory limit may help, and so would a test with fewer clients on each key (26 operations were concurrent)";
+    assert!(judgement.reasons()[0].ends_with(advice), "{:?}", judgement.reasons());
     assert_eq!(judgement.details["unknown_keys"], json!(["a", "c"]));
     assert_eq!(judgement, recorder.judged(Duration::MAX, 1 << 20));
 }
 
 #[test]
-fn an_undecided_key_does_not_hide_one_that_fails() {
+fn a_hard_key_neither_hides_one_that_fails_nor_keeps_the_check_waiting() {
     let mut recorder = Recorder::default();
-    recorder.hard_key("a", 0, 24);
-    recorder.hard_key("b", 100, 3);
-    let judgement = recorder.judged(Duration::MAX, 1 << 20);
-    assert_eq!(judgement.valid, Verdict::Invalid);
+    recorder.hard_key("a", 0, 60);
+    recorder.hard_key("b", 100, 9);
+    // No search of the first key would end within this budget.
+    let judgement = recorder.judged(Duration::MAX, u64::MAX);
+    assert_eq!((judgement.valid, judgement.reasons().len()), (Verdict::Invalid, 1));
     assert_eq!(judgement.details["failing_keys"], json!(["b"]));
-    assert_eq!(judgement.details["unknown_keys"], json!(["a"]));
+    assert_eq!(judgement.details["unfinished_key_count"], 1);
 }
 
 #[test]
@@ -97,9 +101,11 @@ fn with_a_time_limit_of_zero_every_key_is_unknown() {
     recorder.hard_key("a", 0, 24);
     let judgement = recorder.judged(Duration::ZERO, u64::MAX);
     assert_eq!(judgement.valid, Verdict::Unknown);
-    assert_eq!(
-        judgement.reasons(),
-        ["key a: undecided, because the time limit of 0ns passed after 0 of 27 operations were placed"]
+    let start = "key a: undecided, because the time limit of 0ns passed after 0 of 28 operations were placed; a higher time";
+    assert!(
+        matches!(&judgement.reasons()[..], [reason] if reason.starts_with(start)),
+        "{:?}",
+        judgement.reasons()
     );
 }
 

@@ -7,6 +7,7 @@ mod budget;
 mod collections;
 mod differential;
 mod golden;
+mod guides;
 mod histories;
 mod locks;
 mod logs;

@@ -8,6 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 pub struct Progress {
     placed: AtomicU64,
     total: AtomicU64,
+    steps: AtomicU64,
     interrupted: Arc<AtomicBool>,
 }
 
@@ -17,6 +18,16 @@ impl Progress {
     pub fn read(&self) -> (u64, u64) {
         let total = self.total.load(Ordering::Relaxed);
         (self.placed.load(Ordering::Relaxed).min(total), total)
+    }
+
+    /// The steps that all searches have taken. They also grow while no search gets further.
+    pub fn steps(&self) -> u64 {
+        self.steps.load(Ordering::Relaxed)
+    }
+
+    /// Adds steps of a search.
+    pub fn count_steps(&self, steps: u64) {
+        self.steps.fetch_add(steps, Ordering::Relaxed);
     }
 
     /// Interrupts the check: it ends soon, and the verdict on undecided parts is unknown.

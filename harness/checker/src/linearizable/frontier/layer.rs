@@ -47,12 +47,14 @@ pub(super) struct Layer<'a, K> {
     entries: BudgetedVec<'a, Configuration<K>>,
     /// The latest configuration of each bucket.
     heads: BudgetedVec<'a, u32>,
+    /// The steps of effort since the search last took them.
+    pub(super) work: usize,
 }
 
 impl<'a, K: Mask> Layer<'a, K> {
     /// An empty layer.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Self {
-        Self { entries: BudgetedVec::new(tracker), heads: BudgetedVec::new(tracker) }
+        Self { entries: BudgetedVec::new(tracker), heads: BudgetedVec::new(tracker), work: 0 }
     }
 
     /// The number of configurations, with the dominated ones.
@@ -96,7 +98,9 @@ impl<'a, K: Mask> Layer<'a, K> {
         }
         let bucket = self.bucket(&new, mutators);
         let mut at = self.heads[bucket];
+        self.work += 2;
         while at != NONE {
+            self.work += 1;
             let known = &mut self.entries[at as usize];
             at = known.ahead;
             let apart = known.state != new.state || known.placed.and(mutators) != new.placed.and(mutators);

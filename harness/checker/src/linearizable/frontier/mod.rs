@@ -35,8 +35,8 @@
 //!
 //! The first pass keeps eight configurations, which is almost a greedy search. Measured on one core with
 //! saturated clients and five values: 100,000 operations of 16 clients take 0.13 s, and the depth-first
-//! search ([`Wgl`](super::Wgl)) takes 0.30 s; 10,000 operations of 40 clients take 0.02 s and 1.0 s. So no
-//! other quick search is tried first.
+//! search ([`Wgl`](super::Wgl)) takes 0.30 s; 10,000 operations of 40 clients take 0.02 s and 1.0 s. So it
+//! has the first turn.
 //!
 //! States and classes of identical operations are numbered, and the steps of the model are cached
 //! ([`objects`]). Unused states, counts of crashed calls and branches of the log are dropped whenever their
@@ -68,7 +68,7 @@ use numbers::Numbers;
 use objects::Numbered;
 use search::{Outcome, Search, Stop};
 
-use super::{Algorithm, BudgetTracker, Finding, Limit, Model, Reached, Task};
+use super::{Algorithm, Allowance, BudgetTracker, Effort, Finding, Limit, Model, Reached, Task};
 
 /// The algorithm `frontier`: it follows all reachable configurations, event by event (Lowe's just-in-time linearization).
 #[derive(Clone, Copy, Debug, Default)]
@@ -83,11 +83,17 @@ impl<M: Model> Algorithm<M> for Frontier {
     }
 
     fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
+        Self::within(model, task, &Effort::new(tracker, Allowance::UNLIMITED))
+    }
+}
+
+impl Frontier {
+    /// Searches until the steps run out.
+    pub(super) fn within<M: Model>(model: &M, task: &Task<M>, effort: &Effort<'_>) -> Finding<M::State> {
         if task.calls.len() >= u32::MAX as usize / 2 {
             let limit = Limit::NotApplicable("there are more than 2³¹ operations");
             return Finding::Exhausted { limit, placed: 0, at: None };
         }
-        let mut reported = 0;
         let passes = [pass::<u64>, pass::<u128>, pass::<Wide<8>>, pass::<Wide<64>>];
         let mut narrow = 0;
         let mut width = 0;
@@ -96,8 +102,8 @@ impl<M: Model> Algorithm<M> for Frontier {
                 let limit = Limit::NotApplicable("more than 4096 operations are concurrent");
                 return Finding::Exhausted { limit, placed: 0, at: None };
             };
-            let mut numbers = Numbers::new(model, task, tracker);
-            let (found, (placed, at)) = pass(&mut numbers, tracker, WIDTHS[width], &mut reported);
+            let mut numbers = Numbers::new(model, task, effort.tracker());
+            let (found, (placed, at)) = pass(&mut numbers, effort, WIDTHS[width]);
             match found.and_then(|outcome| Ok(numbers.finding(outcome)?)) {
                 Ok(finding) => return finding,
                 Err(Stop::Exhausted(limit)) => return Finding::Exhausted { limit, placed, at },
@@ -111,15 +117,14 @@ impl<M: Model> Algorithm<M> for Frontier {
 /// One pass, and how far it came: the completed calls that were placed, and the event.
 fn pass<K: Mask>(
     history: &mut dyn Numbered,
-    tracker: &BudgetTracker,
+    effort: &Effort<'_>,
     width: usize,
-    reported: &mut u64,
 ) -> (Result<Outcome, Stop>, (usize, Option<Reached>)) {
-    let mut search = match Search::<K>::begin(history, tracker, width) {
+    let mut search = match Search::<K>::begin(history, effort, width) {
         Ok(search) => search,
         Err(limit) => return (Err(limit.into()), (0, None)),
     };
-    let found = search.run(reported);
+    let found = search.run();
     let (placed, at) = search.reached();
     (found, (placed, Some(at)))
 }

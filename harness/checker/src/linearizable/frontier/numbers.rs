@@ -69,7 +69,7 @@ impl<'a, M: Model> Numbers<'a, M> {
                 let observed = |call: usize| before(call) || observations.contains(&(call as u32));
                 let prefix = Replay { model, task, mutators }.order(tracker, &observed)?;
                 let states = states.into_iter().map(|state| self.states[state as usize].clone()).collect();
-                Ok(Finding::NotLinearizable(Counterexample { prefix, stuck, states }))
+                Ok(Finding::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true }))
             }
         }
     }

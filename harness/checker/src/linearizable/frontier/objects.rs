@@ -47,12 +47,14 @@ pub(super) trait Numbered {
 pub(super) struct Objects<'a> {
     history: &'a mut dyn Numbered,
     steps: Steps<'a>,
+    /// The steps of effort since the search last took them.
+    pub(super) work: usize,
 }
 
 impl<'a> Objects<'a> {
     /// An empty cache. All methods fail if the memory runs out.
     pub(super) fn new(history: &'a mut dyn Numbered, tracker: &'a BudgetTracker) -> Self {
-        Self { history, steps: Steps::new(tracker) }
+        Self { history, steps: Steps::new(tracker), work: 0 }
     }
 
     /// See [`Numbered::call`].
@@ -83,6 +85,7 @@ impl<'a> Objects<'a> {
     /// See [`Numbered::step`].
     #[inline]
     pub(super) fn step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
+        self.work += 1;
         match self.steps.get(state, class) {
             Some(known) => Ok(known),
             None => self.first_step(state, class),
@@ -92,6 +95,7 @@ impl<'a> Objects<'a> {
     #[cold]
     fn first_step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
         let after = self.history.step(state, class)?;
+        self.work += if after == NONE { 2 } else { 16 };
         self.steps.fit(self.history.states())?;
         self.steps.put(state, class, after);
         Ok(after)

@@ -13,7 +13,7 @@ use super::layer::Configuration;
 use super::mask::Mask;
 use super::objects::Objects;
 use super::search::{Search, Stop};
-use crate::linearizable::{BudgetTracker, Limit};
+use crate::linearizable::{Effort, Limit};
 
 /// The most states for which a refutation is tried.
 const MAX_STATES: usize = 64;
@@ -36,13 +36,13 @@ pub(super) fn states(objects: &mut Objects<'_>) -> Result<Option<Vec<u32>>, Limi
 /// before the call `start`. False if this is not known.
 pub(super) fn refutes<K: Mask>(
     objects: &Objects<'_>,
-    tracker: &BudgetTracker,
+    effort: &Effort<'_>,
     states: &[u32],
     start: usize,
     stuck: usize,
 ) -> Result<bool, Stop> {
     let (mut history, states) = objects.again(states)?;
-    let mut search = Search::<K>::begin(history.as_mut(), tracker, usize::MAX)?;
+    let mut search = Search::<K>::begin(history.as_mut(), effort, usize::MAX)?;
     let Some(first) = objects.call(start) else { return Ok(false) };
     let is_pending = |at: &usize| {
         let complete = |complete: u64, invoke: u64| complete.max(invoke) >= first.invoke;

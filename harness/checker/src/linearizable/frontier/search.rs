@@ -12,7 +12,7 @@ use super::objects::{Numbered, Objects};
 use super::pending::Pending;
 use super::refute::{refutes, states};
 use super::steps::Steps;
-use crate::linearizable::{BudgetTracker, Counterexample, Limit, Reached};
+use crate::linearizable::{BudgetTracker, Counterexample, Effort, Limit, Reached};
 
 /// Why a pass ended without a result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,12 +52,6 @@ impl From<Limit> for Stop {
     }
 }
 
-/// Steps between two checks of the clock.
-const STEPS_PER_CLOCK_CHECK: u32 = 256;
-
-/// Completions between two progress reports.
-const CALLS_PER_REPORT: u64 = 4096;
-
 /// The most configurations whose unused crashed calls are tried for the explanation.
 const MAX_TRIED: usize = 1 << 10;
 
@@ -76,6 +70,7 @@ const MAX_REFUTATIONS: u32 = 64;
 /// One pass over a history.
 pub(super) struct Search<'a, K> {
     tracker: &'a BudgetTracker,
+    effort: &'a Effort<'a>,
     pub(super) events: Events,
     pub(super) objects: Objects<'a>,
     pub(super) pending: Pending<'a, K>,
@@ -98,7 +93,6 @@ pub(super) struct Search<'a, K> {
     pub(super) cut: bool,
     event: u64,
     pub(super) passed: u64,
-    clock: u32,
     state_bound: usize,
     pack_bound: usize,
 }
@@ -107,9 +101,10 @@ impl<'a, K: Mask> Search<'a, K> {
     /// Starts before the first event, with the given beam width.
     pub(super) fn begin(
         history: &'a mut dyn Numbered,
-        tracker: &'a BudgetTracker,
+        effort: &'a Effort<'a>,
         width: usize,
     ) -> Result<Self, Limit> {
+        let tracker = effort.tracker();
         tracker.check_time()?;
         let mut objects = Objects::new(history, tracker);
         let crashes = Crashes::new(&mut objects, tracker)?;
@@ -117,6 +112,7 @@ impl<'a, K: Mask> Search<'a, K> {
         frontier.push(Configuration::new(K::EMPTY, objects.init()?))?;
         Ok(Self {
             tracker,
+            effort,
             events: Events::default(),
             objects,
             pending: Pending::new(tracker),
@@ -133,29 +129,27 @@ impl<'a, K: Mask> Search<'a, K> {
             cut: false,
             event: 0,
             passed: 0,
-            clock: 0,
             state_bound: MIN_COLLECTED,
             pack_bound: MIN_COLLECTED,
         })
     }
 
-    /// Goes through all events. `reported` is the number of completions reported so far.
-    pub(super) fn run(&mut self, reported: &mut u64) -> Result<Outcome, Stop> {
+    /// Goes through all events.
+    pub(super) fn run(&mut self) -> Result<Outcome, Stop> {
         while let Some(event) = self.next_event() {
-            self.check_clock()?;
+            self.spend()?;
             match event {
                 Event::Invoke(call) => self.invoke(call)?,
                 Event::Complete(slot) => {
                     self.event = self.pending.at(slot).complete;
                     if self.complete(slot)? {
-                        self.note_completion(reported)?;
+                        self.note_completion()?;
                     } else if let Some(failure) = self.handle_stuck(slot)? {
                         return Ok(failure);
                     }
                 }
             }
         }
-        self.report(reported);
         let node = self.frontier.first().map_or(Log::ROOT, |one| one.node);
         Ok(Outcome::Legal { mutators: self.log.path(node) })
     }
@@ -167,11 +161,9 @@ impl<'a, K: Mask> Search<'a, K> {
     }
 
     /// Counts a completion, and sets a checkpoint when it is time.
-    fn note_completion(&mut self, reported: &mut u64) -> Result<(), Limit> {
+    fn note_completion(&mut self) -> Result<(), Limit> {
         self.passed += 1;
-        if self.passed >= *reported + CALLS_PER_REPORT {
-            self.report(reported);
-        }
+        self.effort.reach(self.passed as usize);
         if self.width < usize::MAX && self.note_point(self.tracker)? && self.passed > self.worst {
             self.level = self.level.saturating_sub(1);
         }
@@ -204,7 +196,8 @@ impl<'a, K: Mask> Search<'a, K> {
         // First from its invocation, then from earlier and earlier calls.
         let back = ((self.events.invoked() - stuck) << self.level).max(8 << (2 * self.level));
         let start = if self.level == 1 { stuck } else { stuck.saturating_sub(back) };
-        match refutes::<K>(&self.objects, self.tracker, &states, start, stuck) {
+        self.effort.spend(stuck)?;
+        match refutes::<K>(&self.objects, self.effort, &states, start, stuck) {
             Err(Stop::Exhausted(Limit::Memory(_))) => Ok(false),
             other => other,
         }
@@ -215,11 +208,6 @@ impl<'a, K: Mask> Search<'a, K> {
         self.width.saturating_mul(1 << (WIDENING_BITS * self.level))
     }
 
-    fn report(&self, reported: &mut u64) {
-        self.tracker.advance(self.passed.saturating_sub(*reported));
-        *reported = self.passed.max(*reported);
-    }
-
     /// The completed calls that were placed, and the current event.
     pub(super) fn reached(&self) -> (usize, Reached) {
         let placed = self.frontier.iter().map(|one| one.placed.count()).max().unwrap_or(0);
@@ -227,9 +215,9 @@ impl<'a, K: Mask> Search<'a, K> {
         (self.passed as usize + placed, Reached { event: self.event, configurations })
     }
 
-    pub(super) fn check_clock(&mut self) -> Result<(), Limit> {
-        self.clock = self.clock.wrapping_add(1);
-        if self.clock.is_multiple_of(STEPS_PER_CLOCK_CHECK) { self.tracker.check_time() } else { Ok(()) }
+    /// Counts the steps since the last call.
+    fn spend(&mut self) -> Result<(), Limit> {
+        self.effort.spend(4 + std::mem::take(&mut self.objects.work) + std::mem::take(&mut self.layer.work))
     }
 
     pub(super) fn invoke(&mut self, at: usize) -> Result<(), Stop> {
@@ -308,7 +296,7 @@ impl<'a, K: Mask> Search<'a, K> {
                 self.cut = true;
                 break;
             }
-            self.check_clock()?;
+            self.spend()?;
             done += self.expand(one, slot)?;
         }
         Ok(())

@@ -12,7 +12,9 @@ use super::objects::Objects;
 use super::refute::refutes;
 use super::search::{Search, Stop};
 use crate::Budget;
-use crate::linearizable::{Algorithm, BudgetTracker, Call, Finding, Model, Task, ValueId, Values, Wgl};
+use crate::linearizable::{
+    Algorithm, Allowance, BudgetTracker, Call, Effort, Finding, Model, Task, ValueId, Values, Wgl,
+};
 use crate::models::{Register, RegisterOp};
 
 fn tracker() -> BudgetTracker {
@@ -65,7 +67,8 @@ fn history(rng: &mut ChaCha8Rng, clients: usize, count: usize, flips: usize) -> 
 fn verdict<K: Mask>(task: &Task<Register>, width: usize, stuck: Option<usize>) -> Option<bool> {
     let (model, tracker) = (Register::with_cas(Value::Null), tracker());
     let mut numbers = Numbers::new(&model, task, &tracker);
-    let found = Search::<K>::begin(&mut numbers, &tracker, width).unwrap().run(&mut 0);
+    let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+    let found = Search::<K>::begin(&mut numbers, &effort, width).unwrap().run();
     confirm(&model, task, found.map(|outcome| numbers.finding(outcome).unwrap()), stuck)
 }
 
@@ -125,8 +128,9 @@ fn a_wider_mask_is_used_if_there_are_too_few_slots() {
     let task = Task { init: ValueId::NIL, calls: (0..65).map(read).collect() };
     let (model, tracker) = (Register::new(Value::Null), tracker());
     let mut numbers = Numbers::new(&model, &task, &tracker);
-    let mut narrow = Search::<u64>::begin(&mut numbers, &tracker, 1).unwrap();
-    assert_eq!(narrow.run(&mut 0), Err(Stop::TooNarrow));
+    let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+    let mut narrow = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
+    assert_eq!(narrow.run(), Err(Stop::TooNarrow));
     let found = super::Frontier.search(&model, &task, &tracker);
     assert_eq!(found, Finding::Linearizable { order: (0..65).collect() });
 }
@@ -144,8 +148,9 @@ fn a_pass_that_goes_back_still_decides_correctly() {
             task.calls[late].op = RegisterOp::Read(ValueId::of(9));
         }
         let mut numbers = Numbers::new(&model, &task, &tracker);
-        let mut search = Search::<u64>::begin(&mut numbers, &tracker, 1).unwrap();
-        let found = search.run(&mut 0);
+        let effort = Effort::new(&tracker, Allowance::UNLIMITED);
+        let mut search = Search::<u64>::begin(&mut numbers, &effort, 1).unwrap();
+        let found = search.run();
         let worst = search.worst;
         refutations_tried += search.refutations_tried;
         drop(search);
@@ -178,7 +183,14 @@ fn only_completions_that_cannot_be_passed_are_refuted() {
         let before = |at: &usize| stuck.is_none_or(|stuck| calls[*at].complete <= calls[stuck].complete);
         for at in (0..24).filter(|at| calls[*at].complete.is_some()).filter(before) {
             for start in (0..=at).step_by(3) {
-                let found = refutes::<u64>(&objects, &tracker, &states, start, at).unwrap();
+                let found = refutes::<u64>(
+                    &objects,
+                    &Effort::new(&tracker, Allowance::UNLIMITED),
+                    &states,
+                    start,
+                    at,
+                )
+                .unwrap();
                 assert!(!found || stuck == Some(at), "{at} from {start}: {calls:#?}");
                 refuted += usize::from(found);
             }

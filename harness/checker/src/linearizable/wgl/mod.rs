@@ -32,7 +32,7 @@ pub(super) use seen::Mix;
 use seen::{Configuration, Seen};
 use timeline::{ENDS, Timeline};
 
-use super::{Algorithm, BudgetTracker, Call, Counterexample, Finding, Limit, Model, Task};
+use super::{Algorithm, Allowance, BudgetTracker, Call, Counterexample, Effort, Finding, Limit, Model, Task};
 
 /// The algorithm `wgl`: the depth-first search of Wing and Gong, with Lowe's cache of configurations.
 #[derive(Clone, Copy, Debug, Default)]
@@ -44,8 +44,15 @@ impl<M: Model> Algorithm<M> for Wgl {
     }
 
     fn search(&self, model: &M, task: &Task<M>, tracker: &BudgetTracker) -> Finding<M::State> {
+        Self::within(model, task, &Effort::new(tracker, Allowance::UNLIMITED))
+    }
+}
+
+impl Wgl {
+    /// Searches until the steps run out.
+    pub(super) fn within<M: Model>(model: &M, task: &Task<M>, effort: &Effort<'_>) -> Finding<M::State> {
         let exhausted = |limit, placed| Finding::Exhausted { limit, placed, at: None };
-        match Search::begin(model, task, tracker) {
+        match Search::begin(model, task, effort) {
             Err(limit) => exhausted(limit, 0),
             Ok(mut search) => match search.run() {
                 Ok(finding) => finding,
@@ -55,8 +62,8 @@ impl<M: Model> Algorithm<M> for Wgl {
     }
 }
 
-/// Steps between two checks of the clock.
-const STEPS_PER_CLOCK_CHECK: u32 = 512;
+/// The steps for storing a configuration, and for undoing a call.
+const STEPS_PER_CHOICE: usize = 16;
 
 /// A call that may be placed next.
 struct Choice<S> {
@@ -108,7 +115,7 @@ struct Deepest<S> {
 struct Search<'a, M: Model> {
     model: &'a M,
     task: &'a Task<M>,
-    tracker: &'a BudgetTracker,
+    effort: &'a Effort<'a>,
     /// The position in the task of each completed call, by rank.
     completed: Vec<usize>,
     /// Equal numbers for identical operations, by position in the task.
@@ -123,13 +130,14 @@ struct Search<'a, M: Model> {
     order: Vec<Frame<M::State>>,
     deepest: Deepest<M::State>,
     seen: Seen<'a, M::State>,
-    steps: u32,
+    /// The number of pending calls when the frontier was last found. A choice looks at each of them.
+    concurrent: usize,
 }
 
 impl<'a, M: Model> Search<'a, M> {
-    fn begin(model: &'a M, task: &'a Task<M>, tracker: &'a BudgetTracker) -> Result<Self, Limit> {
-        tracker.check_time()?;
-        let mut seen = Seen::new(tracker);
+    fn begin(model: &'a M, task: &'a Task<M>, effort: &'a Effort<'a>) -> Result<Self, Limit> {
+        effort.tracker().check_time()?;
+        let mut seen = Seen::new(effort.tracker());
         let per_call = size_of::<Frame<M::State>>() + 2 * size_of::<M::Op>() + 64;
         let per_call = per_call + Timeline::BYTES_PER_CALL.max(Crashed::BYTES_PER_CALL);
         // An entry number has 32 bits: each call has two entries, and one bit is for the kind.
@@ -146,7 +154,7 @@ impl<'a, M: Model> Search<'a, M> {
         Ok(Self {
             model,
             task,
-            tracker,
+            effort,
             identity: identities(task),
             timeline,
             crashed: Crashed::new(&open, &opened),
@@ -164,14 +172,15 @@ impl<'a, M: Model> Search<'a, M> {
                 completed: 0,
             },
             seen,
-            steps: 0,
+            concurrent: 0,
         })
     }
 
     fn run(&mut self) -> Result<Finding<M::State>, Limit> {
         loop {
-            self.check_clock()?;
+            self.spend()?;
             self.place_observations();
+            self.effort.reach(self.placed.count());
             if self.placed.is_full() {
                 let order = self.order.iter().map(|frame| frame.call).collect();
                 return Ok(Finding::Linearizable { order });
@@ -183,7 +192,7 @@ impl<'a, M: Model> Search<'a, M> {
                 choice = None;
             }
             while choice.is_none() {
-                self.check_clock()?;
+                self.spend()?;
                 let Some(cursor) = self.go_back() else { return Ok(self.counterexample()) };
                 choice = self.next_choice(cursor);
             }
@@ -193,9 +202,8 @@ impl<'a, M: Model> Search<'a, M> {
         }
     }
 
-    fn check_clock(&mut self) -> Result<(), Limit> {
-        self.steps = self.steps.wrapping_add(1);
-        if self.steps.is_multiple_of(STEPS_PER_CLOCK_CHECK) { self.tracker.check_time() } else { Ok(()) }
+    fn spend(&self) -> Result<(), Limit> {
+        self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes() / 4)
     }
 
     /// Places all observations that are legal now, and finds the frontier.
@@ -327,7 +335,9 @@ impl<'a, M: Model> Search<'a, M> {
 
     fn find_frontier(&mut self) {
         let mut at = self.timeline.after(ENDS);
+        self.concurrent = 0;
         while self.timeline.invoked(at).is_some() {
+            self.concurrent += 1;
             at = self.timeline.after(at);
         }
         self.frontier = at;
@@ -368,7 +378,7 @@ impl<'a, M: Model> Search<'a, M> {
         let stuck = self.completed[self.timeline.rank(self.deepest.rank.0)];
         let prefix = std::mem::take(&mut self.deepest.prefix);
         let states = std::mem::take(&mut self.deepest.states);
-        Finding::NotLinearizable(Counterexample { prefix, stuck, states })
+        Finding::NotLinearizable(Counterexample { prefix, stuck, states, has_all_states: true })
     }
 }
 

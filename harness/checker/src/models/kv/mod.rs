@@ -18,6 +18,9 @@ mod op;
 mod reachable;
 mod text;
 
+use std::sync::Arc;
+
+use foldhash::HashSet;
 pub use op::{Datum, Held, KvOp};
 use ordalia_history::{Operation, Outcome, Value};
 use reachable::EverHeld;
@@ -26,7 +29,10 @@ pub use text::Text;
 use super::words::is_contradicted;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
-use crate::linearizable::{Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values};
+use crate::linearizable::{
+    Dependency, Guide, Limit, Linearizable, MemoryReservation, Model, Parsed, Reachable, Task, Unsupported,
+    ValueId, Values, guides,
+};
 
 /// `kv` for the command line and for lists.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -53,7 +59,13 @@ fn empty(initial: Option<&Value>) -> Value {
 #[derive(Clone, Debug, Default)]
 pub struct Kv {
     initial: Value,
+    /// In a [reduced](Model::reduced) model, the strings that matter to its history. All others are [`UNOBSERVED`].
+    observed: Option<Arc<HashSet<Text>>>,
 }
+
+/// Stands for every string that no call observes, neither now nor after further appends. Without it, n concurrent appends
+/// lead to n! states.
+const UNOBSERVED: ValueId = ValueId::of(u32::MAX);
 
 /// The most bytes of a string that are shown.
 const SHOWN_BYTES: usize = 60;
@@ -61,7 +73,7 @@ const SHOWN_BYTES: usize = 60;
 impl Kv {
     /// Keys with this initial value: nil for missing keys.
     pub fn new(initial: Value) -> Self {
-        Self { initial }
+        Self { initial, observed: None }
     }
 
     /// The linearizability checker for this model.
@@ -85,6 +97,16 @@ impl Kv {
             _ => Held::Other(id),
         };
         Datum { id, held }
+    }
+
+    /// The state in which the key holds a value.
+    fn holding(&self, held: Held) -> Held {
+        match (&self.observed, &held) {
+            (Some(observed), Held::Text(text)) => {
+                observed.get(text).map_or(Held::Other(UNOBSERVED), |known| Held::Text(known.clone()))
+            }
+            _ => held,
+        }
     }
 
     fn unsupported(&self, operation: &Operation, expected: &str) -> Unsupported {
@@ -165,13 +187,14 @@ impl Model for Kv {
     fn step(&self, state: &Held, op: &KvOp) -> Option<Held> {
         match op {
             KvOp::Get(value) | KvOp::Missing(value) => (*state == value.held).then(|| state.clone()),
-            KvOp::Put(value) | KvOp::Delete(value) => Some(value.held.clone()),
+            KvOp::Put(value) | KvOp::Delete(value) => Some(self.holding(value.held.clone())),
             KvOp::Append(text) => match state {
-                Held::Text(before) => Some(Held::Text(before.append(text))),
-                Held::Other(ValueId::NIL) => Some(Held::Text(text.clone())),
+                Held::Text(before) => Some(self.holding(Held::Text(before.append(text)))),
+                Held::Other(ValueId::NIL) => Some(self.holding(Held::Text(text.clone()))),
+                Held::Other(UNOBSERVED) => Some(state.clone()),
                 Held::Other(_) => None,
             },
-            KvOp::Cas(from, to) => (*state == from.held).then(|| to.held.clone()),
+            KvOp::Cas(from, to) => (*state == from.held).then(|| self.holding(to.held.clone())),
             KvOp::Refused(from, _) => (*state != from.held).then(|| state.clone()),
         }
     }
@@ -211,6 +234,19 @@ impl Model for Kv {
             // Its effect depends on all earlier operations.
             KvOp::Append(_) => Dependency::All,
         }
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_kv(task, reservation)
+    }
+
+    fn reduced(&self, task: &Task<Self>) -> Option<Self> {
+        let observed = Some(Arc::new(guides::observed_strings(task)?));
+        Some(Self { initial: self.initial.clone(), observed })
     }
 
     fn observes(&self, op: &KvOp) -> Option<Held> {

@@ -19,6 +19,13 @@ pub struct Datum {
     pub(super) held: Held,
 }
 
+impl Datum {
+    /// The state that the value stands for.
+    pub(crate) fn held(&self) -> &Held {
+        &self.held
+    }
+}
+
 /// An operation on a key.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum KvOp {

@@ -31,7 +31,7 @@ impl Text {
     }
 
     /// The whole string in one piece.
-    pub(super) fn whole(&self) -> Arc<str> {
+    pub(crate) fn whole(&self) -> Arc<str> {
         match self.0.before {
             None => Arc::clone(&self.0.own),
             Some(_) => self.end(usize::MAX).0.into(),

@@ -1,0 +1,143 @@
+//! Limits on the steps of a search. Unlike limits of time, they end a search at the same point on every machine.
+
+use std::cell::Cell;
+
+use super::{BudgetTracker, Limit};
+
+/// Steps between two checks of the clock, and two reports of progress.
+const STEPS_PER_REPORT: u64 = 4096;
+
+/// How many steps a search may take. A step is a small piece of work, such as one lookup in a cache.
+///
+/// A search earns steps by placing calls. So one that is slow from the start ends early, however long the history is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Allowance {
+    /// The steps that a search has at its start.
+    pub steps: u64,
+    /// The steps that it earns for each completed call in its longest order.
+    pub steps_per_call: u64,
+}
+
+impl Allowance {
+    /// Only the budget of the check ends the search.
+    pub const UNLIMITED: Self = Self { steps: u64::MAX, steps_per_call: 0 };
+
+    /// So many times as many steps.
+    #[must_use]
+    pub fn times(self, factor: u64) -> Self {
+        Self {
+            steps: self.steps.saturating_mul(factor),
+            steps_per_call: self.steps_per_call.saturating_mul(factor),
+        }
+    }
+}
+
+/// Counts the steps of one search, watches the clock, and reports the progress.
+#[derive(Debug)]
+pub struct Effort<'a> {
+    tracker: &'a BudgetTracker,
+    allowance: Allowance,
+    /// The steps up to the last report, and those since.
+    spent: Cell<u64>,
+    recent: Cell<u64>,
+    /// The most completed calls that this search has placed.
+    placed: Cell<u64>,
+    /// The most that this or an earlier search of the same history has reported.
+    reported: Cell<u64>,
+}
+
+impl<'a> Effort<'a> {
+    /// The effort of the first search of a history.
+    pub fn new(tracker: &'a BudgetTracker, allowance: Allowance) -> Self {
+        Self::after(0, tracker, allowance)
+    }
+
+    /// The effort of a search after others, which have reported so many calls as placed.
+    pub(super) fn after(reported: u64, tracker: &'a BudgetTracker, allowance: Allowance) -> Self {
+        let zero = || Cell::new(0);
+        Self { tracker, allowance, spent: zero(), recent: zero(), placed: zero(), reported: reported.into() }
+    }
+
+    /// The budget of the whole check.
+    pub fn tracker(&self) -> &'a BudgetTracker {
+        self.tracker
+    }
+
+    /// Counts steps.
+    ///
+    /// # Errors
+    /// Fails soon after the steps or the time have run out, or the check was interrupted.
+    #[inline]
+    pub fn spend(&self, steps: usize) -> Result<(), Limit> {
+        self.recent.set(self.recent.get() + steps as u64);
+        if self.recent.get() < STEPS_PER_REPORT { Ok(()) } else { self.check() }
+    }
+
+    /// Notes that an order has so many completed calls.
+    #[inline]
+    pub fn reach(&self, placed: usize) {
+        self.placed.set(self.placed.get().max(placed as u64));
+    }
+
+    /// The most completed calls that were in an order.
+    pub(super) fn placed(&self) -> usize {
+        self.placed.get() as usize
+    }
+
+    #[cold]
+    fn check(&self) -> Result<(), Limit> {
+        self.report();
+        self.tracker.check_time()?;
+        let earned = self.allowance.steps_per_call.saturating_mul(self.placed.get());
+        let allowed = self.allowance.steps.saturating_add(earned);
+        if self.spent.get() > allowed { Err(Limit::Steps(allowed)) } else { Ok(()) }
+    }
+
+    /// Reports the progress. Returns the number of calls that all searches of the history have reported.
+    pub(super) fn report(&self) -> u64 {
+        let (steps, before) = (self.recent.take(), self.reported.get());
+        self.spent.set(self.spent.get() + steps);
+        self.reported.set(before.max(self.placed.get()));
+        self.tracker.advance(self.reported.get() - before);
+        self.tracker.count_steps(steps);
+        self.reported.get()
+    }
+}
+
+impl Drop for Effort<'_> {
+    fn drop(&mut self) {
+        self.report();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use super::*;
+    use crate::{Budget, Progress};
+
+    #[test]
+    fn a_search_earns_steps_by_placing_calls() {
+        let tracker = BudgetTracker::new(&Budget::default());
+        let effort = Effort::new(&tracker, Allowance { steps: 10_000, steps_per_call: 100 });
+        assert_eq!(effort.spend(9_000), Ok(()));
+        effort.reach(50);
+        assert_eq!((effort.spend(6_000), effort.spend(5_000)), (Ok(()), Err(Limit::Steps(15_000))));
+    }
+
+    #[test]
+    fn calls_that_are_placed_again_are_reported_once() {
+        let progress = Arc::new(Progress::default());
+        progress.expect(100);
+        let tracker = BudgetTracker::with_progress(&Budget::default(), Arc::clone(&progress));
+        let mut reported = 0;
+        for placed in [30, 20, 40] {
+            let effort = Effort::after(reported, &tracker, Allowance::UNLIMITED);
+            effort.reach(placed);
+            effort.spend(7).unwrap();
+            reported = effort.report();
+        }
+        assert_eq!((progress.read(), progress.steps()), ((40, 100), 21));
+    }
+}

@@ -1,0 +1,101 @@
+//! A set as cells, one for each element.
+
+use super::{Access, Cells};
+use crate::linearizable::guides::{Guide, reserve};
+use crate::linearizable::{Call, Limit, MemoryReservation, Task, ValueId};
+use crate::models::{Set, SetOp};
+
+/// An upper estimate of the memory for each value that a read needs, in bytes.
+const BYTES_PER_NEED: usize = 96;
+
+/// The number of the value "absent" or "present" of an element's cell.
+fn value(element: ValueId, is_present: bool) -> u32 {
+    2 * element.number() + u32::from(is_present)
+}
+
+/// The guide for a set.
+pub(crate) fn of_set(
+    task: &Task<Set>,
+    reservation: &mut MemoryReservation<'_>,
+) -> Result<Box<dyn Guide>, Limit> {
+    reserve(task.calls.len(), reservation)?;
+    let mut elements = Elements::of(task);
+    let mut calls = Vec::with_capacity(task.calls.len());
+    for call in &task.calls {
+        calls.push(call.with(match &call.op {
+            SetOp::Add(element) => Access::Write(value(*element, true)),
+            SetOp::Remove(element) => Access::Write(value(*element, false)),
+            SetOp::Contains(element, is_present) => Access::Read(value(*element, *is_present)),
+            SetOp::Read(found) => {
+                let needs = elements.needs(call, found.list());
+                reservation.charge(needs.len() * BYTES_PER_NEED)?;
+                Access::ReadAll(needs)
+            }
+        }));
+    }
+    let mut initial = Vec::from_iter((0..elements.lifetimes.len() as u32).map(|element| 2 * element));
+    task.init.iter().for_each(|element| initial[element.number() as usize] = value(element, true));
+    Ok(Box::new(Cells::new(calls, initial, 2)))
+}
+
+/// The times at which an element may be present. Outside of them a read need not ask for its absence, which keeps reads short.
+#[derive(Clone, Copy)]
+struct Lifetime {
+    /// The invocation of its first add; `None` if there is none.
+    first: Option<u64>,
+    /// The last completion of an add.
+    added: u64,
+    /// The first completion of a remove that was invoked after that.
+    gone: u64,
+}
+
+/// The elements that may be present, while the reads are visited in order of invocation.
+struct Elements {
+    lifetimes: Vec<Lifetime>,
+    /// The elements whose lifetime has not begun, the next one last.
+    coming: Vec<ValueId>,
+    alive: Vec<ValueId>,
+}
+
+impl Elements {
+    fn of(task: &Task<Set>) -> Self {
+        let largest = |call: &Call<SetOp>| match &call.op {
+            SetOp::Add(element) | SetOp::Remove(element) | SetOp::Contains(element, _) => Some(*element),
+            SetOp::Read(elements) => elements.list().last().copied(),
+        };
+        let largest =
+            task.calls.iter().filter_map(largest).chain(task.init.iter()).max().unwrap_or(ValueId::NIL);
+        let mut lifetimes =
+            vec![Lifetime { first: None, added: 0, gone: u64::MAX }; largest.number() as usize + 1];
+        let mut coming = Vec::from_iter(task.init.iter());
+        coming.iter().for_each(|element| lifetimes[element.number() as usize].first = Some(0));
+        for call in &task.calls {
+            let (SetOp::Add(element) | SetOp::Remove(element)) = call.op else { continue };
+            let (lifetime, end) =
+                (&mut lifetimes[element.number() as usize], call.complete.unwrap_or(u64::MAX));
+            if matches!(call.op, SetOp::Add(_)) {
+                coming.extend(lifetime.first.is_none().then_some(element));
+                let first = lifetime.first.or(Some(call.invoke));
+                *lifetime = Lifetime { first, added: lifetime.added.max(end), gone: u64::MAX };
+            } else if call.invoke > lifetime.added {
+                lifetime.gone = lifetime.gone.min(end);
+            }
+        }
+        coming.reverse();
+        Self { lifetimes, coming, alive: Vec::new() }
+    }
+
+    /// The values that a read needs: the elements that it found are present, and the others absent.
+    fn needs(&mut self, read: &Call<SetOp>, found: &[ValueId]) -> Box<[u32]> {
+        let Self { lifetimes, coming, alive } = self;
+        let lifetime = |element: &ValueId| lifetimes[element.number() as usize];
+        let Some(end) = read.complete else { return Box::default() };
+        let has_begun = |element: &ValueId| lifetime(element).first <= Some(end);
+        alive.extend(std::iter::from_fn(|| coming.pop_if(|element| has_begun(element))));
+        alive.retain(|element| lifetime(element).gone >= read.invoke);
+        let missed =
+            alive.iter().filter(|element| has_begun(element) && found.binary_search(element).is_err());
+        let present = found.iter().map(|element| value(*element, true));
+        missed.map(|element| value(*element, false)).chain(present).collect()
+    }
+}

@@ -1,0 +1,66 @@
+//! One key of a store with appends.
+//!
+//! A read shows the appends that led to its string. If it is certain for each append to which string it was applied, or that
+//! nobody saw its result, the history is that of a register: the former is a cas, and the latter a write. This is so whenever
+//! the appended strings are unique and delimited. Otherwise the guide is [`Pieces`].
+
+mod pieces;
+mod strings;
+
+use foldhash::HashSet;
+use pieces::Pieces;
+use strings::{Step, Strings};
+
+use super::cells::{Access, Cells};
+use super::{Guide, reserve};
+use crate::linearizable::{Call, Limit, MemoryReservation, Task};
+use crate::models::{Kv, Text};
+
+/// The guide for one key.
+pub(crate) fn of_kv(
+    task: &Task<Kv>,
+    reservation: &mut MemoryReservation<'_>,
+) -> Result<Box<dyn Guide>, Limit> {
+    reserve(task.calls.len(), reservation)?;
+    let strings = Strings::of(task).ok_or(Limit::NotApplicable("the appends cannot be told apart"))?;
+    reserve(strings.states.len(), reservation)?;
+    let Some(appends) = appends_as_accesses(&strings) else { return Ok(Box::new(Pieces::new(strings))) };
+    let access = |call: &Call<Step>| match &call.op {
+        Step::Whole(access) => call.with(access.clone()),
+        Step::Append(piece) => call.with(appends[*piece as usize].clone()),
+    };
+    let calls = strings.calls.iter().map(access).collect();
+    Ok(Box::new(Cells::new(calls, vec![strings.initial], strings.states.len() as u32 + 1)))
+}
+
+/// The strings that a call observes, and those from which appends lead to them. No call can tell other strings apart.
+/// `None` if the history has no appends, or if these strings are not known.
+pub(crate) fn observed_strings(task: &Task<Kv>) -> Option<HashSet<Text>> {
+    Strings::of(task).filter(|strings| !strings.pieces.is_empty()).map(|strings| strings.observed())
+}
+
+/// What the appends of each piece do, if that is certain. All strings that nobody sees are one more value.
+fn appends_as_accesses(strings: &Strings) -> Option<Vec<Access>> {
+    let mut accesses = vec![Some(Access::Write(strings.states.len() as u32)); strings.pieces.len()];
+    strings.states.iter().flat_map(|state| &state.ways).for_each(|way| accesses[way.piece as usize] = None);
+    let mut counts = vec![0; strings.pieces.len()];
+    let mut is_needed = vec![false; strings.states.len()];
+    for call in &strings.calls {
+        match &call.op {
+            Step::Append(piece) => counts[*piece as usize] += 1,
+            Step::Whole(access) if call.complete.is_some() => {
+                access.needs().iter().for_each(|state| is_needed[*state as usize] = true);
+            }
+            Step::Whole(_) => {}
+        }
+    }
+    for at in strings.shortest_first.iter().copied().rev() {
+        let state = &strings.states[at];
+        if let ([way], true) = (&state.ways[..], is_needed[at] && !state.is_written) {
+            is_needed[way.from as usize] = true;
+            accesses[way.piece as usize] =
+                (counts[way.piece as usize] == 1).then_some(Access::Swap(way.from, at as u32));
+        }
+    }
+    accesses.into_iter().collect()
+}

@@ -1,0 +1,57 @@
+//! What the structure of a model tells about histories that no polynomial algorithm decides.
+//!
+//! With repeated values the problem is NP-complete even for a register (Gibbons and Korach, *Testing shared memories*, 1997).
+//! But most violations break a condition that one pass can check, and most legal histories have an order that a greedy
+//! search finds, if it knows what the calls need.
+
+mod cells;
+mod kv;
+mod queue;
+
+pub(crate) use cells::{of_register, of_set};
+pub(crate) use kv::{observed_strings, of_kv};
+pub(crate) use queue::of_queue;
+
+use super::{BudgetTracker, Effort, Limit};
+
+/// Necessary conditions and a search, prepared for one history. See [`Model::guide`](super::Model::guide).
+pub trait Guide {
+    /// Checks conditions that every linearizable history meets, in about linear time. If one is broken, returns the index
+    /// of an event near the failure.
+    ///
+    /// # Errors
+    /// Fails if the budget of time or memory runs out.
+    fn contradiction(&self, tracker: &BudgetTracker) -> Result<Option<u64>, Limit>;
+
+    /// Searches for a legal order.
+    ///
+    /// # Errors
+    /// Fails if the steps or the budget run out, and with [`Limit::NotApplicable`] if the search gives up.
+    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit>;
+}
+
+/// The result of the search of a [`Guide`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Guided {
+    /// The history is linearizable.
+    Legal {
+        /// The positions of the calls, in a legal order. It is replayed in the model before it counts.
+        order: Vec<usize>,
+    },
+    /// The history is not linearizable.
+    Illegal {
+        /// The index of an event near the failure.
+        near: u64,
+    },
+}
+
+/// An upper estimate of the memory of a guide for each call, in bytes.
+const BYTES_PER_CALL: usize = 256;
+
+/// Reserves the memory for a guide, and makes sure that its calls and values can be numbered with 32 bits.
+fn reserve(calls: usize, reservation: &mut super::MemoryReservation<'_>) -> Result<(), Limit> {
+    if calls >= 1 << 29 {
+        return Err(Limit::NotApplicable("there are too many operations"));
+    }
+    reservation.charge(calls.saturating_mul(BYTES_PER_CALL))
+}

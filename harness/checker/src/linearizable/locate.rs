@@ -1,0 +1,205 @@
+//! Finds the first completion that fails, in a history that is known to be illegal.
+//!
+//! The verdict does not depend on this, so it gets few steps. The frontier search explains best, because it knows all states
+//! before the failure. If it is too slow, the history is cut at several completions, and the fast algorithms judge each part.
+
+use std::time::Duration;
+
+use super::partition::sorted_by;
+use super::reachable::unreachable;
+use super::{
+    Allowance, BudgetTracker, Call, Counterexample, Decision, Effort, Finding, Frontier, Guided, Limit,
+    Model, Task,
+};
+
+/// The steps of each search that locates a failure.
+const ALLOWANCE: Allowance = Allowance { steps: 1 << 18, steps_per_call: 128 };
+
+/// The most concurrent calls for which the longest legal order before an unexplained result is searched.
+const MAX_CONCURRENCY: usize = 12;
+
+/// What the algorithm that refuted a history knows about the place of the failure.
+#[derive(Clone, Copy)]
+pub(super) enum Suspicion<'a> {
+    /// These calls have no legal order.
+    Core(&'a [usize]),
+    /// The failure is near this event, and a guide with this allowance has found it.
+    Near(u64, Allowance),
+}
+
+/// A call whose result no order explains, if there is one. If few calls are concurrent up to it, the longest
+/// legal order before it and the possible states are added.
+pub(super) fn unexplained<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    tracker: &BudgetTracker,
+) -> Option<Finding<M::State>> {
+    let stuck = unreachable(model, task, tracker).ok().flatten()?;
+    let until = until(task, task.calls[stuck].complete?);
+    let found = (until.peak_concurrency() <= MAX_CONCURRENCY).then(|| by_frontier(model, &until, tracker));
+    Some(Finding::NotLinearizable(found.flatten().unwrap_or(Counterexample::bare(stuck))))
+}
+
+/// The failure of an illegal history.
+pub(super) fn locate<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    suspicion: Suspicion<'_>,
+    tracker: &BudgetTracker,
+) -> Finding<M::State> {
+    let end = match suspicion {
+        Suspicion::Core(core) => core.iter().filter_map(|call| task.calls[*call].complete).max(),
+        Suspicion::Near(event, _) => Some(event),
+    };
+    let end = end.unwrap_or(u64::MAX);
+    let found = by_frontier(model, &until(task, end), tracker).or_else(|| {
+        let found = by_cuts(model, task, end, suspicion, tracker);
+        match (found, suspicion) {
+            (Some(found), Suspicion::Core(core)) if found.states.is_empty() => {
+                in_core(model, task, core, tracker).or(Some(found))
+            }
+            (found, _) => found,
+        }
+    });
+    // A history in which nothing completes is legal.
+    found.map_or(Finding::Linearizable { order: Vec::new() }, Finding::NotLinearizable)
+}
+
+/// A budget whose progress is not shown.
+fn silent(tracker: &BudgetTracker) -> BudgetTracker {
+    tracker.slice(Duration::MAX, tracker.budget().memory_bytes / 2)
+}
+
+fn by_frontier<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    tracker: &BudgetTracker,
+) -> Option<Counterexample<M::State>> {
+    match Frontier::within(model, task, &Effort::new(&silent(tracker), ALLOWANCE)) {
+        Finding::NotLinearizable(found) => Some(found),
+        _ => None,
+    }
+}
+
+/// The failure of the core alone.
+fn in_core<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    core: &[usize],
+    tracker: &BudgetTracker,
+) -> Option<Counterexample<M::State>> {
+    let calls = core.iter().map(|call| task.calls[*call].clone()).collect();
+    let found = by_frontier(model, &Task { init: task.init.clone(), calls }, tracker)?;
+    let prefix = found.prefix.into_iter().map(|call| core[call]).collect();
+    Some(Counterexample { prefix, stuck: core[found.stuck], ..found })
+}
+
+/// The first completion up to which a fast algorithm refutes the history, and a legal order before it if one is found.
+fn by_cuts<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    near: u64,
+    suspicion: Suspicion<'_>,
+    tracker: &BudgetTracker,
+) -> Option<Counterexample<M::State>> {
+    let end = |call: usize| task.calls[call].complete.unwrap_or(u64::MAX);
+    let completed = (0..task.calls.len()).filter(|call| task.calls[*call].complete.is_some());
+    let completed = sorted_by(completed.collect(), &end);
+    let last = completed.len().checked_sub(1)?;
+    let guess = completed.partition_point(|call| end(*call) < near).min(last);
+    let (last, allowance) = match suspicion {
+        Suspicion::Near(_, found_with) if found_with.steps > ALLOWANCE.steps => (last, found_with),
+        Suspicion::Near(..) => (last, ALLOWANCE),
+        Suspicion::Core(_) => (guess, ALLOWANCE),
+    };
+    let (tracker, mut prefix) = (silent(tracker), None);
+    let first = first_failing(guess, last, &mut |at| {
+        match judge(model, &until(task, end(completed[at])), &tracker, allowance) {
+            Ok(None) => return Ok(true),
+            Ok(order) => prefix = order,
+            Err(Limit::Steps(_) | Limit::NotApplicable(_)) => prefix = None,
+            Err(limit) => return Err(limit),
+        }
+        Ok(false)
+    });
+    Some(match (first, prefix) {
+        (Ok(0), _) => Counterexample::after(model, task, Vec::new(), completed[0]),
+        (Ok(first), Some(prefix)) => Counterexample::after(model, task, prefix, completed[first]),
+        (Ok(first) | Err(first), _) => Counterexample::bare(completed[first]),
+    })
+}
+
+/// A legal order from the polynomial algorithms or the guide; `None` if they refute the history.
+fn judge<M: Model>(
+    model: &M,
+    task: &Task<M>,
+    tracker: &BudgetTracker,
+    allowance: Allowance,
+) -> Result<Option<Vec<usize>>, Limit> {
+    for procedure in model.decision_procedures() {
+        match procedure.decide(model, task, tracker)? {
+            Decision::Legal { order } => return Ok(Some(order)),
+            Decision::Illegal { .. } => return Ok(None),
+            Decision::Abstain(_) => {}
+        }
+    }
+    let mut reservation = tracker.reservation();
+    let guide = model.guide(task, &mut reservation)?;
+    if guide.contradiction(tracker)?.is_some() {
+        return Ok(None);
+    }
+    Ok(match guide.search(&Effort::new(tracker, allowance))? {
+        Guided::Legal { order } => Some(order),
+        Guided::Illegal { .. } => None,
+    })
+}
+
+/// A position up to `last` that fails while the one before does not. `last` must fail. The tests go outwards from the guess in
+/// growing strides, and then bisect. If one reaches a limit, the error is the best position so far.
+fn first_failing(
+    guess: usize,
+    last: usize,
+    fails: &mut dyn FnMut(usize) -> Result<bool, Limit>,
+) -> Result<usize, usize> {
+    let (mut low, mut high, mut next, mut stride) = (0, last, guess, 1);
+    while low < high {
+        let at = next.clamp(low, high - 1);
+        if fails(at).map_err(|_| if high < last { high } else { guess.max(low) })? {
+            (high, next) = (at, at.saturating_sub(stride).max(low.midpoint(at)));
+        } else {
+            (low, next) = (at + 1, at.saturating_add(stride).min(high.midpoint(at)));
+        }
+        stride = stride.saturating_mul(2);
+    }
+    Ok(high)
+}
+
+/// The history up to an event: calls that complete later are pending. Positions do not change, because calls
+/// are sorted by invocation.
+fn until<M: Model>(task: &Task<M>, end: u64) -> Task<M> {
+    let invoked = task.calls.partition_point(|call| call.invoke <= end);
+    let cut = |call: &Call<M::Op>| Call {
+        complete: call.complete.filter(|complete| *complete <= end),
+        ..call.clone()
+    };
+    Task { init: task.init.clone(), calls: task.calls[..invoked].iter().map(cut).collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_good_guess_needs_few_tests_and_a_bad_one_finds_the_same_position() {
+        for (guess, first, most) in [(500, 500, 2), (500, 503, 5), (0, 999, 21), (999, 0, 21), (999, 999, 1)]
+        {
+            let mut tests = 0;
+            let found = first_failing(guess, 999, &mut |at| {
+                tests += 1;
+                Ok(at >= first)
+            });
+            assert!(found == Ok(first) && tests <= most, "{guess} {first}: {found:?} after {tests}");
+        }
+        assert_eq!(first_failing(7, 999, &mut |_| Err(Limit::Interrupted)), Err(7));
+    }
+}

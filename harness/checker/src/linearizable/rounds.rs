@@ -1,0 +1,83 @@
+//! What the earlier rounds of the searches for one key have left.
+
+use super::{Allowance, BudgetTracker, Effort, Finding, Limit, Reached};
+
+/// The steps of the depth-first search in the first round. The others get four times as many, because it is the last resort.
+const FIRST: Allowance = Allowance { steps: 1 << 13, steps_per_call: 32 };
+
+/// Each round has this many times the steps of the one before. A search starts again in each round, so that a key
+/// holds no memory while it waits.
+const GROWTH: u64 = 4;
+
+/// The searches that take turns.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Turn {
+    Guided,
+    Frontier,
+    DepthFirst,
+}
+
+/// The state of one key between two calls of [`Algorithm::attempt`](super::Algorithm::attempt).
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rounds {
+    /// The number of rounds that have ended.
+    ended: u32,
+    /// For each search, the limit at which it last stopped.
+    stopped: [Option<Limit>; 3],
+    /// How often an algorithm has run out of memory.
+    shortages: u32,
+    /// The most completed calls that a search has placed.
+    placed: usize,
+    /// Where the frontier search came furthest.
+    at: Option<Reached>,
+}
+
+impl Rounds {
+    pub(super) fn is_first(&self) -> bool {
+        self.ended == 0
+    }
+
+    /// The steps that a search has in this round.
+    pub(super) fn allowance(&self, turn: Turn) -> Allowance {
+        let share = if turn == Turn::DepthFirst && !self.is_first() { 1 } else { 4 };
+        FIRST.times(GROWTH.saturating_pow(self.ended)).times(share)
+    }
+
+    /// The effort of a search in this round. `None` if it has stopped for a reason that more steps do not remove.
+    pub(super) fn begin<'a>(&self, turn: Turn, tracker: &'a BudgetTracker) -> Option<Effort<'a>> {
+        let has_time = !self.stopped.iter().flatten().any(|limit| limit.ends_check());
+        let may_go_on = matches!(self.stopped[turn as usize], None | Some(Limit::Steps(_)));
+        (has_time && may_go_on).then(|| Effort::after(self.placed as u64, tracker, self.allowance(turn)))
+    }
+
+    /// Notes that a search has stopped without a result.
+    pub(super) fn stop(&mut self, turn: Turn, limit: Limit, effort: &Effort<'_>, at: Option<Reached>) {
+        self.note(limit);
+        self.stopped[turn as usize] = Some(limit);
+        self.placed = self.placed.max(effort.placed());
+        self.at = self.at.into_iter().chain(at).max_by_key(|at| at.event);
+    }
+
+    /// Notes a limit that an algorithm has reached.
+    pub(super) fn note(&mut self, limit: Limit) {
+        self.shortages += u32::from(matches!(limit, Limit::Memory(_)));
+    }
+
+    /// Ends a round in which no search has decided. The limit is [`Limit::Steps`] if another round may decide.
+    pub(super) fn end<S>(&mut self) -> Finding<S> {
+        self.ended += 1;
+        let limit = self.stopped.into_iter().flatten().max_by_key(|limit| match limit {
+            Limit::NotApplicable(_) => 0,
+            Limit::Memory(_) => 1,
+            Limit::Steps(_) => 2,
+            Limit::Time(_) | Limit::Interrupted => 3,
+        });
+        let limit = limit.unwrap_or(Limit::NotApplicable("no search has run"));
+        Finding::Exhausted { limit, placed: self.placed, at: self.at }
+    }
+
+    /// Whether an algorithm has run out of memory since that earlier state.
+    pub(super) fn lacked_memory_since(&self, before: &Self) -> bool {
+        self.shortages > before.shortages
+    }
+}
