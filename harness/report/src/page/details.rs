@@ -8,7 +8,7 @@ use crate::format;
 
 /// The labels of details whose names in `verdict.json` are not clear by themselves. Other names are shown with spaces
 /// for underscores, and without their unit.
-const LABELS: [(&str, &str); 50] = [
+const LABELS: [(&str, &str); 51] = [
     ("acknowledged", "acknowledged operations"),
     ("answered_fraction", "answered operations"),
     ("answered_ms", "first answer in the final phase after"),
@@ -55,6 +55,7 @@ const LABELS: [(&str, &str); 50] = [
     ("stale_count", "stale reads"),
     ("unavailable_ns", "total time without an ok operation"),
     ("unavailable_without_fault_ns", "of that, without a fault"),
+    ("unfinished_key_count", "keys left unfinished after the violation"),
     ("unknown_key_count", "undecided keys"),
     ("unknown_reads", "reads of unknown outcome"),
     ("worst_ns", "slowest recovery"),

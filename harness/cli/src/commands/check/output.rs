@@ -186,6 +186,12 @@ fn hints(judgement: &Judgement, args: &CheckArgs) -> Vec<String> {
     let mut hints = Vec::new();
     match judgement.valid {
         Verdict::Invalid => {
+            if let Some(keys) = number(&judgement.details, "unfinished_key_count") {
+                let keys = many(keys, "harder key");
+                hints.push(format!(
+                    "the check stopped at the violation, and left {keys} unfinished; --key KEY checks one"
+                ));
+            }
             let proofs = has_proofs(string(&judgement.details, "model"));
             let more = [
                 (args.html.is_none(), "--html FILE writes a page that shows it"),

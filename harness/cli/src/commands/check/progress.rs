@@ -64,7 +64,7 @@ fn draw(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> boo
         bar.set_style(style);
     }
     loop {
-        bar.set_message(line(progress.read(), started.elapsed()));
+        bar.set_message(line(progress.read(), progress.steps(), started.elapsed()));
         bar.tick();
         if !runs_on(LIVE_PERIOD) {
             break bar.finish_and_clear();
@@ -74,21 +74,25 @@ fn draw(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> boo
 
 fn write(progress: &Progress, started: Instant, runs_on: impl Fn(Duration) -> bool) {
     loop {
-        note!("{}", line(progress.read(), started.elapsed()));
+        note!("{}", line(progress.read(), progress.steps(), started.elapsed()));
         if !runs_on(PLAIN_PERIOD) {
             break;
         }
     }
 }
 
-/// `checking: 1200 of 50000 operations ordered (2 %), 3.2 s`
-fn line((ordered, total): (u64, u64), elapsed: Duration) -> String {
+/// `checking: 1200 of 50000 operations ordered (2 %), 41 million steps of search, 3.2 s`
+fn line((ordered, total): (u64, u64), steps: u64, elapsed: Duration) -> String {
     let seconds = elapsed.as_secs_f64();
     if total == 0 {
         return format!("checking: {seconds:.1} s");
     }
     let percent = u128::from(ordered) * 100 / u128::from(total);
-    format!("checking: {ordered} of {total} operations ordered ({percent} %), {seconds:.1} s")
+    let steps = match steps / 1_000_000 {
+        0 => String::new(),
+        millions => format!(", {millions} million steps of search"),
+    };
+    format!("checking: {ordered} of {total} operations ordered ({percent} %){steps}, {seconds:.1} s")
 }
 
 #[cfg(test)]
@@ -97,9 +101,12 @@ mod tests {
 
     #[test]
     fn a_line_shows_progress_and_time() {
-        let text = line((500, 2_000), Duration::from_millis(3_210));
-        assert_eq!(text, "checking: 500 of 2000 operations ordered (25 %), 3.2 s");
-        assert_eq!(line((0, 0), Duration::from_secs(1)), "checking: 1.0 s");
+        let text = line((500, 2_000), 41_200_000, Duration::from_millis(3_210));
+        assert_eq!(
+            text,
+            "checking: 500 of 2000 operations ordered (25 %), 41 million steps of search, 3.2 s"
+        );
+        assert_eq!(line((0, 0), 0, Duration::from_secs(1)), "checking: 1.0 s");
     }
 
     #[test]
