@@ -13,7 +13,7 @@ use super::{
 };
 
 /// The steps of each search that locates a failure.
-const ALLOWANCE: Allowance = Allowance { steps: 1 << 18, steps_per_call: 128 };
+const ALLOWANCE: Allowance = Allowance { steps: 1 << 17, steps_per_call: 128 };
 
 /// The most concurrent calls for which the longest legal order before an unexplained result is searched.
 const MAX_CONCURRENCY: usize = 12;

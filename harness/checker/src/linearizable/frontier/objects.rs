@@ -95,7 +95,7 @@ impl<'a> Objects<'a> {
     #[cold]
     fn first_step(&mut self, state: u32, class: u32) -> Result<u32, Limit> {
         let after = self.history.step(state, class)?;
-        self.work += if after == NONE { 2 } else { 16 };
+        self.work += if after == NONE { 2 } else { 32 };
         self.steps.fit(self.history.states())?;
         self.steps.put(state, class, after);
         Ok(after)

@@ -10,6 +10,8 @@ use crate::linearizable::{BudgetTracker, Limit};
 pub(super) struct Steps<'a> {
     /// State and class, and the next state.
     slots: BudgetedVec<'a, (u64, u32)>,
+    /// The number of results that were stored since the cache last grew.
+    stored: usize,
 }
 
 /// Marks an empty slot.
@@ -21,7 +23,7 @@ const MAX_STEPS: usize = 1 << 20;
 impl<'a> Steps<'a> {
     /// An empty cache.
     pub(super) fn new(tracker: &'a BudgetTracker) -> Self {
-        Self { slots: BudgetedVec::new(tracker) }
+        Self { slots: BudgetedVec::new(tracker), stored: 0 }
     }
 
     fn index(&self, key: u64) -> usize {
@@ -44,17 +46,20 @@ impl<'a> Steps<'a> {
         let key = u64::from(state) << 32 | u64::from(class);
         let index = self.index(key);
         self.slots[index] = (key, after);
+        self.stored += 1;
     }
 
-    /// Grows the cache for so many states.
+    /// Grows the cache towards the size for so many states, once it has been filled. So a short search never pays for a large one.
     ///
     /// # Errors
     /// Fails if the memory budget runs out.
     pub(super) fn fit(&mut self, states: usize) -> Result<(), Limit> {
         let wanted = (64 * states).next_power_of_two().clamp(1 << 10, MAX_STEPS);
-        if self.slots.len() >= wanted {
+        if self.slots.len() >= wanted || self.stored < self.slots.len() {
             return Ok(());
         }
+        let wanted = (4 * self.slots.len()).clamp(1 << 10, wanted);
+        self.stored = 0;
         self.slots.clear();
         self.slots.resize(wanted, (VACANT, NONE))
     }
