@@ -23,6 +23,8 @@ impl Caller {
         let [key, from, to] = ["key", "from", "to"].map(|name| field(request, name));
         let found = match self.send(&Body::of(&json!({"type": "read", "key": key})), within).await {
             Reply::Answer(found) => found,
+            // Only a read was sent, so the cas has certainly not happened.
+            Reply::Lost(error) => return Reply::NotSent(error),
             other => return other,
         };
         let (value, version) = (field(&found, "value"), field(&found, "version"));
