@@ -12,9 +12,18 @@ const CLOSE: &str = r#""}"#;
 
 /// A line of JSON with each big integer wrapped. Broken JSON stays broken.
 pub(crate) fn wrap(line: &str) -> Cow<'_, str> {
+    enclose(line, OPEN, CLOSE)
+}
+
+/// A text of JSON with each big integer as a string.
+pub(crate) fn quote(text: &str) -> Cow<'_, str> {
+    enclose(text, "\"", "\"")
+}
+
+fn enclose<'a>(line: &'a str, open: &str, close: &str) -> Cow<'a, str> {
     let (mut wrapped, mut copied) = (String::new(), 0);
     for token in tokens(line).filter(|token| is_big(&line[token.clone()])) {
-        wrapped.extend([&line[copied..token.start], OPEN, &line[token.clone()], CLOSE]);
+        wrapped.extend([&line[copied..token.start], open, &line[token.clone()], close]);
         copied = token.end;
     }
     if wrapped.is_empty() { line.into() } else { (wrapped + &line[copied..]).into() }

@@ -182,6 +182,12 @@ mod tests {
             ("write", 404, "", "crash"),
             ("write", 401, "", "access-denied"),
             ("generate", 200, r#"{"v": "1.10"}"#, r#"{"type":"generate_ok","id":"1.10"}"#),
+            (
+                "generate",
+                200,
+                r#"{"v": 18446744073709551617}"#,
+                r#"{"type":"generate_ok","id":"18446744073709551617"}"#,
+            ),
             ("write", 503, "", "temporarily-unavailable"),
             ("write", 503, "replication timed out", "crash"),
             ("write", 421, r#"{"leader": "n2"}"#, "n2"),

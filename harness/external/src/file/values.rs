@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::Deserialize;
 
+use crate::big_integers;
 use crate::template::{Values, render, render_pointer};
 
 /// A command. It is split before its placeholders are replaced, so a path with spaces stays one word.
@@ -76,11 +77,10 @@ impl Pointer {
         render_pointer(&self.0, values)
     }
 
-    /// What it points to in a text; `None` if that is not there, or if the text is not JSON.
+    /// What it points to in a text; `None` if that is not there, or if the text is not JSON. An integer of
+    /// more than 64 bits is returned as a string of its digits.
     pub fn find(&self, text: &str, values: &Values) -> Option<serde_json::Value> {
-        serde_json::from_str::<serde_json::Value>(text)
-            .ok()?
-            .pointer_mut(&self.render(values))
-            .map(serde_json::Value::take)
+        let mut whole: serde_json::Value = serde_json::from_str(&big_integers::quote(text)).ok()?;
+        whole.pointer_mut(&self.render(values)).map(serde_json::Value::take)
     }
 }
