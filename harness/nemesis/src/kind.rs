@@ -103,12 +103,14 @@ mod tests {
     }
 
     #[test]
-    fn every_row_of_a_table_is_of_a_variant() {
+    fn the_rows_of_a_table_are_the_variants() {
         for kind in FaultKind::ALL {
             let info = kind.info();
             let known = |name: &str| kind.variants().any(|variant| variant == name);
             let fits = |name: &str| if info.variants.is_empty() { name.is_empty() } else { known(name) };
             assert!(info.table.iter().all(|row| fits(row.variant)), "{kind}");
+            let lacks_row = |variant: &&str| info.table.iter().all(|row| row.variant != *variant);
+            assert_eq!(kind.variants().find(lacks_row), None, "{kind} has a variant that is never drawn");
         }
     }
 }
