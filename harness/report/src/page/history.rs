@@ -1,7 +1,7 @@
 //! The report of a history that another tool has recorded. It has the sections of a run's page that need only a history and
 //! its verdict.
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Markup, html};
 use ordalia_checker::transactions::Isolation;
 use ordalia_history::verdict::{History, TestVerdict};
 
@@ -55,7 +55,9 @@ impl HistoryReport<'_> {
             }
         };
         let title = format!("{} · {}", verdict::word(&loaded), self.title);
-        Ok(document(&title, &palette::style(STYLE), &main, &PreEscaped(String::new())).into_string())
+        // The plots of this page have no files to link to.
+        let style = palette::style(STYLE) + "figure a.file { display: none }";
+        Ok(document(&title, &style, &main, &html! {}).into_string())
     }
 }
 
