@@ -89,6 +89,7 @@ fn the_checker_is_that_of_the_workload() {
         (["0 add 1 1", "1 read nil []", "1 read nil [1]"], 1, "using the model set"),
         (["0 read nil 0", "1 write 1 1", "1 read nil 1"], 0, "using the initial value 0"),
         (["1 write 1 1", "1 read nil 1", "0 read nil 0"], 1, "ever wrote 0"),
+        (["0 cas [1,0] fail", "1 read nil 0", "1 write 1 1"], 0, "using the initial value 0"),
         (["0 read nil 3", "1 write 1 1", "1 read nil 1"], 1, "valid with --initial 3"),
     ] {
         let knossos = store(&[

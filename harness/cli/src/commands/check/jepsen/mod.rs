@@ -111,7 +111,6 @@ impl Test {
 fn begins_with_zero(events: &[Event]) -> bool {
     let evidence = |event: &Event| match (event.f.as_str(), event.kind) {
         ("write", EventType::Invoke) => (event.value == 0).then_some(false),
-        ("cas", EventType::Invoke) => (event.value[1] == 0 && event.value[0] != 0).then_some(false),
         ("read", EventType::Ok) => (!event.value.is_null()).then(|| event.value == 0),
         ("cas", EventType::Ok) => Some(event.value[0] == 0),
         _ => None,
