@@ -81,7 +81,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
             }
             test.iter().for_each(|test| test.configure_bank(args, &mut source));
             let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());
-            let of_test = of_test.and_then(|test| test.initial(&mut source));
+            let of_test = of_test.and_then(|test| test.initial(packed.as_ref(), &mut source));
             let initial = initial.or(of_test.as_ref());
             objects::check(catalog, args, test.as_ref(), initial, (packed, source))
         }

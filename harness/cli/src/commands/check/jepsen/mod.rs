@@ -12,7 +12,7 @@ pub use demands::Demands;
 pub use directory::history_file;
 use ordalia::Failure;
 use ordalia_checker::transactions::Level;
-use ordalia_history::{Event, EventType, Recorded, Value};
+use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
 use settings::Settings;
 
 use super::input::notice;
@@ -78,11 +78,15 @@ impl Test {
     /// The initial value of the test's registers, unless it is nil.
     ///
     /// Few logs have the model. Tests with Knossos begin with nil or with 0, so there the first result tells them apart.
-    pub fn initial(&self, source: &mut Recorded) -> Option<Value> {
+    /// `packed` has the events of a history of registers.
+    pub fn initial(&self, packed: Option<&PackedEvents>, source: &mut Recorded) -> Option<Value> {
         let (initial, origin) = match &self.settings.initial {
             Some(Value::Null) => return None,
             Some(initial) => (initial.clone(), "from :model in jepsen.log"),
-            None if self.uses_knossos() && !self.is_of_maelstrom() && begins_with_zero(&source.events) => {
+            None if self.uses_knossos()
+                && !self.is_of_maelstrom()
+                && packed.is_some_and(begins_with_zero) =>
+            {
                 (0.into(), "because the directory does not state it, and 0 is seen before it is written")
             }
             None => return None,
@@ -108,12 +112,13 @@ impl Test {
 }
 
 /// Whether the first value that is seen in a register is a 0 that nobody has begun to write.
-fn begins_with_zero(events: &[Event]) -> bool {
+fn begins_with_zero(events: &PackedEvents) -> bool {
     let evidence = |event: &Event| match (event.f.as_str(), event.kind) {
         ("write", EventType::Invoke) => (event.value == 0).then_some(false),
         ("read", EventType::Ok) => (!event.value.is_null()).then(|| event.value == 0),
         ("cas", EventType::Ok) => Some(event.value[0] == 0),
         _ => None,
     };
-    events.iter().filter(|event| event.process.is_client()).find_map(evidence) == Some(true)
+    let first = events.find(&mut |event| event.process.is_client() && evidence(event).is_some());
+    first.is_some_and(|event| evidence(&event) == Some(true))
 }
