@@ -10,7 +10,6 @@ use std::ops::Range;
 use ordalia_history::{Operation, Outcome};
 
 use super::Anomalies;
-use super::tail::is_untested_tail;
 use super::transactions::{Record, Transaction, Transactions};
 use crate::message;
 use crate::wording::{describe, found, wrong};
@@ -173,7 +172,7 @@ impl<'a> Logs<'a> {
                             describe(reader)
                         )
                     }),
-                    _ => unseen.extend(txn.is_ok().then_some((send.key, txn.operation))),
+                    _ => unseen.extend(txn.is_ok().then_some(txn.operation)),
                 }
             }
         }
@@ -193,14 +192,13 @@ impl<'a> Logs<'a> {
         highest
     }
 
-    fn check_evidence(&self, unseen: &[(usize, &Operation)], acknowledged: usize, anomalies: &mut Anomalies) {
+    fn check_evidence(&self, unseen: &[&Operation], acknowledged: usize, anomalies: &mut Anomalies) {
         let (history, findings) = (self.history, &mut anomalies.findings);
         let polled = self.traces.iter().filter(|trace| trace.reader.is_some()).count();
         if polled == 0 {
             findings.unknown("nothing", || "no poll returned a message");
         }
-        if let Some((_, first)) = unseen.first().filter(|_| !is_untested_tail(history, unseen, acknowledged))
-        {
+        if let Some(first) = unseen.first() {
             findings.unknown("unseen", || {
                 message!(
                     "{} of {acknowledged} acknowledged messages were never polled, so they may be lost; the first is {}",

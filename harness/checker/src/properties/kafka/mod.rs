@@ -14,14 +14,12 @@
 //! Kafka does not isolate the sends of transactions from each other, and it may move a subscribed consumer at any time. The
 //! anomalies that follow from this are *tolerated*: they are counted, and are violations only for the strict checker.
 //!
-//! Unlike in Jepsen, an `unseen` message makes the verdict unknown and not invalid, because polls need not be recent. A few that
-//! no consumer has asked for are only counted (`tail`).
+//! Unlike in Jepsen, an `unseen` message makes the verdict unknown and not invalid, because polls need not be recent.
 
 mod cycles;
 mod graph;
 mod logs;
 mod sessions;
-mod tail;
 mod transactions;
 
 use std::collections::BTreeMap;

@@ -164,26 +164,3 @@ fn anomalies_are_found_if_and_only_if_no_log_explains_the_history() {
     }
     assert!(valid > 300 && kinds.len() >= 12, "{valid} {kinds:?}");
 }
-
-#[test]
-fn a_few_unseen_messages_pass_only_if_no_consumer_has_asked_for_them() {
-    let verdict = |polled: u64, keys: Value| {
-        let sends = |key: &str, count: u64| (0..count).map(|at| json!(["send", key, [at, at]])).collect();
-        let pairs: Vec<[u64; 2]> = (0..polled).map(|at| [at, at]).collect();
-        let steps = [
-            ("send", sends("a", polled)),
-            ("send", sends("b", 1)),
-            ("assign", keys),
-            ("poll", json!([["poll", {"a": pairs}]])),
-        ];
-        let rng = &mut ChaCha8Rng::seed_from_u64(0);
-        let recorded = |(at, (f, value)): (u64, (&str, Value))| Operation {
-            process: Process::Client(0),
-            ..operation(rng, 10 * at, f, [value.clone(), value], Outcome::Ok)
-        };
-        judge(&Kafka::default(), &(0..).zip(steps).map(recorded).collect::<Vec<_>>()).valid
-    };
-    assert_eq!(verdict(19, json!(["a"])), Verdict::Valid);
-    assert_eq!(verdict(18, json!(["a"])), Verdict::Unknown);
-    assert_eq!(verdict(19, json!(["a", "b"])), Verdict::Unknown);
-}
