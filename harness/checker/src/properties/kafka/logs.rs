@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use ordalia_history::{Operation, Outcome};
+use ordalia_history::{Operation, Outcome, Value};
 
 use super::Anomalies;
 use super::transactions::{Record, Transaction, Transactions};
@@ -197,6 +197,18 @@ impl<'a> Logs<'a> {
         let polled = self.traces.iter().filter(|trace| trace.reader.is_some()).count();
         if polled == 0 {
             findings.unknown("nothing", || "no poll returned a message");
+        }
+        let is_bare = |step: &Value| step[0] == "poll" && step.get(1).is_none();
+        let lacks_result = |txn: &&Transaction<'_>| {
+            txn.is_ok() && txn.operation.output.as_array().is_some_and(|steps| steps.iter().any(is_bare))
+        };
+        if let Some(txn) = history.all.iter().find(lacks_result) {
+            findings.unknown("no-result", || {
+                message!(
+                    "{} is ok, but its result is not recorded; in a directory of Maelstrom, history.txt has it",
+                    describe(txn.operation)
+                )
+            });
         }
         if let Some(first) = unseen.first() {
             findings.unknown("unseen", || {

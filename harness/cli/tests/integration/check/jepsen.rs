@@ -59,6 +59,20 @@ fn the_history_is_found_in_a_store() {
 }
 
 #[test]
+fn the_final_polls_of_maelstrom_are_read_from_its_table() {
+    let edn = serial(&["0 send [[:send,1,7]] [[:send,1,[0,7]]]", "1 poll [[:poll]] [[:poll]]"]);
+    let txt = "0\t:invoke\t:send\t[[:send 1 7]]\n0\t:ok\t:send\t[[:send 1 [0 7]]]\n\
+               1\t:invoke\t:poll\t[[:poll]]\n1\t:ok\t:poll\t[[:poll {1 [[0 7]]}]]\n";
+    expect_in(
+        store(&[("history.edn", &edn), ("history.txt", txt)]).path(),
+        "check store/latest",
+        0,
+        "history.txt",
+    );
+    expect_in(store(&[("history.edn", &edn)]).path(), "check store/latest", 2, "its result is not recorded");
+}
+
+#[test]
 fn the_checker_is_that_of_the_workload() {
     let stale_count = &["0 add 2 2", "1 read nil 0", "1 read nil 2"][..];
     let transfer = "0 transfer {:from,0,:to,1,:amount,3} nil";

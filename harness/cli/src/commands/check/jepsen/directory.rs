@@ -1,5 +1,7 @@
 //! Finds the history in a directory of Jepsen's store.
 
+use std::fs::File;
+use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use ordalia::Failure;
@@ -47,6 +49,8 @@ pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
         return Ok(path.to_owned());
     }
     let file = HISTORIES.iter().find_map(|name| find(directory, name));
+    let is_partial = file.as_deref().is_some_and(lacks_final_polls);
+    let file = is_partial.then(|| find(directory, "history.txt")).flatten().or(file);
     // A test without operations has an empty history.
     let empty = || HISTORIES.iter().map(|name| directory.join(name)).find(|file| file.is_file());
     if let Some(file) = file.or_else(empty) {
@@ -55,6 +59,21 @@ pub fn history_file(path: &Path) -> Result<PathBuf, Failure> {
     }
     refuse_binary(directory)?;
     Ok(path.to_owned())
+}
+
+/// Whether a history ends with polls that are ok and have no result. Maelstrom's `history.edn` does, and its
+/// `history.txt` has the results. A file that cannot be read is left to the reader, which says why.
+fn lacks_final_polls(file: &Path) -> bool {
+    const END_BYTES: u64 = 1 << 16;
+    let read_end = || -> std::io::Result<Vec<u8>> {
+        let (mut file, mut bytes) = (File::open(file)?, Vec::new());
+        let start = file.metadata()?.len().saturating_sub(END_BYTES);
+        file.seek(SeekFrom::Start(start))?;
+        file.read_to_end(&mut bytes)?;
+        Ok(bytes)
+    };
+    let is_bare = |line: &str| line.contains(":type :ok") && line.contains(":value [[:poll]]");
+    String::from_utf8_lossy(&read_end().unwrap_or_default()).lines().any(is_bare)
 }
 
 fn refuse_binary(path: &Path) -> Result<(), Failure> {
