@@ -7,6 +7,7 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use super::Violations;
 use super::input::{Event, Input, Stream, Write};
+use super::replay::covered;
 use super::stream::reported;
 use crate::wording::{describe, show, wrong};
 use crate::{Message, message};
@@ -41,18 +42,15 @@ impl<'a> KeyChanges<'a> {
         writes.front().is_some_and(|write| is_in_time(write)).then(|| writes.pop_front())?
     }
 
-    /// Adds the deletes that have certainly found the key.
-    fn add_deletes(&mut self) {
-        if self.unplaced.get(&None).is_some_and(|deletes| !deletes.is_empty()) {
-            return;
-        }
+    /// Adds the deletes that have certainly found the key. A delete with an unknown revision may have come first, but a watch that
+    /// covers all revisions since the last value must have reported one of the two.
+    fn add_deletes(&mut self, is_covered: impl Fn(u64, u64) -> bool) {
+        let is_certain = self.unplaced.get(&None).is_none_or(VecDeque::is_empty);
         for (revision, write) in std::mem::take(&mut self.deletes) {
-            if self
-                .by_revision
-                .range(..revision)
-                .next_back()
-                .is_some_and(|(_, before)| before.value.is_some())
-            {
+            let before = self.by_revision.range(..revision).next_back();
+            if before.is_some_and(|(at, before)| {
+                before.value.is_some() && (is_certain || is_covered(at + 1, revision))
+            }) {
                 self.by_revision.entry(revision).or_insert(Change { value: None, write });
             }
         }
@@ -78,10 +76,15 @@ impl<'a> Changes<'a> {
         for stream in streams {
             stream.events().for_each(|event| changes.add_event(stream, event, violations));
         }
+        let spans: Vec<_> = input.streams.iter().filter_map(|one| Some((one, covered(one)?))).collect();
         let (mut is_listed, Self { by_key, in_order }) = (HashSet::default(), &mut changes);
         for key in input.writes.iter().map(|write| write.key).filter(|key| is_listed.insert(*key)) {
             let known = by_key.entry(key).or_default();
-            known.add_deletes();
+            known.add_deletes(|from, to| {
+                spans
+                    .iter()
+                    .any(|(stream, (first, last))| stream.watches(key) && *first <= from && to <= *last)
+            });
             in_order.extend(known.by_revision.keys().map(|revision| (*revision, key)));
         }
         in_order.sort_by_key(|(revision, _)| *revision);
@@ -136,18 +139,16 @@ impl<'a> Changes<'a> {
 
     /// A watched value that was certainly written, but at an unknown revision, may be missing from any watch.
     fn demand_revisions(&self, input: &Input<'a>, violations: &mut Violations) {
-        let mut counted: HashMap<(&Value, &Value), usize> = HashMap::default();
+        let mut counted: HashMap<(&Value, Option<&Value>), usize> = HashMap::default();
         for (key, known) in &self.by_key {
             known
                 .by_revision
                 .values()
-                .filter_map(|change| change.value)
+                .map(|change| change.value)
                 .for_each(|value| *counted.entry((key, value)).or_default() += 1);
         }
         for write in input.writes.iter().filter(|write| write.operation.outcome == Outcome::Ok) {
-            let Some(left) = write.value.map(|value| counted.entry((write.key, value)).or_default()) else {
-                continue;
-            };
+            let left = counted.entry((write.key, write.value)).or_default();
             if *left > 0 {
                 *left -= 1;
             } else if write.revision.is_none() && input.streams.iter().any(|stream| stream.watches(write.key))

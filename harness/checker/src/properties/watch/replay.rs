@@ -27,7 +27,7 @@ pub(super) fn check(stream: &Stream<'_>, changes: &Changes<'_>, violations: &mut
 }
 
 /// The first and the last revision of which the watch must have all changes; `None` if it has reported nothing.
-fn covered(stream: &Stream<'_>) -> Option<(u64, u64)> {
+pub(super) fn covered(stream: &Stream<'_>) -> Option<(u64, u64)> {
     let bounds = |response: &Response<'_>| match response {
         Response::Progress(revision) => Some((revision.saturating_add(1), *revision)),
         _ => response

@@ -31,7 +31,7 @@ fn is_of_elle(event: &Event) -> bool {
     let verb = event.value[0][0].as_str().unwrap_or_default().trim_start_matches(':').to_lowercase();
     let has_objects = event.value[0].get("key").is_some() && Builder::takes(event);
     has_objects
-        || ["append", "rp", "insert", "delete"].contains(&verb.as_str())
+        || ["append", "rp", "insert"].contains(&verb.as_str())
         || ["r", "w"].contains(&verb.as_str()) && !["read", "write"].contains(&event.f.as_str())
 }
 
