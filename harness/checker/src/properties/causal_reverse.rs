@@ -56,6 +56,9 @@ impl<'a> Writes<'a> {
     /// `None` if the operations of the key are not supported. `findings` then says why.
     fn of(of: &OfKey<'a>, findings: &mut Findings) -> Option<Self> {
         let mut writes = Self::default();
+        // The reads of Jepsen's workload `sequential` have a key and a list.
+        let writes_lists = of.operations.iter().any(|one| one.f == "write" && one.input.is_array());
+        let are_elements = |all: &Vec<Value>| writes_lists || !all.iter().any(Value::is_array);
         for &one in &of.operations {
             let is_supported = match (one.f.as_str(), one.outcome) {
                 ("write", Outcome::Fail) => true,
@@ -63,7 +66,10 @@ impl<'a> Writes<'a> {
                     writes.acknowledged.extend((outcome == Outcome::Ok).then_some(one));
                     writes.by_element.insert(&one.input, one).is_none()
                 }
-                ("read", outcome) => outcome != Outcome::Ok || one.output.is_array() || one.output.is_null(),
+                ("read", Outcome::Ok) => {
+                    one.output.as_array().is_some_and(are_elements) || one.output.is_null()
+                }
+                ("read", _) => true,
                 _ => false,
             };
             if !is_supported {
