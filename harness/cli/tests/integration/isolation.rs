@@ -70,6 +70,11 @@ fn what_is_not_supported_is_named_and_unknown() {
     Case::serial("0 ok [w x 1]; 0 ok [rp [> 0] {}]").expect("check h", 2, r#"the predicate [">",0]"#);
     Case::serial("0 ok [w x 1]; 0 ok [rp [> 0] {x 2}]").expect("check h", 1, "garbage-read");
     Case::serial("0 ok [w x 1]; 0 ok [swap x y]; 0 ok [r y 1]").expect("check h", 2, "unsupported step swap");
+    Case::serial("0 ok [append x 1]; 0 ok [r x [1]] [rp true {}]").expect(
+        "check h",
+        2,
+        "predicate reads of lists",
+    );
     Case::serial("0 ok [w x 1]; 0 ok [rp true 7]").expect("check h", 255, "h:4");
 }
 

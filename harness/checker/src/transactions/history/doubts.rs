@@ -78,6 +78,10 @@ impl Transactions {
                 self.name(query.txn)
             ))
         }));
+        doubts.extend((self.has_predicates() && self.has_lists()).then(|| {
+            "predicate reads of lists are not supported, so the lists that they leave out are not judged"
+                .to_owned()
+        }));
         doubts.extend(self.is_inference_cut.then(|| {
             format!(
                 "the predicate reads cover too many rows (about {} absent ones are judged); use fewer keys, or independent objects",
