@@ -91,11 +91,12 @@ pub fn check(
                 if has_writes && writes::have_results(history.operations()) {
                     writes::interpret(&args.file, history.listed_mut(args, &source)?, initial, &mut source)?;
                 }
+                let recorded = history.operations().len();
                 if any_initial::is_asked(args) {
                     checks.assume_any_initial(history.listed_mut(args, &source)?, &mut source)?;
                 }
                 let verdict = checks.judge(&mut history, &source)?;
-                observation::require(history.operations(), verdict)
+                observation::require(history.operations(), history.operations().len() - recorded, verdict)
             }
         };
     hints::add_weaker(catalog, &history, &mut verdict, is_guessed);

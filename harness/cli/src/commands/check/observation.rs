@@ -15,9 +15,10 @@ const READS: [&str; 2] = ["read", "get"];
 /// The updates whose success says nothing about the state. That of any other operation, such as a cas, is an observation.
 const BLIND_UPDATES: [&str; 4] = ["write", "put", "append", "transfer"];
 
-/// Makes a valid verdict unknown if many updates were tried, and no operation shows that any took effect.
-pub fn require(operations: Operations<'_>, mut verdict: TestVerdict) -> TestVerdict {
-    if let Some(why) = (verdict.valid == Verdict::Valid).then(|| unobserved(operations)).flatten() {
+/// Makes a valid verdict unknown if many updates were tried, and no operation shows that any took effect. The first
+/// `invented` operations stand for initial values, and are no evidence.
+pub fn require(operations: Operations<'_>, invented: usize, mut verdict: TestVerdict) -> TestVerdict {
+    if let Some(why) = (verdict.valid == Verdict::Valid).then(|| unobserved(operations, invented)).flatten() {
         for (name, mut judgement) in std::mem::take(&mut verdict.checkers) {
             judgement.unknown("nothing-observed", why.clone());
             verdict.add(&name, judgement);
@@ -26,9 +27,9 @@ pub fn require(operations: Operations<'_>, mut verdict: TestVerdict) -> TestVerd
     verdict
 }
 
-fn unobserved(operations: Operations<'_>) -> Option<String> {
+fn unobserved(operations: Operations<'_>, invented: usize) -> Option<String> {
     let mut seen = Seen::default();
-    let observation = operations.find(&mut |_, one| one.is_client() && seen.add(one));
+    let observation = operations.find(&mut |at, one| at >= invented && one.is_client() && seen.add(one));
     // Without any update, the objects may have had any value at first.
     let is_observed = observation.is_some() || seen.committed == 0 && seen.results_vary;
     (!is_observed && seen.updates >= MANY_UPDATES).then(|| {

@@ -102,3 +102,13 @@ fn overlapping_operations_of_one_client_keep_their_times() {
         );
     }
 }
+
+#[test]
+fn an_assumed_initial_value_is_no_evidence_of_a_write() {
+    let directory = results();
+    let round = |process| [format!("{process} write {process} info"), "0 read nil 77".to_owned()];
+    let operations: Vec<String> = (1..=12).flat_map(round).collect();
+    fs::write(directory.path().join("h"), serial(&Vec::from_iter(operations.iter().map(String::as_str))))
+        .unwrap();
+    expect_in(directory.path(), "check h --initial any --json", 2, "nothing-observed");
+}
