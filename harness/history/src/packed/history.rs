@@ -86,6 +86,9 @@ impl PackedHistory {
             *completion = at as u32;
             if kind == EventType::Ok {
                 differences.add(invoked, event);
+            } else {
+                differences.in_keys |=
+                    invoked.key_and_value().0.is_none() && event.key_and_value().0.is_some();
             }
         }
         Ok(Self::of(events, operations, differences))
@@ -125,7 +128,7 @@ impl PackedHistory {
         )
     }
 
-    /// Whether an operation that is ok has a key in its completion that its invocation does not have.
+    /// Whether an operation has a key in its completion that its invocation does not have.
     pub fn has_keys_in_completions(&self) -> bool {
         self.differences.in_keys
     }

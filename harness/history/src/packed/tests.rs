@@ -86,7 +86,7 @@ proptest! {
         prop_assert!(packed.briefs().eq(expected.briefs()));
         prop_assert_eq!(packed.names(), listed.iter().filter(|one| one.is_client()).map(|one| one.f.as_str()).collect());
         prop_assert_eq!(packed.find_result(&["write"], &|_| true), expected.find_result(&["write"], &|_| true));
-        let mut results = listed.iter().filter(|one| one.outcome == Outcome::Ok);
+        let mut results = listed.iter().filter(|one| one.outcome == Outcome::Ok || one.key.is_none() && one.complete_index.is_some());
         let has_other_key = results.any(|one| {
             let key = &events[one.complete_index.unwrap() as usize].key;
             key.is_some() && *key != one.key

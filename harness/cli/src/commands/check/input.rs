@@ -243,14 +243,14 @@ pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) ->
     }
     let mut history = History::new(std::mem::take(&mut recorded.events))
         .map_err(|error| unpaired(file, recorded, error))?;
-    for operation in history.operations.iter_mut().filter(|one| one.outcome == Outcome::Ok) {
+    for operation in &mut history.operations {
         let Some(completion) = operation.complete_index.and_then(|index| history.events.get(index as usize))
         else {
             continue;
         };
         let Some(found) = &completion.key else { continue };
         let key = operation.key.get_or_insert_with(|| found.clone());
-        if key != found {
+        if key != found && operation.outcome == Outcome::Ok {
             let location = recorded.lines.location(file, completion.index);
             return Err(anyhow!(
                 "{location}: expected the key {} of the invocation, found {}",

@@ -112,3 +112,20 @@ fn an_assumed_initial_value_is_no_evidence_of_a_write() {
         .unwrap();
     expect_in(directory.path(), "check h --initial any --json", 2, "nothing-observed");
 }
+
+#[test]
+fn the_key_of_any_completion_counts() {
+    let directory = results();
+    let operation = |process: u8, f: &str, value: &str, end: &str| {
+        let event = |rest: &str| format!("{{:process {process} :f :{f} :value {value} :type {rest}}}\n");
+        event(":invoke") + &event(&format!("{end} :key :a"))
+    };
+    for (second, read, status) in [
+        (operation(0, "write", "2", ":info"), "2", 0),
+        (operation(0, "cas", "[1 2]", ":fail :error :precondition-failed"), "1", 1),
+    ] {
+        let history = operation(0, "write", "1", ":ok") + &second + &operation(1, "read", read, ":ok");
+        fs::write(directory.path().join("h"), history).unwrap();
+        expect_in(directory.path(), "check h", status, "valid");
+    }
+}
