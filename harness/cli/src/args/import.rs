@@ -32,7 +32,7 @@ pub struct ImportArgs {
     coerce: bool,
     /// Value that stands for nil, such as NotFound or -1
     #[arg(long, value_name = "VALUE", allow_negative_numbers = true)]
-    nil: Option<String>,
+    pub nil: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]

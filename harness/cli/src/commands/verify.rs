@@ -29,6 +29,7 @@ use crate::streams::{note, stdout};
 pub fn verify(args: &VerifyArgs) -> Outcome {
     let named = || args.certificate.display().to_string();
     let initial = args.initial.as_deref().map(check::initial).transpose()?;
+    let initial = initial.map(|value| check::with_nil(value, args.import.nil.as_deref()));
     let text = read_text(&args.certificate)?;
     let has_level = args.level.is_some()
         || serde_json::from_str::<ordalia_checker::transactions::Certificate>(&text).is_ok();

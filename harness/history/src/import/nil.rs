@@ -12,6 +12,7 @@ pub fn replace_by_nil(f: &str, value: &mut Value, word: &str) -> bool {
         steps @ [Value::Array(_), ..] => {
             return steps
                 .iter_mut()
+                .filter(|step| step[0] != "append")
                 .filter_map(|step| step.get_mut(2))
                 .map(|value| replace(value, word))
                 .filter(|was| *was)

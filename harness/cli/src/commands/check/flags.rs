@@ -108,6 +108,12 @@ pub fn for_objects(
     initial: Option<&Value>,
 ) -> Result<(), Failure> {
     use Flag::*;
+    if let (Some(model @ ("versioned-register" | "revision-register")), Some(word)) =
+        (model, &args.import.nil)
+        && word.parse::<u64>().is_ok()
+    {
+        return Err(Failure::usage(format!("--nil {word} would also replace versions of the model {model}")));
+    }
     let (mut flags, is_linearizable) = (Unclaimed::of(args), with_linearizable(args));
     // Each model refuses an initial value and an algorithm that it does not have.
     flags.claim_if(is_linearizable, &[Model, Initial, Algorithm, TimeLimit, Memory]);

@@ -50,6 +50,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
     args.level = args.level_name.as_deref().map(levels::named).transpose()?;
     let initial =
         args.initial.as_deref().filter(|_| !any_initial::is_asked(args)).map(initial).transpose()?;
+    let initial = initial.map(|value| with_nil(value, args.import.nil.as_deref()));
     let (initial, as_transactions) = (initial.as_ref(), choice::as_transactions(args)?);
     any_initial::check_flags(args, as_transactions)?;
     let others = properties::named(catalog, args, initial)?;
@@ -86,6 +87,12 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
             objects::check(catalog, args, test.as_ref(), initial, (packed, source))
         }
     }
+}
+
+/// An initial value as the operations have it after `--nil`.
+pub(super) fn with_nil(mut initial: Value, word: Option<&str>) -> Value {
+    word.inspect(|word| _ = ordalia_history::replace_by_nil("write", &mut initial, word));
+    initial
 }
 
 /// The value of `--initial`.

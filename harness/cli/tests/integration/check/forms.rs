@@ -129,3 +129,25 @@ fn the_key_of_any_completion_counts() {
         expect_in(directory.path(), "check h", status, "valid");
     }
 }
+
+#[test]
+fn nil_replaces_initial_values_but_no_elements_and_no_versions() {
+    let directory = results();
+    for (operations, flags, status, text) in [
+        (&["0 read nil 0", "0 write 5 5", "0 read nil 5"][..], "--initial 0", 0, "valid"),
+        (
+            &[
+                "0 txn [[:r,1,nil]] [[:r,1,0]]",
+                "0 txn [[:append,1,0]] [[:append,1,0]]",
+                "0 txn [[:r,1,nil]] [[:r,1,[0]]]",
+            ],
+            "",
+            0,
+            "valid",
+        ),
+        (&["0 write 5 3", "0 write 6 0"], "--model revision-register", 254, "would also replace versions"),
+    ] {
+        fs::write(directory.path().join("h"), serial(operations)).unwrap();
+        expect_in(directory.path(), &format!("check h --nil 0 {flags}"), status, text);
+    }
+}
