@@ -34,8 +34,26 @@ impl DecisionProcedure<Lease> for TokenOrder {
         if is_cut && follow(model, task, &updates, |op| *op != LeaseOp::Held, tracker)?.is_some() {
             return Ok(Decision::Abstain("an acquire without a completion has a token"));
         }
+        if has_early_refusal(calls) {
+            return Ok(Decision::Abstain("a token was refused before its acquire had completed"));
+        }
         Ok(illegal(calls.len()))
     }
+}
+
+/// Whether a refusal may have come before the acquire of its token, which the greedy pass places as early as possible.
+fn has_early_refusal(calls: &[Call<LeaseOp>]) -> bool {
+    let mut ends = HashMap::default();
+    calls.iter().any(|call| match call.op {
+        LeaseOp::Acquire(_, Some(token)) => {
+            ends.insert(token.number, call.complete.unwrap_or(u64::MAX));
+            false
+        }
+        LeaseOp::Expired(LeaseName::Token(token)) => {
+            ends.get(&token.number).is_some_and(|end| call.invoke < *end)
+        }
+        _ => false,
+    })
 }
 
 /// The completed acquires and releases in their only possible order. `None` if a call may use the lease of a crashed acquire.
