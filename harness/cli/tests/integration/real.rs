@@ -73,7 +73,7 @@ fn installed_systems_are_compared_with_a_target() {
     for (system, reads) in [("zookeeper", ["sync", "local"]), ("etcd", ["linearizable", "serializable"])] {
         let args =
             ["bench", "coordination", "-n", "3", "--beside", system, "--clients", "2", "--rounds", "1"];
-        let args = [&args[..], &["-t", "500ms", "--json"]].concat();
+        let args = [&args[..], &["-t", "2s", "--json"]].concat();
         let (status, said) = with_system(&args);
         assert_eq!(status, 0, "{said}");
         for kind in reads {
