@@ -16,6 +16,7 @@ mod absences;
 mod check;
 mod clause;
 mod cluster_view;
+mod coarse;
 mod comeback;
 mod definition;
 mod draw;

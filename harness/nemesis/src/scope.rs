@@ -5,7 +5,9 @@ use thiserror::Error;
 
 use crate::check::check_damage;
 use crate::definition::Trait;
-use crate::{Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions};
+use crate::{
+    Fault, FaultKind, Preset, Role, Schedule, Support, TimedFault, Upgrade, Version, Versions, coarse,
+};
 
 /// The kinds of fault that a target supports, each list in the order of [`FaultKind::ALL`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +46,9 @@ pub enum ScopeError {
     /// The fault changes files.
     #[error("it changes files, but the disks of the simulator have none; use ordalia run")]
     NoFiles,
+    /// The target supports the kind, but not this form of it. The text says what it cannot do.
+    #[error("the simulator of this target cannot {0}")]
+    TooFine(&'static str),
     /// The fault changes the version of nodes, but the target has only one.
     #[error(
         "a change of the version needs a second version: [upgrade] in a target file, or --executable for a built-in target in a real run; \
@@ -158,8 +163,17 @@ impl Scope {
             && (kind != FaultKind::Byzantine || self.tolerates_byzantine())
     }
 
-    /// Reduces a drawn schedule, so that no more nodes are down at a time than the scope allows.
-    pub fn fit(&self, schedule: Schedule) -> Schedule {
+    /// Whether sweeps use a kind by default. In a coarse simulator a kill keeps the unsynced data, so they need power losses too.
+    pub fn sweeps(&self, kind: FaultKind) -> bool {
+        kind.is_swept() || self.support.is_coarse && kind == FaultKind::PowerLoss
+    }
+
+    /// Reduces a drawn schedule, so that no more nodes are down at a time than the scope allows, and each fault has a
+    /// possible form.
+    pub fn fit(&self, mut schedule: Schedule) -> Schedule {
+        if self.support.is_coarse {
+            schedule.faults.iter_mut().for_each(|timed| coarse::fit(&mut timed.fault));
+        }
         match self.crash_limit {
             Some(limit) => schedule.limited(limit),
             None => schedule,
@@ -184,6 +198,9 @@ impl Scope {
             && kind.info().variants.iter().any(|it| it.name == variant && it.needs_files)
         {
             return Err(ScopeError::NoFiles);
+        }
+        if self.support.is_coarse {
+            coarse::check_variant(kind, variant)?;
         }
         if kind == FaultKind::Upgrade {
             self.check_versions(Versions::of_variant(variant))?;
@@ -222,6 +239,9 @@ impl Scope {
             return Err(ScopeError::NoLeader);
         }
         self.check(timed.fault.kind())?;
+        if self.support.is_coarse {
+            coarse::check(&timed.fault)?;
+        }
         match &timed.fault {
             Fault::Disk(disk) if self.support.is_simulated && disk.fault.needs_files() => {
                 Err(ScopeError::NoFiles)
@@ -250,6 +270,9 @@ impl Scope {
         }
         let is_built_in = self.possible.contains(&FaultKind::Crash);
         let hint = match kind {
+            _ if self.support.is_coarse => {
+                " in its simulator, which has kill, power-loss, partition and delay"
+            }
             _ if kind.is_of_disks() && is_built_in => ", because its nodes store nothing",
             _ if kind.is_of_links() && !self.has_links => ", because its nodes exchange no messages",
             FaultKind::Loss | FaultKind::Duplicate | FaultKind::Reorder | FaultKind::Replay

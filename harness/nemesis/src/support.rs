@@ -22,6 +22,8 @@ pub struct Support {
     pub damaged_nodes: Option<u16>,
     /// Whether the disks hold records, and no files.
     pub is_simulated: bool,
+    /// Whether a cut can only hold messages, and a power loss can only lose all that was not synced, as in turmoil.
+    pub is_coarse: bool,
 }
 
 /// Between which versions the nodes of a target can change. Each variant allows all that the earlier ones allow.
@@ -62,6 +64,7 @@ impl Support {
         self.usual_variants.retain(|kind, variants| other.usual_variants.get(kind) == Some(variants));
         self.damaged_nodes = self.damaged_nodes.min(other.damaged_nodes);
         self.is_simulated |= other.is_simulated;
+        self.is_coarse |= other.is_coarse;
         self
     }
 }

@@ -65,6 +65,7 @@ pub(super) fn support(file: &Description, options: &Values) -> Support {
     let disk = ["slow", "restart", "full", "error"].into_iter().chain(file.disk.as_ref().map(|_| "flip"));
     let custom = file.faults.custom.iter();
     Support {
+        is_coarse: false,
         on_request: with(false),
         declared: with(true),
         versions,

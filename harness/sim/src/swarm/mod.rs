@@ -195,7 +195,8 @@ impl Swarm {
 
     /// Each kind of fault with a probability of 0.4, and at least one.
     fn kinds(&self, rng: &mut Rng) -> BTreeSet<FaultKind> {
-        let all: Vec<FaultKind> = self.scope.claimed.iter().copied().filter(|kind| kind.is_swept()).collect();
+        let all: Vec<FaultKind> =
+            self.scope.claimed.iter().copied().filter(|kind| self.scope.sweeps(*kind)).collect();
         let mut drawn: BTreeSet<FaultKind> = all.iter().copied().filter(|_| rng.chance(0.4)).collect();
         if drawn.is_empty() && !all.is_empty() {
             drawn.insert(*rng.pick(&all));

@@ -137,7 +137,7 @@ impl Swarm {
             Kill | Pause | Partition | Delay => 0.0,
             Byzantine if self.scope.tolerates_byzantine() => 0.6,
             Hold | Replay | Membership => 0.35,
-            _ if kind.is_swept() => 0.15,
+            _ if self.scope.sweeps(kind) => 0.15,
             _ => 0.0,
         };
         self.scope.claimed.iter().copied().filter(|kind| rng.chance(chance(*kind))).collect()
