@@ -40,6 +40,7 @@ pub use choices::Choices;
 use ordalia_generator::Workload;
 use ordalia_node::Node;
 use ordalia_node::process::{Program, program};
+pub use rng::Rng;
 pub use run::{Effort, SimRun, first_difference};
 pub use settings::{Environment, Latency, SimSettings};
 pub use shrink::{ShrinkBudget, ShrinkEnd, Shrunk, Tried, shrink};
@@ -49,7 +50,7 @@ pub use trace::{Happened, TraceEvent};
 pub use world::options::check_options;
 
 /// What to record in addition to the history. Each option costs time and memory, but none changes the run.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Watch {
     /// Whether to sample the status of the nodes, five times per second.
     pub status: bool,

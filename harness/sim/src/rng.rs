@@ -21,9 +21,9 @@ pub(crate) enum Purpose {
     ExternalService = 6,
 }
 
-/// A random number generator for one purpose.
+/// A random number generator for one purpose. Its numbers are the same on every machine.
 #[derive(Debug)]
-pub(crate) struct Rng(ChaCha8Rng);
+pub struct Rng(ChaCha8Rng);
 
 impl Rng {
     pub(crate) fn new(seed: u64, purpose: Purpose) -> Self {
@@ -31,7 +31,7 @@ impl Rng {
     }
 
     /// The generator for a single setting that a seed draws. So a new setting changes no other.
-    pub(crate) fn of_setting(seed: u64, name: &str) -> Self {
+    pub fn of_setting(seed: u64, name: &str) -> Self {
         // FNV-1a, because the stream must be the same on every machine.
         let add = |sum: u64, byte: u8| (sum ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3);
         Self::stream(seed, name.bytes().fold(0xcbf2_9ce4_8422_2325, add))
@@ -44,7 +44,7 @@ impl Rng {
     }
 
     /// A uniformly distributed 64-bit number.
-    pub(crate) fn any(&mut self) -> u64 {
+    pub fn any(&mut self) -> u64 {
         self.0.random()
     }
 
@@ -54,7 +54,7 @@ impl Rng {
     }
 
     /// A number from 0 to `most`, inclusive.
-    pub(crate) fn up_to(&mut self, most: u64) -> u64 {
+    pub fn up_to(&mut self, most: u64) -> u64 {
         if most == 0 { 0 } else { self.0.random_range(0..=most) }
     }
 
@@ -75,8 +75,8 @@ impl Rng {
         &list[self.up_to(list.len() as u64 - 1) as usize]
     }
 
-    /// A latency from this distribution.
-    pub(crate) fn latency(&mut self, latency: crate::Latency) -> u64 {
+    /// A latency from this distribution, in nanoseconds.
+    pub fn latency(&mut self, latency: crate::Latency) -> u64 {
         let spread = self.up_to(latency.spread_ns);
         // Rarely, an operation takes much longer.
         let tail = if self.chance(latency.tail) { self.up_to(latency.tail_ns) } else { 0 };

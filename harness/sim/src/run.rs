@@ -2,11 +2,12 @@
 
 use ordalia_history::Event;
 use ordalia_store::record::{DiskTotals, FaultRecord, LinkTotals, RunInfo, StatusSample};
+use serde::{Deserialize, Serialize};
 
 use crate::TraceEvent;
 
 /// The records of a simulated test.
-#[derive(Clone, Debug, PartialEq)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct SimRun {
     /// The settings, phases and node deaths, as in `run.json`. The caller adds the version, the command and the name
     /// of the workload.
@@ -29,10 +30,13 @@ pub struct SimRun {
     pub digest: u64,
     /// The amount of virtual time, events, messages and operations that was simulated.
     pub effort: Effort,
+    /// What the nodes printed. Only an engine that runs in another process records it, together with the trace.
+    #[serde(skip)]
+    pub output: String,
 }
 
 /// How much was simulated in a test.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Effort {
     /// Virtual time, in nanoseconds.
     pub virtual_ns: u64,

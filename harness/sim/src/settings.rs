@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use ordalia_generator::{LoadShape, WorkloadSettings};
+use ordalia_history::nanos;
 use ordalia_nemesis::Schedule;
+use ordalia_node::Assumptions;
 use ordalia_store::plan::{Concurrency, PlanError, Rate, TestPlan};
-use ordalia_store::record::TargetSettings;
+use ordalia_store::record::{RunInfo, TargetSettings};
 use serde::{Deserialize, Serialize};
 
 /// A distribution of durations, in nanoseconds of virtual time: a minimum, a uniformly distributed addition, and
@@ -175,6 +177,30 @@ impl SimSettings {
         let schedule = |why: String| PlanError::new("schedule", why);
         self.schedule.check().map_err(|error| schedule(error.to_string()))?;
         self.schedule.check_fits(self.nodes).map_err(|error| schedule(error.to_string()))
+    }
+
+    /// The record of a run with these settings, as far as it is known before the run. `assumes` are the assumptions of the target.
+    pub fn info(&self, assumes: Assumptions) -> RunInfo {
+        let milliseconds = |span: Duration| nanos(span) / 1_000_000;
+        let beyond = self.schedule.beyond(&assumes);
+        RunInfo {
+            target: self.target.clone(),
+            seed: self.seed,
+            nodes: self.nodes,
+            concurrency: self.concurrency,
+            rate: self.rate,
+            keys: self.shape.keys,
+            value_bytes: self.shape.value_bytes,
+            max_txn_length: self.shape.max_txn_length,
+            max_writes_per_key: self.shape.max_writes_per_key,
+            time_limit_ms: milliseconds(self.time_limit),
+            client_timeout_ms: milliseconds(self.client_timeout),
+            liveness_ms: Some(milliseconds(self.liveness)),
+            simulated: true,
+            assumptions: Some(assumes.to_string()),
+            beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
+            ..RunInfo::default()
+        }
     }
 
     /// Whether the cluster is so large that its trace and its links would fill the memory.

@@ -8,7 +8,7 @@ use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals,
 
 use super::World;
 use super::process::SimNode;
-use crate::{Effort, SimRun};
+use crate::SimRun;
 
 /// The longest wait for a leader before the load begins.
 const READY_LIMIT_NS: u64 = 10_000_000_000;
@@ -30,7 +30,7 @@ const CHECK_INTERVAL_NS: u64 = 10_000_000;
 impl<'a> World<'a> {
     /// Runs the test.
     pub(crate) fn run(mut self) -> SimRun {
-        let mut info = self.describe();
+        let mut info = self.settings.info((self.topology.fault_model)(&self.settings.target.options).assumes);
         NodeId::all(self.settings.nodes).into_iter().for_each(|node| self.start(node));
         self.wait_until(READY_LIMIT_NS, |world| world.is_ready());
         self.begin_load();
@@ -216,32 +216,6 @@ impl<'a> World<'a> {
         info.phases.push(Phase { name: name.to_owned(), start_ns, end_ns: self.load_ns() });
     }
 
-    /// The record of the run, as far as it is known before the run.
-    fn describe(&self) -> RunInfo {
-        let settings = self.settings;
-        let milliseconds = |span: std::time::Duration| nanos(span) / 1_000_000;
-        let assumes = (self.topology.fault_model)(&settings.target.options).assumes;
-        let beyond = settings.schedule.beyond(&assumes);
-        RunInfo {
-            target: settings.target.clone(),
-            seed: settings.seed,
-            nodes: settings.nodes,
-            concurrency: settings.concurrency,
-            rate: settings.rate,
-            keys: settings.shape.keys,
-            value_bytes: settings.shape.value_bytes,
-            max_txn_length: settings.shape.max_txn_length,
-            max_writes_per_key: settings.shape.max_writes_per_key,
-            time_limit_ms: milliseconds(settings.time_limit),
-            client_timeout_ms: milliseconds(settings.client_timeout),
-            liveness_ms: Some(milliseconds(settings.liveness)),
-            simulated: true,
-            assumptions: Some(assumes.to_string()),
-            beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
-            ..RunInfo::default()
-        }
-    }
-
     /// The finding for a run that stopped early. The cluster is the cause.
     fn livelock(&self, why: &str) -> Finding {
         Finding::violation(LIVENESS, "livelock", Message::from(why).with([wording::at(self.load_ns())]))
@@ -291,10 +265,8 @@ impl<'a> World<'a> {
             faults: std::mem::take(&mut self.faults),
             status: std::mem::take(&mut self.status),
             links,
-            trace: Vec::new(),
             load_start_ns: self.load_start_ns,
-            digest: 0,
-            effort: Effort::default(),
+            ..SimRun::default()
         }
     }
 }
