@@ -80,8 +80,7 @@ pub fn catalog() -> Catalog {
             add_section: ordalia_external::add_section,
         })
         .mixed(SENSORS_ON_ZOOKEEPER);
-    let workloads = ordalia_workloads::ALL.iter().copied().fold(targets, Catalog::workload);
-    ordalia_workloads::SECTIONS.iter().copied().fold(workloads, Catalog::section)
+    targets.with_built_in_workloads()
 }
 
 const SENSORS_ON_ZOOKEEPER: MixedEntry = MixedEntry {

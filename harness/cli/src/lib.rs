@@ -34,6 +34,11 @@ pub fn main(catalog: Catalog) -> ExitCode {
 /// target files takes longer than checking a small history.
 #[must_use]
 pub fn main_with_systems(catalog: Catalog, systems: fn() -> Vec<SystemEntry>) -> ExitCode {
+    if catalog.hand_over() {
+        return exit::code(Err(ordalia::Failure::usage(
+            "this process was started for a simulation that it does not have",
+        )));
+    }
     let words: Vec<OsString> = std::env::args_os().collect();
     let program = words.first().and_then(|word| Path::new(word).file_name());
     let catalog = match program {

@@ -8,13 +8,13 @@ use ordalia_checker::properties::PROPERTIES;
 use ordalia_generator::unsupported;
 use ordalia_node::{Claim, Declaration, Node, NodeInfo, Topology};
 use ordalia_report::Section;
-use ordalia_sim::Simulate;
 use ordalia_store::plan::TestPlan;
 use ordalia_store::record::{Programs, TargetSettings};
 
 use crate::Failure;
 
 mod check;
+mod engine;
 #[cfg(feature = "real")]
 mod real;
 mod reports;
@@ -22,6 +22,7 @@ mod reports;
 mod startable;
 mod workload;
 
+pub use engine::{Engine, Simulator};
 #[cfg(feature = "real")]
 pub use real::{ENSEMBLE, Files, MakeMixed, MixedEntry, RunNode, StoreEntry, SystemEntry};
 #[cfg(feature = "real")]
@@ -54,17 +55,17 @@ pub struct TargetEntry {
     pub info: NodeInfo,
     /// The sizes, groups, links, fault model and invariants of the target's clusters.
     pub topology: Topology,
-    /// Runs one node in this process, until the node ends.
+    /// Runs one node in this process, until the node ends. `None` if the target is only simulated.
     #[cfg(feature = "real")]
-    pub host: RunNode,
+    pub host: Option<RunNode>,
     /// Creates the clients of real runs. `None` if they use the built-in wire protocol.
     #[cfg(feature = "real")]
     pub own_transport: Option<ordalia_runner::target::OwnTransport>,
     /// An installed store that can back the target's external service, if there is one.
     #[cfg(feature = "real")]
     pub store: Option<StoreEntry>,
-    /// Simulates one test.
-    pub simulate: Simulate,
+    /// What simulates its tests.
+    pub simulator: Simulator,
     /// Checks that the nodes of a cluster of this size accept their options.
     pub check_options: fn(TargetSettings, u16) -> Result<(), String>,
     /// The names of the workloads that test the target. The first one is the default.
@@ -86,12 +87,12 @@ impl TargetEntry {
             info: N::INFO,
             topology: Topology::of::<N>(),
             #[cfg(feature = "real")]
-            host: ordalia_host::run::<N>,
+            host: Some(ordalia_host::run::<N>),
             #[cfg(feature = "real")]
             own_transport: None,
             #[cfg(feature = "real")]
             store: None,
-            simulate: ordalia_sim::simulate::<N>,
+            simulator: Simulator::Own(ordalia_sim::simulate::<N>),
             check_options: ordalia_sim::check_options::<N>,
             workloads: N::WORKLOADS,
             shown_by: N::SHOWN_BY,
@@ -130,7 +131,9 @@ impl Catalog {
         self.with_entry(TargetEntry::of::<N>())
     }
 
-    fn with_entry(mut self, entry: TargetEntry) -> Self {
+    /// Adds a target from its entry.
+    #[must_use]
+    pub fn with_entry(mut self, entry: TargetEntry) -> Self {
         self.declarations.push(entry.info.into());
         self.targets.push(entry);
         self
@@ -163,6 +166,13 @@ impl Catalog {
     pub fn workload(mut self, entry: impl Into<WorkloadEntry>) -> Self {
         self.workloads.push(Arc::new(entry.into()));
         self
+    }
+
+    /// Adds all built-in workloads, with their sections of reports.
+    #[must_use]
+    pub fn with_built_in_workloads(self) -> Self {
+        let catalog = ordalia_workloads::ALL.iter().copied().fold(self, Self::workload);
+        ordalia_workloads::SECTIONS.iter().copied().fold(catalog, Self::section)
     }
 
     /// Adds a workload in place of any other of the same name.

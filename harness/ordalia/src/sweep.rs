@@ -145,7 +145,7 @@ impl Sweep<'_> {
     /// Runs and checks the test of a seed.
     fn run_test(&self, seed: u64) -> Result<(SeedResult, Assertions), Failure> {
         if self.check_determinism
-            && let Some(why) = self.tests.test(seed).difference()
+            && let Some(why) = self.tests.test(seed).difference()?
         {
             let verdict = Verdict::Invalid;
             let not_valid = vec![CheckerVerdict { checker: DETERMINISM.to_owned(), verdict, why }];

@@ -88,7 +88,7 @@ impl Tally {
         if checkers.is_empty() {
             return false;
         }
-        let history = History::new(test.run(Default::default()).events).unwrap();
+        let history = History::new(test.run(Default::default()).unwrap().events).unwrap();
         let command = test.command.as_deref().unwrap_or_default();
         let compared = checkers.iter().filter_map(|one| compare(one.as_ref(), &history, command));
         let (verdict, was_early, was_deferred) = compared.max().unwrap();

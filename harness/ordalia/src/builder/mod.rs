@@ -38,8 +38,7 @@ pub struct Test<Driver> {
 
 impl<Driver> Test<Driver> {
     fn new(catalog: Catalog, target: &str, seeds: Range<u64>, driver: Driver) -> Self {
-        let catalog = ordalia_workloads::ALL.iter().copied().fold(catalog, Catalog::workload);
-        let catalog = ordalia_workloads::SECTIONS.iter().copied().fold(catalog, Catalog::section);
+        let catalog = catalog.with_built_in_workloads();
         let plan = TestPlan { target: target.to_owned(), ..TestPlan::default() };
         let builds = env::var_os("CARGO_TARGET_DIR").map_or_else(|| "target".into(), PathBuf::from);
         Self { catalog, plan, seeds, results: builds.join("ordalia"), driver }

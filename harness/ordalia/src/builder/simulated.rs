@@ -8,7 +8,8 @@ use ordalia_history::verdict::text::many;
 use ordalia_node::Node;
 
 use super::{Test, conclude, repeat_command};
-use crate::sweep::{Sweep, processors};
+use crate::catalog::TargetEntry;
+use crate::sweep::{DETERMINISM, Sweep, processors};
 use crate::test::{SimTest, SimTests, fault_lines, keep, shrink};
 use crate::{Catalog, Failure};
 
@@ -16,18 +17,29 @@ use crate::{Catalog, Failure};
 #[derive(Clone, Copy, Debug)]
 pub struct Simulated {
     shrink_time: Duration,
+    check_determinism: bool,
 }
 
 /// A test of nodes of type `N` in the simulator, by default with the seeds `0..100`. See the [crate](crate) for an example.
 pub fn sim<N: Node + 'static>() -> Test<Simulated> {
-    let driver = Simulated { shrink_time: Duration::from_secs(30) };
-    Test::new(Catalog::default().target::<N>(), N::INFO.name, 0..100, driver)
+    Test::simulating(TargetEntry::of::<N>())
 }
 
 impl Test<Simulated> {
+    /// A test of any target that can be simulated, by default with the seeds `0..100`.
+    pub fn simulating(target: TargetEntry) -> Self {
+        let driver = Simulated { shrink_time: Duration::from_secs(30), check_determinism: false };
+        Self::new(Catalog::default().with_entry(target), target.info.name, 0..100, driver)
+    }
+
+    /// Also runs each seed twice with a trace, and fails at the first event that differs.
+    pub fn check_determinism(self) -> Self {
+        Self { driver: Simulated { check_determinism: true, ..self.driver }, ..self }
+    }
+
     /// Limits the time for shrinking a failing run. The default is 30 seconds.
     pub fn shrink_time(self, shrink_time: Duration) -> Self {
-        Self { driver: Simulated { shrink_time }, ..self }
+        Self { driver: Simulated { shrink_time, ..self.driver }, ..self }
     }
 
     /// Runs the seeds in parallel, until one is invalid. Nothing is stored if all are valid.
@@ -37,7 +49,9 @@ impl Test<Simulated> {
     /// schedule, the path of a report, and the command that repeats the seed.
     #[track_caller]
     pub fn assert_valid(self) {
-        conclude(self.first_failure());
+        if !self.catalog.hand_over() {
+            conclude(self.first_failure());
+        }
     }
 
     fn first_failure(&self) -> Result<Option<String>, Failure> {
@@ -53,12 +67,16 @@ impl Test<Simulated> {
             jobs: processors(),
             time: None,
             fail_fast: true,
-            check_determinism: false,
+            check_determinism: self.driver.check_determinism,
             demands_points: false,
         };
         let swept = sweep.run(&AtomicBool::new(false), &|_| {})?;
         let verdict = swept.verdict();
         match swept.failures.first().or(swept.unknowns.first()) {
+            Some((seed, checker, why)) if checker == DETERMINISM => Ok(Some(format!(
+                "seed {seed} is not deterministic: {why}\n\nrepeat      {}",
+                repeat_command(*seed)
+            ))),
             Some((seed, checker, why)) => {
                 let details = self.describe(
                     tests.test(*seed),

@@ -70,6 +70,19 @@ pub struct MixedEntry {
 }
 
 impl TargetEntry {
+    /// The function that runs one node in this process.
+    ///
+    /// # Errors
+    /// Fails if the target is only simulated.
+    pub fn run_node(&self) -> Result<RunNode, Failure> {
+        let name = self.info.name;
+        self.host.ok_or_else(|| {
+            Failure::usage(format!(
+                "{name} is built for the simulator: use `sim`, or run its real build from a target file with `ordalia run FILE.toml`"
+            ))
+        })
+    }
+
     /// The installed store, if a plan selects it.
     pub(crate) fn chosen_store(&self, plan: &TestPlan) -> Option<StoreEntry> {
         self.store
@@ -118,7 +131,11 @@ impl Catalog {
     /// Adds a target whose real nodes and clients have a transport of their own, such as gRPC.
     #[must_use]
     pub fn target_with_transport<N: Node + 'static>(self, host: RunNode, transport: OwnTransport) -> Self {
-        self.with_entry(TargetEntry { host, own_transport: Some(transport), ..TargetEntry::of::<N>() })
+        self.with_entry(TargetEntry {
+            host: Some(host),
+            own_transport: Some(transport),
+            ..TargetEntry::of::<N>()
+        })
     }
 
     /// Adds a target whose external service can have an installed store.
@@ -186,7 +203,7 @@ impl Catalog {
         let target = self.targets.iter().find(|target| target.info.name == name);
         match (system, target) {
             (Some(system), _) => Ok(Startable::System(Arc::clone(system))),
-            (None, Some(target)) => Ok(Startable::Own(*target)),
+            (None, Some(target)) => target.run_node().map(|_| Startable::Own(*target)),
             (None, None) => {
                 Err(unknown("target", "target", name, self.infos().map(|info| info.name.as_str())))
             }

@@ -32,7 +32,7 @@ pub fn keep(
     budget: &Budget,
     on_directory: &dyn Fn(&Path),
 ) -> Result<Kept, Failure> {
-    let mut run = test.run(Watch { status: true, trace: true });
+    let mut run = test.run(Watch { status: true, trace: true })?;
     let name = format!("{}.{}.sim", test.settings.target.name, test.workload_name());
     let directory =
         RunDirectory::create(results, &name, &ordalia_store::record::time_stamp(), test.settings.seed)?;
@@ -44,6 +44,9 @@ pub fn keep(
     run.info.faults = vec!["schedule".to_owned()];
     run.info.set_budget(budget);
     run.store(&test.settings.schedule, &directory)?;
+    if !run.output.is_empty() {
+        std::fs::write(directory.file("output.log").path(), &run.output)?;
+    }
     test.write(directory.simulation().path())?;
     let verdict =
         judge_directory(&directory, &test.workload().checkers_for(&test.settings.target.options), budget)?;

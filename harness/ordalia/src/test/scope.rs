@@ -21,14 +21,19 @@ pub(crate) fn simulated(entry: &TargetEntry, plan: &TestPlan) -> Scope {
     };
     let assumes = (topology.fault_model)(&plan.options).assumes;
     let groups = (topology.groups)(most, &plan.options);
-    let mut kinds = Injector::kinds(&[Injector::Simulator]);
+    let own = || Injector::kinds(&[Injector::Simulator]);
+    let mut kinds = entry.engine().map_or_else(own, |engine| engine.faults().to_vec());
     kinds.retain(|kind| topology.has_records || !kind.is_of_disks());
     // A node that takes any request has not promised to understand this one.
     let changes_members = entry.info.supports.contains(&Reconfigure::TYPE);
     kinds.retain(|kind| changes_members || *kind != FaultKind::Membership);
     let declared = Vec::from_iter(changes_members.then_some(FaultKind::Membership));
+    let support = match entry.engine() {
+        None => Support { declared, ..Support::of_simulator() },
+        Some(_) => Support { is_coarse: true, ..Support::default() },
+    };
     Scope::new(&kinds, assumes, nodes.iter().any(has_neighbours))
-        .supporting(Support { declared, ..Support::of_simulator() })
+        .supporting(support)
         .electing(!Group::electing(&groups).is_empty())
         .beyond(plan.beyond_assumptions)
 }

@@ -8,7 +8,6 @@ use anyhow::Context;
 use ordalia_checker::{Budget, History, TestVerdict};
 use ordalia_generator::Workload;
 use ordalia_nemesis::{FaultKind, Profile, Schedule, TimedFault};
-use ordalia_node::Trigger;
 use ordalia_sim::{Effort, SimRun, SimSettings, Swarm, Watch, first_difference};
 use ordalia_store::metrics::{Metrics, RunRecord, metrics};
 use ordalia_store::plan::{Mode, TestPlan, unknown};
@@ -22,7 +21,7 @@ use super::{
 };
 use crate::Catalog;
 use crate::Failure;
-use crate::catalog::{TargetEntry, WorkloadEntry};
+use crate::catalog::{Simulator, TargetEntry, WorkloadEntry};
 
 /// The content of `sim.json`: everything that is needed to repeat a simulated test exactly.
 #[derive(Debug, Serialize, Deserialize)]
@@ -136,16 +135,30 @@ impl SimTest {
     }
 
     /// Simulates the test without checking it. `watch` selects what is recorded in addition to the history.
-    pub fn run(&self, watch: Watch) -> SimRun {
-        let mut run = (self.target.simulate)(&self.settings, self.workload().as_ref(), watch);
+    ///
+    /// # Errors
+    /// Fails if the [engine](crate::catalog::Engine) of the target fails. Our own simulator never does.
+    pub fn run(&self, watch: Watch) -> Result<SimRun, Failure> {
+        let mut run = match self.target.simulator {
+            Simulator::Own(simulate) => simulate(&self.settings, self.workload().as_ref(), watch),
+            Simulator::Engine(engine) => engine
+                .simulate(&self.settings, &self.workload.name, watch)
+                .with_context(|| format!("seed {}", self.settings.seed))?,
+        };
         run.info.workload = self.workload.name.clone();
-        run
+        Ok(run)
     }
 
     /// Runs the test twice, and describes the first difference, if there is one.
-    pub fn difference(&self) -> Option<String> {
-        let everything = Watch { status: true, trace: true };
-        first_difference(&self.run(everything), &self.run(everything))
+    ///
+    /// # Errors
+    /// Fails like [`SimTest::run`].
+    pub fn difference(&self) -> Result<Option<String>, Failure> {
+        // A log may have addresses and ids of processes in it.
+        let run = || {
+            self.run(Watch { status: true, trace: true }).map(|run| SimRun { output: String::new(), ..run })
+        };
+        Ok(first_difference(&run()?, &run()?))
     }
 
     /// Runs and checks the test, and returns the verdict and the effort. Only the history is recorded.
@@ -166,7 +179,7 @@ impl SimTest {
         watch: Watch,
         budget: &Budget,
     ) -> Result<(TestVerdict, SimRun, History), Failure> {
-        let mut run = self.run(watch);
+        let mut run = self.run(watch)?;
         let history = History::new(std::mem::take(&mut run.events))
             .map_err(|error| anyhow::anyhow!("the simulator recorded no history: {error}"))?;
         let verdict = run.judge_history(&history, &self.settings, self.workload().as_ref(), budget);
@@ -228,7 +241,7 @@ impl SimTests {
         let scope = simulated_scope(&target, &plan);
         if let Some(schedule) = &schedule {
             check_schedule(&scope, schedule)?;
-            check_triggers((target.topology.fault_model)(&plan.options).triggers, schedule)?;
+            check_triggers(&target, &plan, schedule)?;
         }
         let profile = plan.faults.as_deref().map(|faults| Profile::parse_for(faults, &scope)).transpose();
         let mut swarm = Swarm {
@@ -318,6 +331,10 @@ impl SimTests {
         };
         let command = Some(explicit.command(&self.program).to_string());
         let mut test = SimTest { target: self.target, workload, settings: self.swarm.test(seed), command };
+        if self.target.engine().is_some() {
+            // Its hosts share one clock, and the test must not claim otherwise.
+            test.settings.environment.drift_ppm = 0;
+        }
         if plan.client_timeout.is_none() {
             test.settings.client_timeout = test.settings.client_timeout.max(test.workload().least_timeout());
         }
@@ -350,10 +367,10 @@ fn check_faults(swarm: &Swarm) -> Result<(), Failure> {
 }
 
 /// Checks that the target has all triggers of a schedule.
-fn check_triggers(known: &[Trigger], schedule: &Schedule) -> Result<(), Failure> {
-    let declared = known.iter().map(|trigger| trigger.name);
-    let names =
-        Vec::from_iter(declared.chain([TimedFault::NEW_LEADER]).chain(TimedFault::SIMULATED_TRIGGERS));
+fn check_triggers(target: &TargetEntry, plan: &TestPlan, schedule: &Schedule) -> Result<(), Failure> {
+    let declared = (target.topology.fault_model)(&plan.options).triggers.iter().map(|trigger| trigger.name);
+    let simulated = TimedFault::SIMULATED_TRIGGERS.into_iter().filter(|_| target.engine().is_none());
+    let names = Vec::from_iter(declared.chain([TimedFault::NEW_LEADER]).chain(simulated));
     let mut used = schedule.faults.iter().flat_map(|timed| timed.triggers().map(|name| (timed.id, name)));
     let Some((id, name)) = used.find(|(_, name)| !names.contains(name)) else { return Ok(()) };
     let why = unknown("trigger", name, names);

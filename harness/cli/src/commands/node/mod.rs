@@ -55,7 +55,7 @@ pub fn node(catalog: &Catalog, mut args: NodeArgs) -> Outcome {
         reuse_port: true,
         exit_on_stdin_eof: args.until_eof,
     };
-    (target.host)(settings)?;
+    target.run_node()?(settings)?;
     Ok(None)
 }
 

@@ -16,6 +16,7 @@ use ordalia_checker::{Budget, Verdict};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
 use ordalia_store::campaign::not_valid;
+use ordalia_store::plan::TestPlan;
 use ordalia_store::record::RunDirectory;
 pub use sweeping::merge;
 use tokio::sync::watch;
@@ -43,6 +44,12 @@ impl<'a> Storing<'a> {
 
 /// Runs tests in the simulator.
 pub fn sim(catalog: &Catalog, args: &SimArgs) -> Outcome {
+    if args.real > 0 && catalog.find_target(&args.plan().target).is_ok_and(|target| target.engine().is_some())
+    {
+        return Err(Failure::usage(
+            "--real: this program has only the simulated build; a finding prints the command for the real one",
+        ));
+    }
     let one = |test: SimTest| match args.check_determinism {
         true => check_determinism(&test),
         false => single(catalog, &test, args),
@@ -88,7 +95,7 @@ const DEFAULT_SEEDS: std::ops::Range<u64> = 0..100;
 /// Runs one test twice and compares the events.
 fn check_determinism(test: &SimTest) -> Outcome {
     let (mut out, seed) = (stdout(), test.settings.seed);
-    let difference = test.difference();
+    let difference = test.difference()?;
     match &difference {
         None => writeln!(out, "seed {seed} is deterministic: two runs had the same events")?,
         Some(difference) => writeln!(out, "seed {seed} is not deterministic: {difference}")?,
@@ -128,7 +135,19 @@ fn repeat(
 ) -> Result<(), Failure> {
     note!("to repeat it exactly: {}", repeat_command(catalog, directory.root()));
     let plan = repeated(directory.root())?;
-    if (catalog.find_target(&plan.target)?.topology.invariants)().iter().any(|info| info.name == checker) {
+    let target = catalog.find_target(&plan.target)?;
+    if target.engine().is_some() {
+        // Bugs and options are built into this program. The real build gets them from its file.
+        let plan = TestPlan {
+            target: "FILE.toml".to_owned(),
+            bugs: Vec::new(),
+            options: Default::default(),
+            ..plan
+        };
+        note!("to repeat it with the real build, from its target file: {}", plan.command("ordalia"));
+        return Ok(());
+    }
+    if (target.topology.invariants)().iter().any(|info| info.name == checker) {
         note!(
             "{checker} looks inside the nodes, so real processes may not show it; sweep with --no-invariants to see what clients notice"
         );
