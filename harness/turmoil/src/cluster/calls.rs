@@ -1,0 +1,107 @@
+//! The host of the clients: it performs each call with the user's client, in a task of its own.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use ordalia::generator::{Reply, Thread};
+use ordalia::history::OpError;
+use ordalia::node::{Body, NodeId, Refusal};
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::time::{Instant, timeout_at};
+
+use crate::Service;
+
+/// A request of a client thread to a node.
+pub(super) struct Call {
+    pub thread: Thread,
+    pub node: NodeId,
+    pub request: Body,
+    pub timeout: Duration,
+}
+
+type Replies = Rc<RefCell<Vec<(Thread, Reply)>>>;
+
+/// The end of the test, outside of all hosts.
+pub(super) struct Caller {
+    calls: UnboundedSender<Call>,
+    replies: Replies,
+}
+
+/// The end of the host of the clients.
+pub(super) struct Calls {
+    calls: UnboundedReceiver<Call>,
+    replies: Replies,
+}
+
+pub(super) fn channel() -> (Caller, Calls) {
+    let ((sender, receiver), replies) = (unbounded_channel(), Replies::default());
+    (Caller { calls: sender, replies: Rc::clone(&replies) }, Calls { calls: receiver, replies })
+}
+
+impl Caller {
+    /// The call begins in the next step.
+    pub(super) fn begin(&self, call: Call) {
+        // The host of the clients runs as long as this sender exists.
+        let _ = self.calls.send(call);
+    }
+
+    /// The calls that have ended in the last step.
+    pub(super) fn take_replies(&self) -> Vec<(Thread, Reply)> {
+        self.replies.take()
+    }
+}
+
+impl Calls {
+    pub(super) async fn perform<S: Service>(mut self) {
+        let idle: Rc<RefCell<BTreeMap<(Thread, NodeId), S::Client>>> = Rc::default();
+        while let Some(call) = self.calls.recv().await {
+            let (idle, replies) = (Rc::clone(&idle), Rc::clone(&self.replies));
+            tokio::task::spawn_local(async move {
+                let key = (call.thread, call.node);
+                let mut client = idle.borrow_mut().remove(&key);
+                let reply = perform::<S>(&call, &mut client).await;
+                // After any other result, a late answer could be taken for that of the next call.
+                let is_usable = matches!(reply, Reply::Answer(_) | Reply::Refused(_));
+                idle.borrow_mut().extend(client.filter(|_| is_usable).map(|client| (key, client)));
+                replies.borrow_mut().push((call.thread, reply));
+            });
+        }
+    }
+}
+
+/// The text of an error of the user's client. That of turmoil for a refused connection is only the address.
+pub(super) fn explain(error: &(dyn Error + 'static)) -> String {
+    match error.downcast_ref::<io::Error>().map(io::Error::kind) {
+        Some(kind @ io::ErrorKind::ConnectionRefused) => format!("{kind} by {error}"),
+        _ => error.to_string(),
+    }
+}
+
+async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Reply {
+    let request = match S::INFO.read(&call.request) {
+        Ok(request) => request,
+        Err(refusal) => return Reply::Refused(refusal),
+    };
+    let deadline = Instant::now() + call.timeout;
+    let timed_out = |_| OpError::with_text("timeout", format!("no answer within {:?}", call.timeout));
+    let client = match client {
+        Some(client) => client,
+        None => match timeout_at(deadline, S::connect(call.node)).await.map_err(timed_out) {
+            Ok(Ok(connected)) => client.insert(connected),
+            Ok(Err(why)) => return Reply::NotSent(OpError::with_text("connection-refused", explain(&*why))),
+            Err(timeout) => return Reply::NotSent(timeout),
+        },
+    };
+    match timeout_at(deadline, S::invoke(client, request)).await.map_err(timed_out) {
+        Ok(Ok(answer)) => Reply::Answer(Body::of(&answer)),
+        Ok(Err(why)) => match why.downcast::<Refusal>() {
+            Ok(refusal) => Reply::Refused(*refusal),
+            Err(why) => Reply::Lost(OpError::with_text("connection-closed", explain(&*why))),
+        },
+        Err(timeout) => Reply::Lost(timeout),
+    }
+}

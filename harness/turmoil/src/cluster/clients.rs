@@ -1,0 +1,115 @@
+//! The client threads. They have the same interpreter, routing and workload as in any other test.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ordalia::generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
+use ordalia::history::{Event, nanos};
+use ordalia::node::{Body, NodeId};
+use ordalia_sim::{Happened, SimSettings};
+
+use super::calls::{Call, Caller};
+use super::{Cluster, Result};
+
+pub(super) struct Clients<'a> {
+    pub(super) interpreter: Interpreter<'a>,
+    /// How long a client waits for an answer.
+    pub(super) timeout: Duration,
+    routing: Routing,
+    caller: Caller,
+    open: BTreeMap<Thread, Open>,
+}
+
+/// An operation in progress.
+struct Open {
+    /// The index of its invocation in the history, which names it in the trace.
+    number: u64,
+    node: NodeId,
+    op: Op,
+    request: Body,
+}
+
+impl Clients<'_> {
+    pub(super) fn new(settings: &SimSettings, caller: Caller) -> Self {
+        Self {
+            interpreter: Interpreter::new(settings.concurrency),
+            timeout: settings.client_timeout,
+            routing: Routing::new(NodeId::all(settings.nodes), settings.concurrency),
+            caller,
+            open: BTreeMap::new(),
+        }
+    }
+}
+
+impl Cluster<'_> {
+    /// Invokes the operations of the phase that the interpreter has begun, until it is finished, `limit` is over, or the run has
+    /// `most` operations. Then waits for those in progress, which end at their timeout at the latest.
+    pub(super) fn run_operations(&mut self, limit: Duration, most: u64) -> Result {
+        let end_ns = self.log.load_ns().saturating_add(nanos(limit));
+        loop {
+            if self.log.load_ns() >= end_ns || self.log.run.effort.operations >= most {
+                self.clients.interpreter.finish();
+            }
+            match self.clients.interpreter.poll(self.log.load_ns()) {
+                Poll::Invoke(invocation) => self.invoke(*invocation),
+                Poll::Wait { .. } => self.step()?,
+                Poll::Finished => return Ok(()),
+            }
+        }
+    }
+
+    fn invoke(&mut self, invocation: Invocation) {
+        let Invocation { thread, process, op, event, node } = invocation;
+        // Only the probe chooses its nodes, and its operations do not count.
+        self.log.run.effort.operations += u64::from(node.is_none());
+        let (now_ns, number) = (self.log.load_ns(), self.log.run.events.len() as u64);
+        let node = node
+            .unwrap_or_else(|| self.clients.routing.node_for(thread, now_ns, self.workload.keeps_node(&op)));
+        self.log.record(Event { node: Some(node.to_string().into()), ..event });
+        self.log.trace(|| Happened::Asked {
+            node,
+            thread,
+            call: number,
+            text: format!("{} {}", op.f, op.value),
+        });
+        let request = self.workload.request(&op, process);
+        self.clients.caller.begin(Call {
+            thread,
+            node,
+            request: request.clone(),
+            timeout: self.clients.timeout,
+        });
+        self.clients.open.insert(thread, Open { number, node, op, request });
+    }
+
+    /// Records the operations that have ended in the last step.
+    pub(super) fn complete_operations(&mut self) {
+        for (thread, reply) in self.clients.caller.take_replies() {
+            if let Some(open) = self.clients.open.remove(&thread) {
+                self.complete(thread, &open, reply);
+            }
+        }
+    }
+
+    fn complete(&mut self, thread: Thread, open: &Open, reply: Reply) {
+        let now_ns = self.log.load_ns();
+        if !reply.is_answered() {
+            self.clients.routing.failed(thread, now_ns);
+        }
+        let completion = self.workload.complete(&open.op, &open.request, reply);
+        self.log.trace(|| {
+            let result =
+                completion.error.as_ref().map_or_else(|| completion.value.to_string(), ToString::to_string);
+            // The trace does not see inside of a node, so it has no event for the reply.
+            Happened::Ended {
+                thread,
+                call: open.number,
+                text: format!("{:?}: {result}", completion.kind),
+                replied: false,
+            }
+        });
+        if let Some(event) = self.clients.interpreter.complete(now_ns, thread, completion) {
+            self.log.record(Event { node: Some(open.node.to_string().into()), ..event });
+        }
+    }
+}

@@ -1,0 +1,119 @@
+//! Carries out what the [`Nemesis`] decides: kills, power losses, cuts and delays.
+
+use std::collections::BTreeMap;
+
+use ordalia::history::nanos;
+use ordalia::node::NodeId;
+use ordalia_nemesis::{
+    Alarm, Handle, Injection, Input, LinkChange, Nemesis, Next, Outcome, Polling, Schedule, Step,
+};
+use ordalia_sim::Happened;
+use serde_json::json;
+
+use super::{Cluster, TICK};
+
+/// The nemesis, and what is needed of its current faults.
+pub(super) struct Faults {
+    nemesis: Nemesis,
+    /// The faults that wait, by the end of their wait in nanoseconds since the start of the load.
+    alarms: BTreeMap<u64, Vec<(Handle, Alarm)>>,
+    /// For each fault of links, the number of packets that were hindered on them before it.
+    hindered_before: BTreeMap<u64, u64>,
+}
+
+impl Faults {
+    pub(super) fn new(schedule: &Schedule) -> Self {
+        let nemesis = Nemesis::new(schedule, Polling { interval_ns: nanos(TICK) * 5, triggers: Vec::new() });
+        Self { nemesis, alarms: BTreeMap::new(), hindered_before: BTreeMap::new() }
+    }
+}
+
+impl Cluster<'_> {
+    pub(super) fn start_faults(&mut self) {
+        if self.settings.schedule.leader.is_some() {
+            self.faults = Faults::new(&self.settings.schedule.led_by(self.view().roles().leader));
+        }
+        self.faults.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Start));
+    }
+
+    /// Ends all faults. No fault begins after that.
+    pub(super) fn stop_faults(&mut self) {
+        self.faults.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Stop));
+    }
+
+    /// Continues the faults whose wait is over. Their next wait takes at least a tick, so no fault ends before a node has felt it.
+    pub(super) fn wake_faults(&mut self) {
+        let later = self.faults.alarms.split_off(&(self.log.load_ns() + 1));
+        let due = std::mem::replace(&mut self.faults.alarms, later).into_values().flatten();
+        due.for_each(|(fault, alarm)| self.advance_fault(fault, Input::Alarm(alarm)));
+    }
+
+    /// Passes an input to the nemesis, and does what it says until the fault must wait or is over.
+    fn advance_fault(&mut self, fault: Handle, mut input: Input) {
+        loop {
+            let Step { record, next } = self.faults.nemesis.step(fault, self.log.load_ns(), input);
+            if let Some(record) = record {
+                let text = || format!("{}: {:?}", record.label, record.phase);
+                self.log.trace(|| Happened::Fault { fault: record.fault, text: text() });
+                self.log.record(record.event());
+                self.log.run.faults.push(record);
+            }
+            input = match next {
+                Next::Observe => Input::View(self.view()),
+                Next::Begin(number, injection) => Input::Done(self.inject(number, &injection)),
+                Next::End(number, injection) => Input::Done(self.undo(number, &injection)),
+                Next::Wait(until_ns, alarm) => {
+                    return self.faults.alarms.entry(until_ns).or_default().push((fault, alarm));
+                }
+                Next::Idle => return,
+            };
+        }
+    }
+
+    fn inject(&mut self, fault: u64, injection: &Injection) -> Outcome {
+        match injection {
+            Injection::Kill(nodes) => self.keep_down(fault, nodes, false),
+            Injection::PowerLoss { nodes, .. } => self.keep_down(fault, nodes, true),
+            Injection::Links { links, change: change @ (LinkChange::Cut(_) | LinkChange::Delay { .. }) } => {
+                self.faults.hindered_before.insert(fault, self.network.hindered(links));
+                self.network.change(links, fault, Some(*change));
+                // A cut is always effective. A delay must affect a packet.
+                Outcome {
+                    effective: matches!(change, LinkChange::Cut(_)).then_some(true),
+                    ..Outcome::default()
+                }
+            }
+            // Only a stored test that was edited gets here.
+            _ => Outcome::failed("turmoil has no such fault"),
+        }
+    }
+
+    fn undo(&mut self, fault: u64, injection: &Injection) -> Outcome {
+        match injection {
+            Injection::Kill(nodes) | Injection::PowerLoss { nodes, .. } => {
+                for node in nodes {
+                    self.hosts[node.index()].killed_by.remove(&fault);
+                    self.start(*node);
+                }
+                Outcome::default()
+            }
+            Injection::Links { links, change } => {
+                let Some(before) = self.faults.hindered_before.get(&fault) else { return Outcome::default() };
+                let hindered = self.network.hindered(links).saturating_sub(*before);
+                self.network.change(links, fault, None);
+                let effective = (hindered > 0 && !matches!(change, LinkChange::Cut(_))).then_some(true);
+                Outcome { effective, evidence: json!({ "messages_hindered": hindered }), error: None }
+            }
+            _ => Outcome::default(),
+        }
+    }
+
+    fn keep_down(&mut self, fault: u64, nodes: &[NodeId], loses_power: bool) -> Outcome {
+        let why = if loses_power { "lost its power" } else { "killed" };
+        let mut stop = |node: &NodeId| {
+            self.hosts[node.index()].killed_by.insert(fault);
+            self.stop(*node, loses_power, why)
+        };
+        Outcome::on(&Vec::from_iter(nodes.iter().copied().filter(&mut stop)), "killed")
+    }
+}

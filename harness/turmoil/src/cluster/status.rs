@@ -1,0 +1,137 @@
+//! The status of the nodes, which the host of the clients asks for all the time.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+use std::time::Duration;
+
+use ordalia::node::{NodeId, Status};
+use ordalia_nemesis::ClusterView;
+use ordalia_store::record::StatusSample;
+use tokio::time::{sleep, timeout};
+
+use super::Cluster;
+use super::calls::explain;
+use crate::Service;
+
+const INTERVAL: Duration = Duration::from_millis(50);
+const TIMEOUT: Duration = Duration::from_secs(1);
+
+/// How often the status is recorded, as in other runs. It is a multiple of the tick.
+const SAMPLE_INTERVAL_NS: u64 = 200_000_000;
+
+/// What each node has answered last.
+#[derive(Clone)]
+pub(super) struct Statuses(Rc<RefCell<BTreeMap<NodeId, Seen>>>);
+
+struct Seen {
+    /// The status, or why there is none.
+    status: Result<Status, String>,
+    /// How often the node was stopped. A connection and an answer count only until the next time.
+    stops: u64,
+}
+
+impl Statuses {
+    pub(super) fn new(nodes: &[NodeId]) -> Self {
+        let unseen =
+            |node: &NodeId| (*node, Seen { status: Err("it was not asked yet".to_owned()), stops: 0 });
+        Self(Rc::new(RefCell::new(nodes.iter().map(unseen).collect())))
+    }
+
+    /// Notes that a node was stopped.
+    pub(super) fn forget(&self, node: NodeId) {
+        let stops = self.stops(node) + 1;
+        self.0.borrow_mut().insert(node, Seen { status: Err("it is down".to_owned()), stops });
+    }
+
+    fn stops(&self, node: NodeId) -> u64 {
+        self.0.borrow().get(&node).map_or(0, |seen| seen.stops)
+    }
+
+    /// Spawns a task for each node, on the current host.
+    pub(super) fn poll<S: Service>(&self) {
+        self.0
+            .borrow()
+            .keys()
+            .for_each(|node| drop(tokio::task::spawn_local(self.clone().poll_node::<S>(*node))));
+    }
+
+    async fn poll_node<S: Service>(self, node: NodeId) {
+        loop {
+            let (stops, mut client) = (self.stops(node), None);
+            while stops == self.stops(node) {
+                let answer = timeout(TIMEOUT, ask::<S>(node, &mut client)).await;
+                let status = answer.unwrap_or_else(|_| Err(format!("no answer within {TIMEOUT:?}").into()));
+                if stops == self.stops(node) {
+                    self.0
+                        .borrow_mut()
+                        .insert(node, Seen { status: status.map_err(|why| explain(&*why)), stops });
+                }
+                sleep(INTERVAL).await;
+            }
+        }
+    }
+}
+
+/// Keeps the client only after an answer.
+async fn ask<S: Service>(node: NodeId, kept: &mut Option<S::Client>) -> turmoil::Result<Status> {
+    let mut client = match kept.take() {
+        Some(client) => client,
+        None => S::connect(node).await?,
+    };
+    let status = S::status(&mut client).await?;
+    *kept = Some(client);
+    Ok(status)
+}
+
+impl Cluster<'_> {
+    pub(super) fn view(&self) -> ClusterView {
+        let mut view = ClusterView::default();
+        self.statuses.0.borrow().iter().for_each(|(node, seen)| view.update(*node, seen.status.clone().ok()));
+        view
+    }
+
+    /// Whether all nodes respond, and agree on a leader if they elect one.
+    pub(super) fn is_ready(&self) -> bool {
+        self.problems().is_empty()
+    }
+
+    /// Why the cluster is not ready.
+    pub(super) fn problems(&self) -> Vec<String> {
+        let statuses = self.statuses.0.borrow();
+        let silent = |(node, seen): (&NodeId, &Seen)| {
+            Some(format!("{node} does not respond: {}", seen.status.as_ref().err()?))
+        };
+        let mut problems = Vec::from_iter(statuses.iter().filter_map(silent));
+        let view = self.view();
+        let has_leader = view.leader().is_some() && (view.settled() || view.names_no_leader());
+        if problems.is_empty() && self.election_timeout.is_some() && !has_leader {
+            let roles =
+                statuses.iter().filter_map(|(node, seen)| Some(describe(*node, seen.status.as_ref().ok()?)));
+            problems.push(format!(
+                "the nodes do not agree on one with the role \"leader\" ({})",
+                Vec::from_iter(roles).join(", ")
+            ));
+        }
+        problems
+    }
+
+    /// Records the status of all nodes, if that is wanted and due.
+    pub(super) fn sample_status(&mut self) {
+        let time = self.log.load_ns();
+        if self.log.watch.status && self.log.has_load_begun && time.is_multiple_of(SAMPLE_INTERVAL_NS) {
+            let sample = |(node, seen): (&NodeId, &Seen)| StatusSample {
+                time,
+                node: *node,
+                status: seen.status.clone().ok(),
+            };
+            self.log.run.status.extend(self.statuses.0.borrow().iter().map(sample));
+        }
+    }
+}
+
+fn describe(node: NodeId, status: &Status) -> String {
+    let term = status.term.map_or(String::new(), |term| format!(" in term {term}"));
+    let leader = status.leader.map_or("no leader".to_owned(), |leader| format!("{leader} as leader"));
+    format!("{node} is {}{term} and has {leader}", status.role)
+}

@@ -1,0 +1,118 @@
+//! Each run has a process of its own: this program, started again.
+//!
+//! tokio, `rand` and the standard library keep seeds and counters in globals, so a second run in one process would differ from the
+//! first. A process can also be ended when the service blocks.
+
+use std::ffi::OsString;
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::{env, thread};
+
+use anyhow::{Context, anyhow, ensure};
+use ordalia_sim::{SimRun, SimSettings, Watch};
+use serde::{Deserialize, Serialize};
+
+/// The environment variable with the directory of the three files below.
+const DIRECTORY: &str = "ORDALIA_SIMULATION";
+const JOB: &str = "job.json";
+const RESULT: &str = "result.json";
+const OUTPUT: &str = "output.log";
+
+/// How many of the last lines of its output are shown if a process fails.
+const SHOWN_LINES: usize = 15;
+
+/// The one run of a process.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Job {
+    /// The name of the type of the service.
+    pub service: String,
+    pub workload: String,
+    pub settings: SimSettings,
+    pub watch: Watch,
+}
+
+impl Job {
+    /// The job for which this process was started, if any.
+    pub(crate) fn of_this_process() -> Option<Self> {
+        let file = directory()?.join(JOB);
+        let job =
+            fs::read(&file).map_err(anyhow::Error::from).and_then(|json| Ok(serde_json::from_slice(&json)?));
+        Some(job.unwrap_or_else(|why| {
+            eprintln!("{DIRECTORY} is set, but {} has no job: {why}", file.display());
+            std::process::exit(254)
+        }))
+    }
+
+    /// Hands over the result, and ends the process without running destructors. The service may still hold locks.
+    pub(crate) fn finish(result: &Result<SimRun, String>) -> ! {
+        let file = directory().unwrap_or_default().join(RESULT);
+        let written = serde_json::to_vec(result).map_err(Into::into).and_then(|json| fs::write(file, json));
+        let written =
+            written.inspect_err(|why| eprintln!("cannot write the result of the simulation: {why}"));
+        std::process::exit(written.is_err().into())
+    }
+}
+
+fn directory() -> Option<PathBuf> {
+    env::var_os(DIRECTORY).map(PathBuf::from)
+}
+
+/// Starts this program so that it reaches the same test again.
+#[derive(Debug)]
+pub(crate) struct Launcher {
+    arguments: Vec<OsString>,
+}
+
+impl Launcher {
+    /// The test harness names the thread of a test after its function. Any other program gets its own arguments again.
+    pub(crate) fn of_this_thread() -> Self {
+        let arguments = match thread::current().name().filter(|name| *name != "main") {
+            Some(test) => {
+                [test, "--exact", "--include-ignored", "--nocapture", "--quiet"].map(Into::into).into()
+            }
+            None => env::args_os().skip(1).collect(),
+        };
+        Self { arguments }
+    }
+
+    pub(crate) fn run(&self, job: &Job) -> anyhow::Result<SimRun> {
+        ensure!(directory().is_none(), "a simulation cannot start another one");
+        let files = tempfile::Builder::new()
+            .prefix("ordalia-turmoil")
+            .tempdir()
+            .context("cannot make a directory")?;
+        fs::write(files.path().join(JOB), serde_json::to_vec(job)?)?;
+        let log = File::create(files.path().join(OUTPUT))?;
+        // The link still works when cargo has replaced the file.
+        let status = Command::new("/proc/self/exe")
+            .args(&self.arguments)
+            .env(DIRECTORY, files.path())
+            .stdin(Stdio::null())
+            .stdout(log.try_clone()?)
+            .stderr(log)
+            // An interrupt lets the runs in progress finish.
+            .process_group(0)
+            .status()
+            .context("cannot start this program again")?;
+        let output =
+            || fs::read(files.path().join(OUTPUT)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+        let Ok(json) = fs::read(files.path().join(RESULT)) else {
+            return Err(anyhow!(
+                "the process of the simulation ended without a result ({status}). The service must not exit or abort, and the \
+                 program must reach the same test each time. Its last output:\n{}",
+                last_lines(&output()?)
+            ));
+        };
+        let result: Result<SimRun, String> =
+            serde_json::from_slice(&json).context("cannot read the result of the simulation")?;
+        let run = result.map_err(anyhow::Error::msg)?;
+        Ok(SimRun { output: if job.watch.trace { output()? } else { String::new() }, ..run })
+    }
+}
+
+fn last_lines(text: &str) -> String {
+    let lines = Vec::from_iter(text.lines().filter(|line| !line.is_empty()));
+    lines[lines.len().saturating_sub(SHOWN_LINES)..].join("\n")
+}

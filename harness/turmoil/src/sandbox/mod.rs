@@ -1,0 +1,90 @@
+//! The thread of a simulation: it has virtual time and seeded random numbers, and it must not reach the real world.
+//!
+//! turmoil alone controls only tokio's clock and its own sockets. `HashMap`, `select!`, `rand` and the clocks of the standard
+//! library would still differ from run to run.
+
+#[expect(unsafe_code, reason = "it replaces functions of the C library")]
+mod interposed;
+mod panics;
+mod place;
+#[expect(unsafe_code, reason = "only a signal can ask another thread where it is")]
+mod watchdog;
+
+use std::cell::{Cell, RefCell};
+use std::sync::OnceLock;
+use std::thread;
+use std::time::{Duration, SystemTime};
+
+use ordalia_sim::Rng;
+pub(crate) use panics::{Panic, take_panics};
+
+/// Ends the process with the reason why its run says nothing about the system.
+pub(crate) type Fail = fn(String) -> !;
+
+static FAIL: OnceLock<Fail> = OnceLock::new();
+
+/// The wall clock at the start of each simulation: 2025-01-01.
+pub(crate) const EPOCH: Duration = Duration::from_secs(1_735_689_600);
+
+/// As much as a main thread has, because the futures of a debug build are large.
+const STACK_BYTES: usize = 8 << 20;
+
+// None of these has a destructor, so they can be read at any time in the life of a thread.
+thread_local! {
+    /// The virtual time since the start of the simulation. `None` on all other threads.
+    static NOW: Cell<Option<Duration>> = const { Cell::new(None) };
+    static RANDOM: RefCell<Option<Rng>> = const { RefCell::new(None) };
+}
+
+/// Runs a simulation on a new thread, whose hash keys and generators are not seeded yet. It is called once in a process.
+///
+/// `fail` is called if the simulation leaves the sandbox, or does not call [`set_time`] for `step_limit` of real time.
+pub(crate) fn run<T: Send>(
+    seed: u64,
+    step_limit: Duration,
+    fail: Fail,
+    simulate: impl FnOnce() -> Result<T, String> + Send,
+) -> Result<T, String> {
+    FAIL.get_or_init(|| fail);
+    panics::record();
+    let inside = || {
+        watchdog::watch_this_thread(step_limit)?;
+        RANDOM.set(Some(Rng::of_setting(seed, "getrandom")));
+        set_time(Duration::ZERO);
+        let result = check_linked().and_then(|()| panics::catch(simulate));
+        NOW.set(None);
+        watchdog::stop();
+        result
+    };
+    thread::scope(|scope| {
+        let thread = thread::Builder::new().name("simulation".to_owned()).stack_size(STACK_BYTES);
+        let running =
+            thread.spawn_scoped(scope, inside).map_err(|why| format!("cannot start a thread: {why}"))?;
+        running.join().unwrap_or_else(|_| Err("the thread of the simulation panicked".to_owned()))
+    })
+}
+
+/// Sets the clocks of the standard library on this thread.
+pub(crate) fn set_time(now: Duration) {
+    NOW.set(Some(now));
+    watchdog::feed();
+}
+
+/// Checks that the linker has preferred our functions to those of the C library.
+fn check_linked() -> Result<(), String> {
+    let is_linked = SystemTime::now() == SystemTime::UNIX_EPOCH + EPOCH && interposed::is_exported();
+    let why = "the clock and `getrandom` of this program cannot be replaced; link it dynamically with the GNU C library";
+    is_linked.then_some(()).ok_or_else(|| why.to_owned())
+}
+
+/// Ends the run if this thread simulates. `what` completes "the service", and `advice` says what to do instead.
+fn forbid(what: &str, advice: &str) {
+    if NOW.take().is_some() {
+        watchdog::stop();
+        fail(format!("the service {what}, at\n{}\n{advice}", place::here()));
+    }
+}
+
+fn fail(why: String) -> ! {
+    FAIL.wait()(why)
+}
