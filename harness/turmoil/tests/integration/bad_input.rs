@@ -1,0 +1,86 @@
+//! A service that leaves the simulation gets no verdict, but the place in its code.
+
+use std::time::Duration;
+
+use crate::register::{Correct, Quirk, Store};
+use crate::{assert_fails, short};
+
+const NO_VERDICT: &str = "the test has no verdict";
+const HERE: &str = "tests/integration/bad_input.rs";
+
+/// Defines a test of a service whose nodes run `$body`.
+macro_rules! refused {
+    ($name:ident, $body:expr, $parts:expr) => {
+        #[test]
+        fn $name() {
+            struct Bad;
+            impl Quirk for Bad {
+                async fn in_node() {
+                    let _ = $body;
+                }
+            }
+            assert_fails(
+                short::<Store<Bad>>("none").seeds(0..1),
+                &[[NO_VERDICT].as_slice(), &$parts].concat(),
+            );
+        }
+    };
+}
+
+refused!(
+    a_socket_of_tokio,
+    tokio::net::TcpStream::connect("127.0.0.1:1").await,
+    ["opens a real socket", HERE]
+);
+refused!(a_socket_of_std, std::net::UdpSocket::bind("127.0.0.1:0"), ["opens a real socket", HERE]);
+refused!(a_thread, tokio::task::spawn_blocking(|| ()).await, ["starts a thread", HERE]);
+refused!(a_sleep, std::thread::sleep(Duration::from_millis(1)), ["with a sleep", HERE]);
+refused!(a_real_file, std::fs::write("/nonexistent/log", ""), ["the real file /nonexistent/log", HERE]);
+refused!(a_real_read_of_the_data, std::fs::read("/data/log"), ["the real file /data/log", HERE]);
+refused!(an_exit, std::process::exit(3), ["ended without a result", "3"]);
+
+struct Deadlock;
+impl Quirk for Deadlock {
+    const STEP_LIMIT: Duration = Duration::from_secs(2);
+
+    async fn in_node() {
+        let (_sender, receiver) = std::sync::mpsc::channel::<()>();
+        receiver.recv().unwrap();
+    }
+}
+
+#[test]
+fn a_blocked_thread() {
+    assert_fails(short::<Store<Deadlock>>("none").seeds(0..1), &[NO_VERDICT, "blocks the thread", HERE]);
+}
+
+struct BrokenClient;
+impl Quirk for BrokenClient {
+    fn in_client() {
+        panic!("a typo");
+    }
+}
+
+#[test]
+fn a_panic_of_the_client_is_not_blamed_on_the_nodes() {
+    assert_fails(short::<Store<BrokenClient>>("none"), &[NO_VERDICT, "the client panicked", HERE, "a typo"]);
+}
+
+struct WithoutStatus;
+impl Quirk for WithoutStatus {
+    const ELECTION_TIMEOUT: Option<Duration> = Some(Duration::from_millis(100));
+}
+
+#[test]
+fn an_election_needs_a_status_with_a_leader() {
+    assert_fails(
+        short::<Store<WithoutStatus>>("none").seeds(0..1),
+        &[NO_VERDICT, "not ready", "role \"leader\""],
+    );
+}
+
+#[test]
+fn a_fault_that_turmoil_lacks_is_refused_by_name() {
+    assert_fails(short::<Store<Correct>>("pause"), &[NO_VERDICT, "pause faults are not supported"]);
+    assert_fails(short::<Store<Correct>>("power-loss:torn"), &[NO_VERDICT, "a part of the unsynced data"]);
+}
