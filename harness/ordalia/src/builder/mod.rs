@@ -116,10 +116,18 @@ impl<Driver> Test<Driver> {
         }
     }
 
+    /// The command that runs the running test function again with only this seed.
+    fn repeat_command(&self, seed: u64) -> String {
+        // A service for another engine is usually behind a feature. Without it, cargo would run no test, and succeed.
+        let has_engine = self.catalog.targets().iter().any(|target| target.engine().is_some());
+        let features = if has_engine { "--all-features " } else { "" };
+        format!("{SEED}={seed} cargo test {features}{}", test_function()).trim_end().to_owned()
+    }
+
     /// Writes the report of a run, and returns its summary: the verdict, the finding and the path of the page.
     fn report(&self, run: &RunDirectory, seed: u64) -> Result<String, Failure> {
         let reporter =
-            Reporter { commands: vec![("repeat", repeat_command(seed))], ..self.catalog.reporter(run) };
+            Reporter { commands: vec![("repeat", self.repeat_command(seed))], ..self.catalog.reporter(run) };
         Ok(reporter.draw_with_summary(run)?)
     }
 }
@@ -127,11 +135,6 @@ impl<Driver> Test<Driver> {
 /// The name of the running test function, which the test harness gives to its thread. It is empty elsewhere.
 fn test_function() -> String {
     std::thread::current().name().filter(|name| *name != "main").unwrap_or_default().to_owned()
-}
-
-/// The command that runs the running test function again with only this seed.
-fn repeat_command(seed: u64) -> String {
-    format!("{SEED}={seed} cargo test {}", test_function()).trim_end().to_owned()
 }
 
 /// Panics unless the test was run and has no failure to describe.

@@ -10,7 +10,7 @@ use ordalia_runner::{PANICKED, Silent};
 use ordalia_store::plan::{Mode, TestPlan};
 use tokio::sync::watch;
 
-use super::{Test, conclude, repeat_command, test_function};
+use super::{Test, conclude, test_function};
 use crate::catalog::Files;
 use crate::test::RealTest;
 use crate::{Catalog, Failure};
@@ -83,7 +83,7 @@ impl Test<Real> {
         let (results, (_sender, never)) = (std::path::absolute(&self.results)?, watch::channel(false));
         for seed in self.chosen_seeds()? {
             let (plan, command) =
-                (TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) }, repeat_command(seed));
+                (TestPlan { mode: Mode::Real, ..self.plan.with_seed(seed) }, self.repeat_command(seed));
             let test = RealTest::new(&self.catalog, &plan, &results)?;
             let test = test.in_test_function(&self.catalog, &test_function(), command.clone())?;
             let (run, verdict) = test.run(&Silent, never.clone())?;

@@ -7,10 +7,10 @@ use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_node::Node;
 
-use super::{Test, conclude, repeat_command};
+use super::{Test, conclude};
 use crate::catalog::TargetEntry;
 use crate::sweep::{DETERMINISM, Sweep, processors};
-use crate::test::{SimTest, SimTests, fault_lines, keep, shrink};
+use crate::test::{SimTest, SimTests, command_for_file, fault_lines, keep, shrink};
 use crate::{Catalog, Failure};
 
 /// Marks a [`Test`] that runs in the simulator.
@@ -75,7 +75,7 @@ impl Test<Simulated> {
         match swept.failures.first().or(swept.unknowns.first()) {
             Some((seed, checker, why)) if checker == DETERMINISM => Ok(Some(format!(
                 "seed {seed} is not deterministic: {why}\n\nrepeat      {}",
-                repeat_command(*seed)
+                self.repeat_command(*seed)
             ))),
             Some((seed, checker, why)) => {
                 let details = self.describe(
@@ -91,7 +91,7 @@ impl Test<Simulated> {
 
     /// Stores a run that is not valid, and describes it. It is shrunk first if a checker has `failed`.
     fn describe(&self, mut test: SimTest, seed: u64, failed: Option<&str>) -> Result<String, Failure> {
-        let (budget, command) = (self.plan.budget(), repeat_command(seed));
+        let (budget, command) = (self.plan.budget(), self.repeat_command(seed));
         if let Some(checker) = failed {
             test = test.with(&shrink(&test, &[checker], &budget, self.driver.shrink_time)?.settings);
         }
@@ -106,8 +106,12 @@ impl Test<Simulated> {
         ];
         let schedule: String = faults.iter().flat_map(|fault| ["  ", fault, "\n"]).collect();
         let summary = self.report(&kept.directory, seed)?;
+        let real = match self.catalog.find_target(&self.plan.target)?.engine() {
+            Some(_) => format!("\nreal        {}", command_for_file(kept.directory.root())?),
+            None => String::new(),
+        };
         Ok(format!(
-            "{title} {}\n{schedule}  with {}\n\n{summary}repeat      {command}",
+            "{title} {}\n{schedule}  with {}\n\n{summary}repeat      {command}{real}",
             sizes.join(", "),
             test.described()
         ))

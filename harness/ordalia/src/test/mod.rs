@@ -33,7 +33,7 @@ pub(crate) use scope::{check_schedule, simulated as simulated_scope};
 pub use shrinking::{fault_lines, shrink, shrink_if};
 pub use simulated::{SimTest, SimTests};
 pub(crate) use stored::target_of;
-pub use stored::{INTERACTIVE, info_of, plan_of, read_info, repeated};
+pub use stored::{INTERACTIVE, command_for_file, info_of, plan_of, read_info, repeated};
 
 use crate::Failure;
 

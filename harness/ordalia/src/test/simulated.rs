@@ -92,6 +92,9 @@ impl SimTest {
         let (workload, nodes) = (Some(workload), Some(settings.nodes));
         let plan = TestPlan { workload, nodes, ..target_of(&settings.target) };
         let (target, Resolved { workload, .. }) = resolve_simulated(catalog, &plan)?;
+        if target.engine().is_some() {
+            check_schedule(&simulated_scope(&target, &plan), &settings.schedule)?;
+        }
         Ok(Self { target, workload, settings, command })
     }
 

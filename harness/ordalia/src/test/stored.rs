@@ -87,6 +87,21 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
     }
 }
 
+/// The command that repeats the stored run of an [engine](crate::catalog::Engine) with the real build of its service. It has
+/// `FILE.toml` in place of the target file, which also gives that build its bugs and options.
+///
+/// # Errors
+/// Fails if the directory has no run.
+pub fn command_for_file(directory: &Path) -> Result<String, Failure> {
+    let plan = TestPlan {
+        target: "FILE.toml".to_owned(),
+        bugs: Vec::new(),
+        options: Default::default(),
+        ..repeated(directory)?
+    };
+    Ok(plan.command("ordalia").to_string())
+}
+
 /// The plan that repeats a stored run with real processes and the same fault schedule.
 ///
 /// # Errors

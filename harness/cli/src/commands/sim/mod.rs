@@ -11,12 +11,13 @@ use std::time::Duration;
 
 use ordalia::Catalog;
 use ordalia::Failure;
-use ordalia::test::{Kept, RealTest, SimTest, SimTests, info_of, keep, repeat_command, repeated};
+use ordalia::test::{
+    Kept, RealTest, SimTest, SimTests, command_for_file, info_of, keep, repeat_command, repeated,
+};
 use ordalia_checker::{Budget, Verdict};
 use ordalia_history::verdict::text::many;
 use ordalia_runner::Silent;
 use ordalia_store::campaign::not_valid;
-use ordalia_store::plan::TestPlan;
 use ordalia_store::record::RunDirectory;
 pub use sweeping::merge;
 use tokio::sync::watch;
@@ -137,14 +138,10 @@ fn repeat(
     let plan = repeated(directory.root())?;
     let target = catalog.find_target(&plan.target)?;
     if target.engine().is_some() {
-        // Bugs and options are built into this program. The real build gets them from its file.
-        let plan = TestPlan {
-            target: "FILE.toml".to_owned(),
-            bugs: Vec::new(),
-            options: Default::default(),
-            ..plan
-        };
-        note!("to repeat it with the real build, from its target file: {}", plan.command("ordalia"));
+        note!(
+            "to repeat it with the real build, from its target file: {}",
+            command_for_file(directory.root())?
+        );
         return Ok(());
     }
     if (target.topology.invariants)().iter().any(|info| info.name == checker) {
