@@ -13,7 +13,11 @@ use ordalia::node::{Body, NodeId, Refusal};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::time::{Instant, timeout_at};
 
-use crate::Service;
+use crate::{Service, sandbox};
+
+/// The kind of error if the client's `invoke` has returned an error that is no refusal.
+pub(super) const FAILED: &str = "invoke-failed";
+pub(super) const TIMEOUT: &str = "timeout";
 
 /// A request of a client thread to a node.
 pub(super) struct Call {
@@ -60,7 +64,7 @@ impl Calls {
         let idle: Rc<RefCell<BTreeMap<(Thread, NodeId), S::Client>>> = Rc::default();
         while let Some(call) = self.calls.recv().await {
             let (idle, replies) = (Rc::clone(&idle), Rc::clone(&self.replies));
-            tokio::task::spawn_local(async move {
+            sandbox::spawn(async move {
                 let key = (call.thread, call.node);
                 let mut client = idle.borrow_mut().remove(&key);
                 let reply = perform::<S>(&call, &mut client).await;
@@ -87,7 +91,7 @@ async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Rep
         Err(refusal) => return Reply::Refused(refusal),
     };
     let deadline = Instant::now() + call.timeout;
-    let timed_out = |_| OpError::with_text("timeout", format!("no answer within {:?}", call.timeout));
+    let timed_out = |_| OpError::with_text(TIMEOUT, format!("no answer within {:?}", call.timeout));
     let client = match client {
         Some(client) => client,
         None => match timeout_at(deadline, S::connect(call.node)).await.map_err(timed_out) {
@@ -100,7 +104,7 @@ async fn perform<S: Service>(call: &Call, client: &mut Option<S::Client>) -> Rep
         Ok(Ok(answer)) => Reply::Answer(Body::of(&answer)),
         Ok(Err(why)) => match why.downcast::<Refusal>() {
             Ok(refusal) => Reply::Refused(*refusal),
-            Err(why) => Reply::Lost(OpError::with_text("connection-closed", explain(&*why))),
+            Err(why) => Reply::Lost(OpError::with_text(FAILED, explain(&*why))),
         },
         Err(timeout) => Reply::Lost(timeout),
     }

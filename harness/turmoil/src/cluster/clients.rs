@@ -8,6 +8,7 @@ use ordalia::history::{Event, nanos};
 use ordalia::node::{Body, NodeId};
 use ordalia_sim::{Happened, SimSettings};
 
+use super::blame::RETRIES;
 use super::calls::{Call, Caller};
 use super::{Cluster, Result};
 
@@ -16,17 +17,18 @@ pub(super) struct Clients<'a> {
     /// How long a client waits for an answer.
     pub(super) timeout: Duration,
     routing: Routing,
-    caller: Caller,
+    pub(super) caller: Caller,
     open: BTreeMap<Thread, Open>,
 }
 
 /// An operation in progress.
-struct Open {
+pub(super) struct Open {
     /// The index of its invocation in the history, which names it in the trace.
     number: u64,
-    node: NodeId,
-    op: Op,
-    request: Body,
+    pub node: NodeId,
+    pub op: Op,
+    pub request: Body,
+    pub invoked_ns: u64,
 }
 
 impl Clients<'_> {
@@ -79,37 +81,42 @@ impl Cluster<'_> {
             request: request.clone(),
             timeout: self.clients.timeout,
         });
-        self.clients.open.insert(thread, Open { number, node, op, request });
+        self.clients.open.insert(thread, Open { number, node, op, request, invoked_ns: now_ns });
     }
 
     /// Records the operations that have ended in the last step.
     pub(super) fn complete_operations(&mut self) {
         for (thread, reply) in self.clients.caller.take_replies() {
-            if let Some(open) = self.clients.open.remove(&thread) {
-                self.complete(thread, &open, reply);
+            if thread == RETRIES {
+                self.blame.is_retry_answered = Some(reply.is_answered());
+            } else if let Some(open) = self.clients.open.remove(&thread) {
+                self.complete(thread, open, reply);
             }
         }
     }
 
-    fn complete(&mut self, thread: Thread, open: &Open, reply: Reply) {
+    fn complete(&mut self, thread: Thread, open: Open, reply: Reply) {
         let now_ns = self.log.load_ns();
         if !reply.is_answered() {
             self.clients.routing.failed(thread, now_ns);
         }
-        let completion = self.workload.complete(&open.op, &open.request, reply);
+        let (mut completion, Open { number, node, .. }) =
+            (self.workload.complete(&open.op, &open.request, reply), &open);
+        let (number, node) = (*number, *node);
+        self.blame.inspect(open, &mut completion, now_ns);
         self.log.trace(|| {
             let result =
                 completion.error.as_ref().map_or_else(|| completion.value.to_string(), ToString::to_string);
             // The trace does not see inside of a node, so it has no event for the reply.
             Happened::Ended {
                 thread,
-                call: open.number,
+                call: number,
                 text: format!("{:?}: {result}", completion.kind),
                 replied: false,
             }
         });
         if let Some(event) = self.clients.interpreter.complete(now_ns, thread, completion) {
-            self.log.record(Event { node: Some(open.node.to_string().into()), ..event });
+            self.log.record(Event { node: Some(node.to_string().into()), ..event });
         }
     }
 }

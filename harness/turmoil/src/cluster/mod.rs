@@ -1,5 +1,6 @@
 //! One run. turmoil runs all hosts for one tick, and between its steps the test invokes operations, moves packets and injects faults.
 
+mod blame;
 mod calls;
 mod clients;
 mod nemesis;
@@ -13,6 +14,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::mem::ManuallyDrop;
 use std::time::{Duration, SystemTime};
 
+use blame::Blame;
 use clients::Clients;
 use nemesis::Faults;
 use network::Network;
@@ -54,6 +56,7 @@ struct Cluster<'a> {
     hosts: Vec<Host>,
     network: Network,
     clients: Clients<'a>,
+    blame: Blame,
     statuses: Statuses,
     faults: Faults,
     log: Log,
@@ -81,6 +84,7 @@ impl<'a> Cluster<'a> {
             election_timeout: S::ELECTION_TIMEOUT,
             hosts,
             clients: Clients::new(settings, caller),
+            blame: Blame::default(),
             statuses,
             faults: Faults::new(&settings.schedule),
             log: Log { run, watch, digest: DefaultHasher::new(), has_load_begun: false },
@@ -90,10 +94,9 @@ impl<'a> Cluster<'a> {
     /// Advances the virtual time by one tick.
     fn step(&mut self) -> Result {
         self.network.deliver(&self.sim, &mut self.log);
-        self.sim.step().map_err(|why| format!("turmoil failed: {why}"))?;
+        sandbox::step(&mut self.sim)?;
         self.log.run.effort.virtual_ns += nanos(TICK);
         self.log.run.effort.events += 1;
-        sandbox::set_time(self.sim.elapsed());
         self.notice_deaths()?;
         self.complete_operations();
         self.sample_status();

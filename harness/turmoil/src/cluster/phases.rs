@@ -28,12 +28,14 @@ impl<'a> Cluster<'a> {
         let heal = self.phase("heal", Self::heal)?;
         let has_recovered = self.log.run.info.heal.insert(heal).problems.is_empty();
         self.phase(Phase::FINAL, |cluster| cluster.final_phase(has_recovered))?;
+        self.blame.check_client(!self.log.run.info.deaths.is_empty() || !has_recovered)?;
         // The history and the measurements end before the probe.
         let (events, samples, links) =
             (self.log.run.events.len(), self.log.run.status.len(), self.network.totals());
         if let Some(load) = load.filter(|_| has_recovered) {
             self.log.run.info.probe = self.probe(load)?;
         }
+        self.log.run.info.retries = self.retry_timeouts()?;
         self.log.run.events.truncate(events);
         self.log.run.status.truncate(samples);
         Ok(SimRun { links, ..self.log.take() })
@@ -72,7 +74,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn heal(&mut self) -> Result<HealInfo> {
-        self.stop_faults();
+        self.stop_faults()?;
         self.start_all();
         let begun_ns = self.log.now_ns();
         self.wait_until(self.settings.liveness.max(HEAL_LIMIT), Self::is_ready)?;

@@ -28,13 +28,13 @@ enum Basis {
     Deadline,
 }
 
-/// Replaces each finding about time that the record explains. The simulator has no stalls and no external clients.
+/// Replaces each finding about time that the record explains. A simulated run has no stalls, and only that of an async service has retries.
 pub(super) fn withdraw_explained(
     run: &Replayed<'_>,
     checkers: &[Box<dyn Checker>],
     verdict: &mut TestVerdict,
 ) {
-    if run.info.simulated {
+    if run.info.simulated && run.info.retries.is_empty() {
         return;
     }
     let evidence = Evidence::new(run.info, run.schedule, run.history);

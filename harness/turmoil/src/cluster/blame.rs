@@ -1,0 +1,87 @@
+//! Keeps the mistakes of a client, and a timeout that is too short, from being held against the nodes.
+//!
+//! The rules are those for external systems in `harness/docs/verdicts.md`.
+
+use std::collections::BTreeMap;
+
+use ordalia::generator::{Completion, Thread};
+use ordalia::history::{EventType, OpError, Value};
+use ordalia::node::{Body, NodeId};
+use ordalia_store::record::{Doubt, Fits, MALFORMED_ANSWER, Retry};
+
+use super::calls::{Call, FAILED, TIMEOUT};
+use super::clients::Open;
+use super::{Cluster, Result};
+
+/// The thread of the requests that are repeated. No client has its number.
+pub(super) const RETRIES: Thread = Thread::MAX;
+
+/// What the completions of a run say about its client.
+#[derive(Default)]
+pub(super) struct Blame {
+    fits: Fits,
+    /// The operations whose answers the workload could not read, each with the reason.
+    malformed: Vec<(Open, String)>,
+    /// For each kind of operation, the last one if the client failed in it, with the reason.
+    failed: BTreeMap<&'static str, (Open, String)>,
+    /// For each node and kind of operation, the last request if it timed out.
+    timed_out: BTreeMap<(NodeId, &'static str), Body>,
+    /// Whether the present retry was answered, once it has ended.
+    pub(super) is_retry_answered: Option<bool>,
+}
+
+impl Blame {
+    /// Looks at a completion before it is recorded. An answer that the workload cannot read becomes a malformed one.
+    pub(super) fn inspect(&mut self, open: Open, completion: &mut Completion, now_ns: u64) {
+        let (f, key) = (open.op.f, open.op.key.as_ref());
+        self.failed.remove(f);
+        self.timed_out.remove(&(open.node, f));
+        let text = completion.error.as_ref().and_then(|error| error.text.clone()).unwrap_or_default();
+        match completion.error.as_ref().map(|error| error.kind.as_str()) {
+            None if completion.kind == EventType::Ok => self.fits.note(f, key, &completion.value, now_ns),
+            Some(kind) if OpError::is_refusal(kind) => self.fits.note(f, key, &Value::Null, now_ns),
+            Some(Completion::UNEXPECTED_ANSWER) => {
+                let text =
+                    format!("the answer {text} lacks the result of this request, or has it in another form");
+                completion.error = Some(OpError::with_text(MALFORMED_ANSWER, text.clone()));
+                self.malformed.push((open, text));
+            }
+            Some(FAILED) => drop(self.failed.insert(f, (open, text))),
+            Some(TIMEOUT) => drop(self.timed_out.insert((open.node, f), open.request)),
+            _ => {}
+        }
+    }
+
+    /// Fails if the client has never made sense of a kind of answer. A cluster that is broken explains its failures.
+    pub(super) fn check_client(&self, is_broken: bool) -> Result {
+        let never_fitted = |(open, _): &&(Open, String)| {
+            self.fits.doubt(open.op.f, open.op.key.as_ref(), open.invoked_ns) == Some(Doubt::NeverFitted)
+        };
+        let mut suspects = self.malformed.iter().chain(self.failed.values().filter(|_| !is_broken));
+        suspects.find(never_fitted).map_or(Ok(()), |(Open { request, node, .. }, why)| {
+            Err(format!("Service::invoke has never worked for a request such as {request} to {node}: {why}"))
+        })
+    }
+}
+
+impl Cluster<'_> {
+    /// Sends the requests that have timed out last once more, with ten times the timeout. That tells a slow node from one that hangs.
+    pub(super) fn retry_timeouts(&mut self) -> Result<Vec<Retry>> {
+        let usual = self.settings.client_timeout;
+        let timeout = usual.saturating_mul(10).min(self.settings.liveness).max(usual);
+        let timed_out = std::mem::take(&mut self.blame.timed_out);
+        let retry = |((node, f), request): ((NodeId, &str), Body)| {
+            let begun_ns = self.log.now_ns();
+            self.clients.caller.begin(Call { thread: RETRIES, node, request, timeout });
+            self.wait_until(timeout.saturating_add(usual), |cluster| {
+                cluster.blame.is_retry_answered.is_some()
+            })?;
+            let (waited_ms, answered) = (
+                (self.log.now_ns() - begun_ns) / 1_000_000,
+                self.blame.is_retry_answered.take() == Some(true),
+            );
+            Ok(Retry { node: node.to_string(), f: f.to_owned(), waited_ms, answered, early: false })
+        };
+        timed_out.into_iter().map(retry).collect()
+    }
+}
