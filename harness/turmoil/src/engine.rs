@@ -1,7 +1,9 @@
 //! A service as a target of a catalog.
 
-use std::any::type_name;
+use std::any::TypeId;
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use ordalia::Catalog;
 use ordalia::catalog::{Engine, TargetEntry};
@@ -16,7 +18,8 @@ use crate::{Service, cluster, sandbox};
 /// The entry of the service `S` for [`Catalog::with_entry`]. In a test, call it on the thread of the test.
 pub fn target<S: Service>() -> TargetEntry {
     let engine = Turmoil {
-        service: type_name::<S>(),
+        service: TypeId::of::<S>(),
+        turn: AtomicU64::new(0),
         launcher: Launcher::of_this_thread(),
         run: |job, workload, fail| {
             let Job { settings, watch, .. } = job;
@@ -72,10 +75,22 @@ type Run = fn(&Job, &(dyn Fn() -> Box<dyn Workload> + Sync), sandbox::Fail) -> R
 
 #[derive(Debug)]
 struct Turmoil {
-    /// The type of the service. Two services in one test function may have the same name.
-    service: &'static str,
+    service: TypeId,
+    /// The value of [`TURNS`] when its test began.
+    turn: AtomicU64,
     launcher: Launcher,
     run: Run,
+}
+
+thread_local! {
+    /// How many tests have begun on this thread. A function may have several, and a new process must reach the right one.
+    static TURNS: Cell<u64> = const { Cell::new(0) };
+}
+
+impl Turmoil {
+    fn test(&self) -> String {
+        format!("{} of {:?}", self.turn.load(Relaxed), self.service)
+    }
 }
 
 impl Engine for Turmoil {
@@ -84,14 +99,14 @@ impl Engine for Turmoil {
     }
 
     fn simulate(&self, settings: &SimSettings, workload: &str, watch: Watch) -> anyhow::Result<SimRun> {
-        let (service, workload) = (self.service.to_owned(), workload.to_owned());
-        self.launcher.run(&Job { service, workload, settings: settings.clone(), watch })
+        let (test, workload) = (self.test(), workload.to_owned());
+        self.launcher.run(&Job { test, workload, settings: settings.clone(), watch })
     }
 
     fn take_over(&self, catalog: &Catalog) -> bool {
+        self.turn.store(TURNS.replace(TURNS.get() + 1), Relaxed);
         let Some(job) = Job::of_this_process() else { return false };
-        if let Some(workload) =
-            catalog.find_workload(&job.workload).ok().filter(|_| job.service == self.service)
+        if let Some(workload) = catalog.find_workload(&job.workload).ok().filter(|_| job.test == self.test())
         {
             let make = || (workload.make)(&job.settings.workload());
             Job::finish(&(self.run)(&job, &make, |why| Job::finish(&Err(why))));

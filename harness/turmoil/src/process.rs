@@ -5,9 +5,10 @@
 
 use std::ffi::OsString;
 use std::fs::{self, File};
-use std::os::unix::process::CommandExt;
+use std::os::unix::process::{CommandExt, parent_id};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
+use std::sync::OnceLock;
 use std::{env, thread};
 
 use anyhow::{Context, anyhow, ensure};
@@ -23,11 +24,14 @@ const OUTPUT: &str = "output.log";
 /// How many of the last lines of its output are shown if a process fails.
 const SHOWN_LINES: usize = 15;
 
+/// The process that waits for the result of this one.
+static PARENT: OnceLock<u32> = OnceLock::new();
+
 /// The one run of a process.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Job {
-    /// The name of the type of the service.
-    pub service: String,
+    /// Which test of the program it belongs to.
+    pub test: String,
     pub workload: String,
     pub settings: SimSettings,
     pub watch: Watch,
@@ -37,6 +41,7 @@ impl Job {
     /// The job for which this process was started, if any.
     pub(crate) fn of_this_process() -> Option<Self> {
         let file = directory()?.join(JOB);
+        PARENT.get_or_init(parent_id);
         let job =
             fs::read(&file).map_err(anyhow::Error::from).and_then(|json| Ok(serde_json::from_slice(&json)?));
         Some(job.unwrap_or_else(|why| {
@@ -47,7 +52,13 @@ impl Job {
 
     /// Hands over the result, and ends the process without running destructors. The service may still hold locks.
     pub(crate) fn finish(result: &Result<SimRun, String>) -> ! {
-        let file = directory().unwrap_or_default().join(RESULT);
+        let directory = directory().unwrap_or_default();
+        if PARENT.get() != Some(&parent_id()) {
+            // Nobody else would remove the files. They are named, because the variable might be set to anything.
+            [JOB, OUTPUT].iter().for_each(|name| drop(fs::remove_file(directory.join(name))));
+            std::process::exit(fs::remove_dir(directory).is_err().into());
+        }
+        let file = directory.join(RESULT);
         let written = serde_json::to_vec(result).map_err(Into::into).and_then(|json| fs::write(file, json));
         let written =
             written.inspect_err(|why| eprintln!("cannot write the result of the simulation: {why}"));
@@ -108,6 +119,7 @@ impl Launcher {
         let result: Result<SimRun, String> =
             serde_json::from_slice(&json).context("cannot read the result of the simulation")?;
         let run = result.map_err(anyhow::Error::msg)?;
+        let output = || output().map(|text| text.trim_start_matches("\nrunning 1 test\n").to_owned());
         Ok(SimRun { output: if job.watch.trace { output()? } else { String::new() }, ..run })
     }
 }

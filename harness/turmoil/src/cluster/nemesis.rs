@@ -10,7 +10,7 @@ use ordalia_nemesis::{
 use ordalia_sim::Happened;
 use serde_json::json;
 
-use super::{Cluster, TICK};
+use super::{Cluster, Result, TICK};
 
 /// The nemesis, and what is needed of its current faults.
 pub(super) struct Faults {
@@ -37,8 +37,12 @@ impl Cluster<'_> {
     }
 
     /// Ends all faults. No fault begins after that.
-    pub(super) fn stop_faults(&mut self) {
+    pub(super) fn stop_faults(&mut self) -> Result {
+        // One that has just begun must last for a tick too.
+        self.faults.alarms.clear();
+        self.step()?;
         self.faults.nemesis.planned().for_each(|fault| self.advance_fault(fault, Input::Stop));
+        Ok(())
     }
 
     /// Continues the faults whose wait is over. Their next wait takes at least a tick, so no fault ends before a node has felt it.
@@ -83,7 +87,7 @@ impl Cluster<'_> {
                     ..Outcome::default()
                 }
             }
-            // Only a stored test that was edited gets here.
+            // Such schedules are refused before the start.
             _ => Outcome::failed("turmoil has no such fault"),
         }
     }

@@ -134,6 +134,12 @@ impl Paths {
         });
         let path = self.links.entry(link).or_default();
         path.count(sent.protocol());
+        if path.state.cut.is_some() && matches!(sent.protocol(), Protocol::Udp(_)) {
+            // Nothing repeats a datagram. turmoil cannot drop a single packet, so this one is held for ever.
+            log.trace(|| Happened::Lost { node: link.from, to: link.to, message: number });
+            path.totals.dropped += 1;
+            return Packet { number, link: Some(link), due_ns: u64::MAX };
+        }
         let delay_ms = path.state.delay_ms.saturating_add(self.rng.up_to(path.state.jitter_ms));
         let latency_ns =
             self.rng.latency(self.environment.link).saturating_add(delay_ms.saturating_mul(1_000_000));
@@ -156,7 +162,7 @@ impl Paths {
 
 impl Path {
     fn count(&mut self, packet: &Protocol) {
-        self.hindered += u64::from(!self.changes.is_empty());
+        self.hindered += u64::from(!self.state.is_clear());
         self.totals.connections += u64::from(matches!(packet, Protocol::Tcp(Segment::Syn(_))));
         if let Some(bytes) = payload(packet) {
             self.totals.messages += 1;

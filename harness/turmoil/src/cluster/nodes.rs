@@ -5,6 +5,7 @@
 use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::future::pending;
+use std::io;
 use std::rc::Rc;
 
 use ordalia::node::{NodeConfig, NodeId};
@@ -13,8 +14,9 @@ use ordalia_store::record::{Ending, NodeDeath};
 use tokio::runtime::{Handle, Id};
 use turmoil::fs::shim::std::fs;
 
+use super::calls::explain;
 use super::{Cluster, Result};
-use crate::sandbox::{Panic, take_panics};
+use crate::sandbox::{self, Panic, take_panics};
 use crate::{DATA, Service};
 
 /// A node, as the test sees it.
@@ -30,7 +32,7 @@ pub(super) struct Host {
 struct Shared {
     is_up: Cell<bool>,
     runtime: Cell<Option<Id>>,
-    ending: Cell<Option<Ending>>,
+    ending: Cell<Option<Result<Ending>>>,
 }
 
 impl Host {
@@ -56,13 +58,21 @@ async fn software<S: Service>(config: NodeConfig, shared: Rc<Shared>) -> turmoil
         shared.runtime.set(Some(Handle::current().id()));
         fs::create_dir_all(DATA)?;
         fs::sync_dir("/")?;
-        // A panic is noticed through the hook.
-        if let Ok(result) = tokio::task::spawn_local(S::node(config)).await {
-            let text = result.map_or_else(|why| format!("it failed: {why}"), |()| "it returned".to_owned());
-            shared.ending.set(Some(Ending::Described(text)));
-        }
+        sandbox::spawn(async move { shared.ending.set(Some(ending(S::node(config).await))) });
     }
     pending().await
+}
+
+/// How a node has ended that has returned this.
+fn ending(result: turmoil::Result) -> Result<Ending> {
+    let Err(why) = result else { return Ok(Ending::Described("it returned".to_owned())) };
+    if why.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::AddrInUse) {
+        return Err(format!(
+            "cannot listen at {why}, which is in use. A simulated kill closes only the sockets that are dropped with the tasks, \
+             and not one in a static, a leaked box or a cycle of references"
+        ));
+    }
+    Ok(Ending::Described(format!("it failed: {}", explain(&*why))))
 }
 
 impl Cluster<'_> {
@@ -95,10 +105,13 @@ impl Cluster<'_> {
     /// Records and stops the nodes that have panicked or returned in the last step.
     pub(super) fn notice_deaths(&mut self) -> Result {
         // The first panic of a node is the cause of its others, and of its return.
-        take_panics().into_iter().rev().try_for_each(|panic| self.blame(panic))?;
+        let mut panics = take_panics();
+        panics.dedup_by_key(|panic| panic.runtime);
+        panics.into_iter().rev().try_for_each(|panic| self.blame_panic(panic))?;
         let ended =
             Vec::from_iter(self.hosts.iter().filter_map(|host| Some((host.id, host.shared.ending.take()?))));
         for (node, how) in ended {
+            let how = how.map_err(|why| format!("{node} {why}"))?;
             if !self.log.has_load_begun {
                 return Err(format!("{node} ended before the test began: {how}"));
             }
@@ -110,13 +123,13 @@ impl Cluster<'_> {
         Ok(())
     }
 
-    fn blame(&self, panic: Panic) -> Result {
-        if panic.is_in_turmoil() {
-            return Err(format!("turmoil {panic}"));
+    fn blame_panic(&self, panic: Panic) -> Result {
+        if panic.is_of_simulator() {
+            return Err(format!("the simulator cannot run this service: it {panic}"));
         }
         let has_run = |host: &&Host| panic.runtime.is_some() && host.shared.runtime.get() == panic.runtime;
         let host = self.hosts.iter().find(has_run).ok_or_else(|| format!("the client {panic}"))?;
-        host.shared.ending.set(Some(Ending::Panic { location: panic.location, message: panic.message }));
+        host.shared.ending.set(Some(Ok(Ending::Panic { location: panic.location, message: panic.message })));
         Ok(())
     }
 }

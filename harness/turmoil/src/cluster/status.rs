@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Cluster;
 use super::calls::explain;
-use crate::Service;
+use crate::{Service, sandbox};
 
 const INTERVAL: Duration = Duration::from_millis(50);
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -50,10 +50,7 @@ impl Statuses {
 
     /// Spawns a task for each node, on the current host.
     pub(super) fn poll<S: Service>(&self) {
-        self.0
-            .borrow()
-            .keys()
-            .for_each(|node| drop(tokio::task::spawn_local(self.clone().poll_node::<S>(*node))));
+        self.0.borrow().keys().for_each(|node| sandbox::spawn(self.clone().poll_node::<S>(*node)));
     }
 
     async fn poll_node<S: Service>(self, node: NodeId) {

@@ -14,9 +14,9 @@ use std::ffi::{CStr, c_char, c_int, c_long, c_uint, c_void};
 use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 use std::time::Duration;
 
-use libc::{clockid_t, mode_t, size_t, ssize_t, timespec};
+use libc::{clockid_t, mode_t, size_t, ssize_t, time_t, timespec, timeval};
 
-use super::{EPOCH, NOW, RANDOM, forbid};
+use super::{EPOCH, NOW, RANDOM, forbid, now};
 use crate::DATA;
 
 /// The monotonic clock at the start of a simulation. Services subtract timeouts from it.
@@ -43,11 +43,34 @@ macro_rules! interpose {
 
 interpose! {
     fn clock_gettime(clock: clockid_t, time: *mut timespec) -> c_int {
-        if let Some(now) = NOW.get() {
+        if let Some(now) = now() {
             let is_wall = matches!(clock, libc::CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI);
             let now = now + if is_wall { EPOCH } else { UPTIME };
             // SAFETY: The caller passes a pointer to a `timespec`.
             unsafe { time.write(timespec { tv_sec: now.as_secs().cast_signed(), tv_nsec: now.subsec_nanos().into() }) };
+            return 0;
+        }
+    }
+
+    fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_int {
+        if let Some(now) = now().filter(|_| !time.is_null()).map(|now| now + EPOCH) {
+            // SAFETY: The caller passes a pointer to a `timeval`.
+            unsafe { time.write(timeval { tv_sec: now.as_secs().cast_signed(), tv_usec: now.subsec_micros().into() }) };
+            return 0;
+        }
+    }
+
+    fn time(copy: *mut time_t) -> time_t {
+        if let Some(seconds) = now().map(|now| (now + EPOCH).as_secs().cast_signed()) {
+            // SAFETY: The caller passes null, or a pointer to a `time_t`.
+            unsafe { copy.as_mut() }.into_iter().for_each(|copy| *copy = seconds);
+            return seconds;
+        }
+    }
+
+    fn getentropy(buffer: *mut c_void, length: size_t) -> c_int {
+        // SAFETY: The caller passes a buffer of this length.
+        if unsafe { fill(buffer.cast(), length) } {
             return 0;
         }
     }
@@ -75,6 +98,14 @@ interpose! {
         forbid("starts a thread", THREADS);
     }
 
+    fn posix_spawnp(id: *mut c_int, file: *const c_char, a: usize, b: usize, c: usize, d: usize) -> c_int {
+        forbid(SPAWNS, SPAWN_INSTEAD);
+    }
+
+    fn fork() -> c_int {
+        forbid(SPAWNS, SPAWN_INSTEAD);
+    }
+
     fn nanosleep(span: *const timespec, left: *mut timespec) -> c_int {
         forbid(SLEEPS, SLEEP_INSTEAD);
     }
@@ -85,20 +116,44 @@ interpose! {
 
     fn open(path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
         // SAFETY: The caller passes a C string.
-        unsafe { check_path(path, flags) };
+        unsafe { check_path(path, flags & WRITING != 0) };
     }
 
     fn open64(path: *const c_char, flags: c_int, mode: mode_t) -> c_int {
         // SAFETY: The caller passes a C string.
-        unsafe { check_path(path, flags) };
+        unsafe { check_path(path, flags & WRITING != 0) };
+    }
+
+    // `Path::exists` and `Path::is_file` ask the real disk, even beside turmoil's files.
+    fn statx(directory: c_int, path: *const c_char, flags: c_int, mask: c_uint, result: *mut c_void) -> c_int {
+        // SAFETY: The caller passes a C string or null.
+        unsafe { check_path(path, false) };
+    }
+
+    fn opendir(path: *const c_char) -> *mut c_void {
+        // SAFETY: The caller passes a C string.
+        unsafe { check_path(path, false) };
     }
 
     fn mkdir(path: *const c_char, mode: mode_t) -> c_int {
         // SAFETY: The caller passes a C string.
-        unsafe { check_path(path, libc::O_CREAT) };
+        unsafe { check_path(path, true) };
+    }
+
+    fn unlink(path: *const c_char) -> c_int {
+        // SAFETY: The caller passes a C string.
+        unsafe { check_path(path, true) };
+    }
+
+    fn rename(path: *const c_char, to: *const c_char) -> c_int {
+        // SAFETY: The caller passes a C string.
+        unsafe { check_path(path, true) };
     }
 }
 
+const WRITING: c_int = libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT;
+const SPAWNS: &str = "starts a process";
+const SPAWN_INSTEAD: &str = "No fault would reach it. Leave it out of the simulated build.";
 const THREADS: &str = "A simulation has one thread. `spawn_blocking`, `tokio::fs` and tokio's name lookup start others; \
     use tasks, turmoil::fs and turmoil::net.";
 const SLEEPS: &str = "blocks the thread of the simulator with a sleep";
@@ -129,15 +184,17 @@ unsafe fn fill(buffer: *mut u8, length: usize) -> bool {
 /// Real files may be read, such as a configuration. One that is written would be shared by all nodes, and survive a power loss.
 ///
 /// # Safety
-/// `path` must be a C string.
-unsafe fn check_path(path: *const c_char, flags: c_int) {
-    if NOW.get().is_none() {
+/// `path` must be a C string or null.
+unsafe fn check_path(path: *const c_char, writes: bool) {
+    if NOW.get().is_none() || path.is_null() {
         return;
     }
     // SAFETY: The caller guarantees it.
     let path = unsafe { CStr::from_ptr(path) }.to_string_lossy();
-    let writes = flags & (libc::O_WRONLY | libc::O_RDWR | libc::O_CREAT) != 0 && path != "/dev/null";
-    if writes || std::path::Path::new(path.as_ref()).starts_with(DATA) {
-        forbid(&format!("uses the real file {path}"), "Use the files of turmoil::fs::shim.");
+    if writes && path != "/dev/null" || std::path::Path::new(path.as_ref()).starts_with(DATA) {
+        forbid(
+            &format!("uses the real file {path}"),
+            "Use the functions of turmoil::fs::shim, also in place of the methods of Path.",
+        );
     }
 }

@@ -16,7 +16,7 @@ use std::thread;
 use std::time::{Duration, SystemTime};
 
 use ordalia_sim::Rng;
-pub(crate) use panics::{Panic, take_panics};
+pub(crate) use panics::{Panic, spawn, take_panics};
 
 /// Ends the process with the reason why its run says nothing about the system.
 pub(crate) type Fail = fn(String) -> !;
@@ -33,12 +33,14 @@ const STACK_BYTES: usize = 8 << 20;
 thread_local! {
     /// The virtual time since the start of the simulation. `None` on all other threads.
     static NOW: Cell<Option<Duration>> = const { Cell::new(None) };
+    /// Whether turmoil can be asked for the time. It panics while it sets up a host.
+    static IS_STEPPING: Cell<bool> = const { Cell::new(false) };
     static RANDOM: RefCell<Option<Rng>> = const { RefCell::new(None) };
 }
 
 /// Runs a simulation on a new thread, whose hash keys and generators are not seeded yet. It is called once in a process.
 ///
-/// `fail` is called if the simulation leaves the sandbox, or does not call [`set_time`] for `step_limit` of real time.
+/// `fail` is called if the simulation leaves the sandbox, or does not finish a [`step`] for `step_limit` of real time.
 pub(crate) fn run<T: Send>(
     seed: u64,
     step_limit: Duration,
@@ -50,7 +52,7 @@ pub(crate) fn run<T: Send>(
     let inside = || {
         watchdog::watch_this_thread(step_limit)?;
         RANDOM.set(Some(Rng::of_setting(seed, "getrandom")));
-        set_time(Duration::ZERO);
+        NOW.set(Some(Duration::ZERO));
         let result = check_linked().and_then(|()| panics::catch(simulate));
         NOW.set(None);
         watchdog::stop();
@@ -64,10 +66,27 @@ pub(crate) fn run<T: Send>(
     })
 }
 
-/// Sets the clocks of the standard library on this thread.
-pub(crate) fn set_time(now: Duration) {
-    NOW.set(Some(now));
+/// Takes one step of a simulation, and moves the clocks of the standard library on this thread with it.
+pub(crate) fn step(sim: &mut turmoil::Sim<'_>) -> Result<(), String> {
+    IS_STEPPING.set(true);
+    let stepped = sim.step();
+    IS_STEPPING.set(false);
+    NOW.set(Some(sim.elapsed()));
     watchdog::feed();
+    stepped.map(drop).map_err(|why| format!("turmoil failed: {why}"))
+}
+
+/// The virtual time, if this thread simulates. Within a step it follows tokio's clock of the running host.
+fn now() -> Option<Duration> {
+    let last = NOW.get()?;
+    // tokio may read the clock of the standard library in turn.
+    if !IS_STEPPING.replace(false) {
+        return Some(last);
+    }
+    let now = turmoil::sim_elapsed().unwrap_or(last);
+    IS_STEPPING.set(true);
+    NOW.set(Some(now));
+    Some(now)
 }
 
 /// Checks that the linker has preferred our functions to those of the C library.

@@ -1,10 +1,13 @@
 //! Records the panics of a simulation. tokio catches those of tasks, and tells only who waits for the task.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind, set_hook, take_hook};
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use tokio::runtime::{Handle, Id};
+use tokio::task::{JoinError, spawn_local};
 
 use super::NOW;
 
@@ -19,9 +22,11 @@ pub(crate) struct Panic {
 }
 
 impl Panic {
-    /// Whether turmoil itself has panicked, for example because a host has no port left.
-    pub(crate) fn is_in_turmoil(&self) -> bool {
+    /// Whether the simulator is the cause: turmoil has no port left, say, or its runtime lacks what that of a real process has.
+    pub(crate) fn is_of_simulator(&self) -> bool {
+        const LACKING: [&str; 3] = ["multi-threaded runtime", "signal driver", "IO is disabled"];
         self.location.as_ref().is_some_and(|location| location.contains("/turmoil-0."))
+            || LACKING.iter().any(|part| self.message.contains(part))
     }
 }
 
@@ -35,19 +40,26 @@ thread_local! {
     static PANICS: RefCell<Vec<Panic>> = const { RefCell::new(Vec::new()) };
 }
 
-/// Records all further panics. They are still printed.
+static IS_HOOKED: AtomicBool = AtomicBool::new(false);
+
+/// It is dropped with our hook, when a service sets its own.
+struct Hooked;
+
+impl Drop for Hooked {
+    fn drop(&mut self) {
+        IS_HOOKED.store(false, Relaxed);
+    }
+}
+
+/// Records all further panics, unless that is done already. They are still printed.
 pub(super) fn record() {
-    let print = take_hook();
+    if IS_HOOKED.swap(true, Relaxed) {
+        return;
+    }
+    let (print, hooked) = (take_hook(), Hooked);
     set_hook(Box::new(move |panic| {
-        let message = panic.payload().downcast_ref::<String>().map(String::as_str);
-        let message = message.or_else(|| panic.payload().downcast_ref::<&str>().copied());
-        PANICS.with_borrow_mut(|panics| {
-            panics.push(Panic {
-                runtime: Handle::try_current().ok().map(|runtime| runtime.id()),
-                location: panic.location().map(ToString::to_string),
-                message: message.unwrap_or("without a message").to_owned(),
-            });
-        });
+        let _kept = &hooked;
+        note(panic.payload(), panic.location().map(ToString::to_string));
         // A backtrace reads files, which is not the service's doing.
         let now = NOW.take();
         print(panic);
@@ -55,8 +67,27 @@ pub(super) fn record() {
     }));
 }
 
-/// The panics on this thread since the last call.
+fn note(payload: &(dyn Any + Send), location: Option<String>) {
+    let message = payload.downcast_ref::<String>().map(String::as_str);
+    let message =
+        message.or_else(|| payload.downcast_ref::<&str>().copied()).unwrap_or("without a message").to_owned();
+    let runtime = Handle::try_current().ok().map(|runtime| runtime.id());
+    PANICS.with_borrow_mut(|panics| panics.push(Panic { runtime, location, message }));
+}
+
+/// Spawns a task on the current host. If it unwinds, that is recorded even if no hook was called.
+pub(crate) fn spawn(task: impl Future<Output = ()> + 'static) {
+    let task = spawn_local(task);
+    spawn_local(async {
+        if let Err(Ok(payload)) = task.await.map_err(JoinError::try_into_panic) {
+            note(&*payload, None);
+        }
+    });
+}
+
+/// The panics on this thread since the last call, in order. One may be there twice.
 pub(crate) fn take_panics() -> Vec<Panic> {
+    record();
     PANICS.take()
 }
 

@@ -1,6 +1,7 @@
 //! Ends a simulation whose virtual time does not advance, and says where its thread is.
 
 use std::ffi::c_int;
+use std::os::unix::process::parent_id;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::thread;
 use std::time::Duration;
@@ -28,13 +29,14 @@ pub(super) fn stop() {
     IS_STOPPED.store(true, Relaxed);
 }
 
-/// Ends the process if [`feed`] is not called for `limit`, until [`stop`] is called.
+/// Ends the process if [`feed`] is not called for `limit`, or if its parent ends, until [`stop`] is called.
 pub(super) fn watch_this_thread(limit: Duration) -> Result<(), String> {
     // SAFETY: The handler has the signature that `signal` expects, and `pthread_self` has no preconditions.
     let watched = unsafe {
         libc::signal(libc::SIGUSR2, report as extern "C" fn(c_int) as libc::sighandler_t);
         libc::pthread_self()
     };
+    let parent = parent_id();
     let watch = move || {
         let mut waited = Duration::ZERO;
         while waited < limit {
@@ -42,6 +44,9 @@ pub(super) fn watch_this_thread(limit: Duration) -> Result<(), String> {
             waited = if IS_FED.swap(false, Relaxed) { Duration::ZERO } else { waited + WAIT };
             if IS_STOPPED.load(Relaxed) {
                 return;
+            }
+            if parent_id() != parent {
+                fail("the test has ended".to_owned());
             }
         }
         // SAFETY: The thread is not joined before it has called `stop`, and it has not moved for the whole limit.

@@ -2,6 +2,10 @@
 
 use std::time::Duration;
 
+use ordalia_turmoil::ordalia::node::Value;
+use serde_json::json;
+use turmoil::Result;
+
 use crate::register::{Correct, Quirk, Store};
 use crate::{assert_fails, short};
 
@@ -37,6 +41,14 @@ refused!(a_thread, tokio::task::spawn_blocking(|| ()).await, ["starts a thread",
 refused!(a_sleep, std::thread::sleep(Duration::from_millis(1)), ["with a sleep", HERE]);
 refused!(a_real_file, std::fs::write("/nonexistent/log", ""), ["the real file /nonexistent/log", HERE]);
 refused!(a_real_read_of_the_data, std::fs::read("/data/log"), ["the real file /data/log", HERE]);
+refused!(
+    a_question_to_the_real_disk,
+    std::path::Path::new("/data/log").exists(),
+    ["the real file /data/log", HERE]
+);
+refused!(a_real_removal, std::fs::remove_file("/nonexistent/log"), ["the real file /nonexistent/log", HERE]);
+refused!(a_process, std::process::Command::new("true").status(), ["starts a process", HERE]);
+refused!(blocking_in_place, tokio::task::block_in_place(|| ()), ["cannot run this service", HERE]);
 refused!(an_exit, std::process::exit(3), ["ended without a result", "3"]);
 
 struct Deadlock;
@@ -56,7 +68,7 @@ fn a_blocked_thread() {
 
 struct BrokenClient;
 impl Quirk for BrokenClient {
-    fn in_client() {
+    fn in_client(_: Value) -> Result<Value> {
         panic!("a typo");
     }
 }
@@ -64,6 +76,61 @@ impl Quirk for BrokenClient {
 #[test]
 fn a_panic_of_the_client_is_not_blamed_on_the_nodes() {
     assert_fails(short::<Store<BrokenClient>>("none"), &[NO_VERDICT, "the client panicked", HERE, "a typo"]);
+}
+
+/// Defines a test of a service whose client makes `$result` of each `$answer`.
+macro_rules! wrong_client {
+    ($name:ident, |$answer:ident| $result:expr, $parts:expr) => {
+        #[test]
+        fn $name() {
+            struct Bad;
+            impl Quirk for Bad {
+                fn in_client($answer: Value) -> Result<Value> {
+                    $result
+                }
+            }
+            assert_fails(
+                short::<Store<Bad>>("kill").seeds(0..1),
+                &[[NO_VERDICT].as_slice(), &$parts].concat(),
+            );
+        }
+    };
+}
+
+wrong_client!(
+    a_client_that_unwinds,
+    |_answer| std::panic::resume_unwind(Box::new("quietly")),
+    ["the client", "quietly"]
+);
+wrong_client!(
+    an_answer_without_its_value,
+    |answer| Ok(json!({ "type": answer["type"] })),
+    ["never worked", "lacks the result"]
+);
+wrong_client!(
+    a_client_that_cannot_read_values,
+    |answer| if answer["type"] == "read_ok" { Err("no number".into()) } else { Ok(answer) },
+    ["never worked", "no number"]
+);
+
+#[test]
+fn a_timeout_that_is_too_short_is_unknown() {
+    let test =
+        short::<Store<Correct>>("none").plan(|plan| plan.client_timeout = Some(Duration::from_millis(3)));
+    assert_fails(test.seeds(0..1), &["is unknown", "--client-timeout"]);
+}
+
+struct Leaking;
+impl Quirk for Leaking {
+    async fn at_start() -> Result {
+        std::mem::forget(turmoil::net::UdpSocket::bind("0.0.0.0:7000").await?);
+        Ok(())
+    }
+}
+
+#[test]
+fn a_socket_that_survives_a_kill_is_not_a_finding() {
+    assert_fails(short::<Store<Leaking>>("kill"), &[NO_VERDICT, "0.0.0.0:7000, which is in use"]);
 }
 
 struct WithoutStatus;

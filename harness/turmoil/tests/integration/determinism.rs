@@ -1,7 +1,7 @@
 //! The usual causes of differences between runs are removed, and another one is named.
 
 use std::collections::HashSet;
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 use ordalia_turmoil::ordalia::node::Value;
 use serde_json::json;
@@ -31,6 +31,22 @@ impl Quirk for Random {
 #[test]
 fn hash_order_select_random_numbers_and_clocks_repeat() {
     short::<Store<Random>>("all").seeds(0..2).check_determinism().assert_valid();
+}
+
+struct Timing;
+impl Quirk for Timing {
+    async fn in_node() {
+        for span in [1, 1, 2, 3, 1].map(Duration::from_millis) {
+            let (monotonic, wall) = (Instant::now(), SystemTime::now());
+            tokio::time::sleep(span).await;
+            assert_eq!([monotonic.elapsed(), wall.elapsed().unwrap()], [span; 2]);
+        }
+    }
+}
+
+#[test]
+fn the_clocks_of_the_standard_library_follow_that_of_tokio() {
+    short::<Store<Timing>>("kill").assert_valid();
 }
 
 struct Leaking;

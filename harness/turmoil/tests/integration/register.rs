@@ -25,11 +25,18 @@ pub trait Quirk: 'static {
     const ELECTION_TIMEOUT: Option<Duration> = None;
     const STEP_LIMIT: Duration = Duration::from_secs(60);
 
+    /// Runs when a node starts.
+    async fn at_start() -> Result {
+        Ok(())
+    }
+
     /// Runs in a task of each node, two seconds after its start.
     async fn in_node() {}
 
-    /// Runs in a client before each operation.
-    fn in_client() {}
+    /// Runs in a client for each answer.
+    fn in_client(answer: Value) -> Result<Value> {
+        Ok(answer)
+    }
 
     /// Something that the nodes add to the requests that they pass on.
     async fn remark() -> Value {
@@ -61,6 +68,7 @@ impl<Q: Quirk> Service for Store<Q> {
                 spawn_local(Self(BufReader::new(stream), PhantomData).serve(config.id));
             }
         });
+        Q::at_start().await?;
         tokio::time::sleep(Duration::from_secs(2)).await;
         spawn_local(Q::in_node());
         if Q::FAILS { Err("out of luck".into()) } else { std::future::pending().await }
@@ -71,11 +79,10 @@ impl<Q: Quirk> Service for Store<Q> {
     }
 
     async fn invoke(client: &mut Self, request: Value) -> Result<Value> {
-        Q::in_client();
         let reply = client.ask(&request).await?;
         match serde_json::from_value::<Refusal>(reply.clone()) {
             Ok(refusal) => Err(refusal.into()),
-            Err(_) => Ok(reply),
+            Err(_) => Q::in_client(reply),
         }
     }
 }
