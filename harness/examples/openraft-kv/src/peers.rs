@@ -11,13 +11,13 @@ use openraft::raft::{
     AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
     VoteRequest, VoteResponse,
 };
-use openraft::{EmptyNode, RaftNetwork, RaftNetworkFactory};
+use openraft::{EmptyNode, LogIdOptionExt, RaftNetwork, RaftNetworkFactory};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::Types;
 use crate::kv::Request;
 use crate::wire::Connection;
+use crate::{Bug, Types};
 
 #[derive(Serialize, Deserialize)]
 pub enum Call {
@@ -49,6 +49,7 @@ pub struct Peer {
     id: u64,
     address: Arc<str>,
     idle: Arc<Mutex<Vec<Connection>>>,
+    bug: Option<Bug>,
 }
 
 impl Peer {
@@ -90,6 +91,14 @@ impl RaftNetwork<Types> for Peer {
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
     ) -> Rpc<AppendEntriesResponse<u64>> {
+        // A deposed leader purges its log while its tasks still replicate from it (openraft 0.9.26). They then send what is left.
+        let has_gap = request
+            .entries
+            .first()
+            .is_some_and(|first| first.log_id.index != request.prev_log_id.next_index());
+        if has_gap && self.bug != Some(Bug::SendsGaps) {
+            return Err(Unreachable::new(&io::Error::other("the entries were purged")).into());
+        }
         self.raft(Call::Append(request)).await
     }
 
@@ -116,9 +125,9 @@ impl RaftNetwork<Types> for Peer {
 pub struct Peers(pub BTreeMap<u64, Peer>);
 
 impl Peers {
-    pub fn at(addresses: &BTreeMap<u64, String>) -> Self {
+    pub fn at(addresses: &BTreeMap<u64, String>, bug: Option<Bug>) -> Self {
         let peer = |(id, address): (&u64, &String)| {
-            (*id, Peer { id: *id, address: address.as_str().into(), idle: Arc::default() })
+            (*id, Peer { id: *id, address: address.as_str().into(), idle: Arc::default(), bug })
         };
         Self(addresses.iter().map(peer).collect())
     }
