@@ -33,6 +33,7 @@ const ALLOWED: &[(&str, &str, &str)] = &[
     ("mariadb", "external/", "target files can name its protocol"),
     ("gateway", "cli/src/interactive/endpoints.rs", "a status of HTTP"),
     ("maelstrom", "", "its protocol is that of all nodes, and its flags are understood"),
+    ("ephemeral", "turmoil/src/cluster/mod.rs", "the ports of clients have this name"),
     ("chain", "", "iterators and errors have chains"),
     ("ring", "nemesis/src/", "a partition can have this shape"),
     ("ring", "checker/src/linearizable/frontier/pending.rs", "a ring buffer"),

@@ -158,10 +158,16 @@ impl SimTest {
     /// Fails like [`SimTest::run`].
     pub fn difference(&self) -> Result<Option<String>, Failure> {
         // A log may have addresses and ids of processes in it.
-        let run = || {
-            self.run(Watch { status: true, trace: true }).map(|run| SimRun { output: String::new(), ..run })
+        let run = |trace| {
+            self.run(Watch { status: true, trace }).map(|run| SimRun { output: String::new(), ..run })
         };
-        Ok(first_difference(&run()?, &run()?))
+        let compare = |trace| Ok::<_, Failure>(first_difference(&run(trace)?, &run(trace)?));
+        if self.target.engine().is_none() {
+            return compare(true);
+        }
+        // The trace of another process costs several times the run, and its checksum covers all packets.
+        let Some(untraced) = compare(false)? else { return Ok(None) };
+        Ok(compare(true)?.or(Some(untraced)))
     }
 
     /// Runs and checks the test, and returns the verdict and the effort. Only the history is recorded.
