@@ -17,8 +17,12 @@ use crate::state::State;
 use crate::wire::serve;
 use crate::{Bug, Types};
 
-/// The shortest time without a leader after which a follower starts an election.
-pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(300);
+/// The shortest time without a leader after which a follower starts an election. In openraft it first waits for the lease of
+/// its leader, which is the longest election timeout, and then for an election timeout.
+pub const ELECTION_TIMEOUT: Duration = Duration::from_millis(ELECTION_MS.1 + ELECTION_MS.0);
+
+/// The range of openraft's election timeouts, in milliseconds.
+const ELECTION_MS: (u64, u64) = (150, 300);
 
 /// How long a node works on the request of a client.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
@@ -87,12 +91,11 @@ pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
 }
 
 fn config() -> Config {
-    let election_ms = ELECTION_TIMEOUT.as_millis() as u64;
     Config {
         // openraft also takes it as the timeout of an append.
         heartbeat_interval: 100,
-        election_timeout_min: election_ms,
-        election_timeout_max: 2 * election_ms,
+        election_timeout_min: ELECTION_MS.0,
+        election_timeout_max: ELECTION_MS.1,
         // So few entries are kept that a short absence needs a snapshot.
         snapshot_policy: SnapshotPolicy::LogsSinceLast(100),
         max_in_snapshot_log_to_keep: 10,
