@@ -24,12 +24,15 @@ const STATES: usize = 12;
 const REACH: usize = 24;
 
 pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
-    let mut size = CALLS.0;
+    let (mut size, mut credit) = (CALLS.0, 0_usize);
     for mut calls in Arc::clone(&table.keys).iter().map(Vec::as_slice) {
         while !calls.is_empty() {
-            if !propagate(table, &calls[..calls.len().min(size + REACH)])? {
-                return Ok(());
-            }
+            // A long chain of updates that each need the one before is no reason to give up all other calls.
+            credit = match (propagate(table, &calls[..calls.len().min(size + REACH)])?, credit) {
+                (true, _) => credit + 1,
+                (false, 0) => return Ok(()),
+                (false, _) => credit / 2,
+            };
             (calls, size) = (&calls[calls.len().min(size)..], CALLS.1);
         }
     }
