@@ -3,6 +3,7 @@
 States stay in this process, so they can be any object. Ordalia knows each by its `repr`, which is also what reports show.
 """
 
+import marshal
 from typing import Any
 
 from ._operations import UNKNOWN, Operation
@@ -72,21 +73,25 @@ class Steps:
         names, step, name_of = request["states"], self.model.step, self.name
         states = [self.states[name] for name in names]
         ops = [Operation(fields) for fields in request["operations"]]
-        for crashed in (op for op in ops if op.outcome == "info"):
-            crashed.result = UNKNOWN
+        before = _contents(request["operations"])
+        crashed = [op for op in ops if op.outcome == "info"]
+        for op in crashed:
+            op.result = UNKNOWN
         steps = [self.step_without_result if op.outcome == "info" else step for op in ops]
-        before = _contents(ops)
         results: list[Any] = []
-        for state, op in request["steps"]:
+        for at, index in request["steps"]:
+            state = states[at]
             try:
-                answer = _checked(steps[op](states[state], ops[op]))
+                is_legal, after = _checked(steps[index](state, ops[index]))
             except Exception as error:
                 results.append({"error": _traceback(error)})
                 continue
-            results.append(answer[0] and (True, name_of(answer[1])))
+            results.append(is_legal and (True, names[at] if after is state else name_of(after)))
         # No result is sent before this, so no verdict can rest on a state that was changed.
         self.demand_unchanged([name for name, state in zip(names, states) if type(state) not in IMMUTABLE])
-        if before != _contents(ops):
+        for op in crashed:
+            op.result = None
+        if before != _contents(request["operations"]):
             raise self.changed("an operation")
         return {"type": "step_ok", "results": results}
 
@@ -97,13 +102,13 @@ def _checked(answer: Any) -> tuple[bool, Any]:
     return answer
 
 
-def _contents(ops: list[Operation]) -> list[Any]:
-    """A copy of what a model can change in these operations."""
-    return [(op.f, op.outcome, _frozen(op.value), _frozen(op.result)) for op in ops]
-
-
-def _frozen(value: Any) -> Any:
-    return value if type(value) in IMMUTABLE else repr(value)
+def _contents(operations: list[dict[str, Any]]) -> bytes | None:
+    """A copy of the attributes of operations, made at the speed of C. None if one is not plain data any more."""
+    try:
+        # Later versions of the format depend on reference counts.
+        return marshal.dumps(operations, 2)
+    except ValueError:
+        return None
 
 
 def _traceback(error: Exception) -> str:
