@@ -4,6 +4,7 @@ package main
 import "encoding/json"
 import "os"
 
+// If the outcome is "info", op has no result. Updates here need none; yours must then allow any.
 func step(state any, op map[string]any) (bool, any) {
 	if op["f"] == "read" {
 		return op["result"] == state, state

@@ -35,7 +35,7 @@ pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
     }
     if file.workload.is_some() {
         samples.advice.push(
-            "[workload], the model and the checkers were not tried; a run with --faults none -t 2s does that"
+            "[workload], its client, the model and the checkers were not tried; a run with --faults none -t 2s does that"
                 .to_owned(),
         );
     }

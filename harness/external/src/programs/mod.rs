@@ -77,6 +77,7 @@ impl Judged {
     }
 }
 
+#[deny(clippy::missing_trait_methods, reason = "a default would replace the method of the workload inside")]
 impl Workload for Judged {
     /// A program that cannot even start is noticed before the test, and not after it.
     fn prepare(&self) -> Result<(), String> {

@@ -3,10 +3,15 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::{Operation, Outcome, Process, Value};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The only version of the protocol so far.
 pub(super) const VERSION: u64 = 1;
+
+/// Go writes an empty slice as `null`.
+fn empty_if_null<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(from: D) -> Result<T, D::Error> {
+    Option::deserialize(from).map(Option::unwrap_or_default)
+}
 
 /// Checks the version in the first line of a program. The error says what was expected.
 pub(crate) fn check_version(found: &Value) -> Result<(), String> {
@@ -85,13 +90,13 @@ pub(super) struct Ready {
     #[serde(default)]
     pub init: Value,
     /// Only of a model: the names of the operations that never change the state.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "empty_if_null")]
     pub reads: BTreeSet<String>,
     /// Only of a model: the names of the operations that it also gets if the system has refused them because of the state.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "empty_if_null")]
     pub refusals: BTreeSet<String>,
     /// Only of a model: the further fields that its operations must have.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "empty_if_null")]
     pub needs: BTreeSet<Field>,
     /// Only of a checker: what it demands, as a sentence.
     pub about: Option<String>,
@@ -127,6 +132,7 @@ pub(super) enum Answer {
     /// The operations that follow the heal. Each is repeated until it succeeds.
     FinalOk {
         /// Any number of operations. They may be invoked at the same time.
+        #[serde(deserialize_with = "empty_if_null")]
         operations: Vec<Invocation>,
     },
     /// The operation has taken effect.
@@ -155,6 +161,7 @@ pub(super) enum Answer {
         /// The number of operations whose result has shown the effect of another one. With 0 the verdict is not valid.
         observed: u64,
         /// The violations, and the reasons why the checker cannot decide.
+        #[serde(deserialize_with = "empty_if_null")]
         findings: Vec<Reported>,
     },
 }
@@ -277,7 +284,7 @@ pub(super) struct Reported {
     /// What has happened, as a sentence.
     pub text: String,
     /// The `index` of each operation that shows the finding. The last one has the wrong result.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "empty_if_null")]
     pub operations: Vec<usize>,
     /// Whether this is no violation, but a reason why the checker cannot decide.
     #[serde(default)]

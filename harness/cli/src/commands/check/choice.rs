@@ -97,7 +97,8 @@ pub fn model(named: Option<&str>, operations: Operations<'_>) -> Result<String, 
 fn no_model(words: &Words<'_>) -> String {
     format!(
         "no model has the operations {}; say what the system promises, with --checker (see `list checkers`) or, if it is \
-         linearizable, with --model ({}), and give the operations the names of that with --rename OLD=NEW",
+         linearizable, with --model ({}), and give the operations the names of that with --rename OLD=NEW; \
+         --model also takes a program of your own",
         Vec::from_iter(words.names().iter().copied()).join(", "),
         MODELS.iter().map(|model| model.name).collect::<Vec<_>>().join(", ")
     )

@@ -14,7 +14,9 @@ use ordalia_checker::linearizable::{
     Examination, KeyExamination, LinearizabilityChecker, Model, Parsed, Shrunk, Unsupported, Values,
     Visualization,
 };
-use ordalia_checker::{Budget, Checker, History, Inputs, Judgement, Linearizable, Progress, Verdict, View};
+use ordalia_checker::{
+    Budget, Checker, History, Inputs, Judgement, Linearizable, Progress, Verdict, View, message,
+};
 use ordalia_history::verdict::text::bytes;
 use ordalia_history::verdict::{EvidenceFile, examine_with_evidence};
 use ordalia_history::{Operation, Operations, Value};
@@ -81,6 +83,16 @@ impl OwnModel {
         if judgement.valid == Verdict::Valid && !self.shared.with(Table::has_observation)? {
             let why = "nothing was observed: the model allows each result in its initial state, so none shows the effect of an operation";
             judgement.unknown("nothing-observed", why);
+        }
+        let never = self.shared.with(|table| Ok(table.never_crashing()))?.join(" or ");
+        if let Some(finding) =
+            judgement.findings.first_mut().filter(|it| it.valid == Verdict::Invalid && !never.is_empty())
+        {
+            let hint = message!(
+                "; the model has allowed no {} with the outcome info, so check that it handles these",
+                never
+            );
+            finding.message.extend(hint.parts);
         }
         judgement.detail("model", self.program.to_string());
         judgement.detail("transitions", self.shared.with(Table::confirm)?);

@@ -1,5 +1,6 @@
 //! The states, operations and transitions of a model that is a program.
 
+use std::collections::BTreeMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
@@ -10,7 +11,7 @@ use ordalia_store::record::Program;
 
 use crate::excerpt;
 use crate::programs::channel::{Channel, indented};
-use crate::programs::protocol::{Answer, ModelOperation, Ready, Request, Transition};
+use crate::programs::protocol::{Answer, Ended, ModelOperation, Ready, Request, Transition};
 
 /// The most steps of one request.
 const BATCH: usize = 4_096;
@@ -282,6 +283,18 @@ impl Table {
             }
         }
         Ok(false)
+    }
+
+    /// The names of the updates with an unknown outcome that the program has refused in every state that was tried.
+    pub fn never_crashing(&self) -> Vec<String> {
+        let mut is_allowed = BTreeMap::<&str, bool>::new();
+        for ((_, op), known) in &self.transitions {
+            let op = &self.operations[*op as usize];
+            if op.outcome == Ended::Info && !self.ready.reads.contains(&op.f) {
+                *is_allowed.entry(&op.f).or_default() |= matches!(known, Known::Next(_));
+            }
+        }
+        is_allowed.into_iter().filter(|(_, is_allowed)| !is_allowed).map(|(f, _)| f.to_owned()).collect()
     }
 
     /// Asks for a sample of the steps again, in another order, and fails if an answer differs. Returns the number of transitions.

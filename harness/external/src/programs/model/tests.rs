@@ -60,6 +60,25 @@ fn a_crashed_operation_may_or_may_not_have_taken_effect() {
 
 #[needs("python3")]
 #[test]
+fn a_violation_names_crashed_operations_that_the_model_never_allows() {
+    const HINT: &str = "the model has allowed no add with the outcome info";
+    let reasons = |step: &str, total| check(step, &counted(total)).0.reasons().join("\n");
+    assert!(reasons(&format!(r#"False if op["outcome"] == "info" else {COUNTER}"#), 5).contains(HINT));
+    assert!(!reasons(COUNTER, 3).contains(HINT));
+}
+
+#[needs("python3")]
+#[test]
+fn null_is_an_empty_list() {
+    let script =
+        MODEL.replace("STEP", COUNTER).replace(r#""reads": ["get"]"#, r#""reads": null, "refusals": null"#);
+    let words = vec!["python3".to_owned(), "-c".to_owned(), script];
+    let model = OwnModel::new(Program { words, directory: ".".into() });
+    assert_eq!(model.check(&counted(5), &Budget::default()).valid, Verdict::Valid);
+}
+
+#[needs("python3")]
+#[test]
 fn a_model_that_allows_everything_has_observed_nothing() {
     let (judgement, _) = check("[True, state]", &counted(2));
     assert_eq!(
