@@ -95,6 +95,7 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
     files.retain(|file| {
         !file.ends_with("cli/src/catalog.rs")
             && !file.ends_with("Cargo.toml")
+            && !file.ends_with("Cargo.lock")
             && !file.ends_with("external/src/system.rs")
     });
     assert!(files.len() > 200, "{}", files.len());
