@@ -14,6 +14,7 @@ mod payments;
 mod read_write;
 mod register;
 mod replicated;
+mod revisions;
 pub mod sensors;
 mod set;
 mod shared;
@@ -28,6 +29,7 @@ use coordination::{
 use ordalia_generator::WorkloadInfo;
 use ordalia_report::Section;
 use replicated::{Data, Replicated};
+use revisions::{Extra, Revisions};
 use transactions::{Bank, Pattern, Transactions};
 
 /// Reads, writes and cas on many keys; each key must be linearizable. The other workloads are found by their names.
@@ -147,6 +149,27 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(watch::Watch::new(settings)),
         requires: &["watch_log", "SET"],
         checkers: watch::CHECKERS,
+    },
+    WorkloadInfo {
+        name: "watch-revisions",
+        about: "watches that resume at a revision report every change once and in order",
+        make: |settings| Box::new(Revisions::new(Extra::Nothing, settings)),
+        requires: revisions::REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "watch-compaction",
+        about: "like watch-revisions, while clients discard old revisions",
+        make: |settings| Box::new(Revisions::new(Extra::Compaction, settings)),
+        requires: revisions::COMPACTION_REQUIRES,
+        checkers: &[],
+    },
+    WorkloadInfo {
+        name: "watch-progress",
+        about: "like watch-revisions, and a watch reports progress only after the changes up to there",
+        make: |settings| Box::new(Revisions::new(Extra::Progress, settings)),
+        requires: revisions::REQUIRES,
+        checkers: &[],
     },
     WorkloadInfo {
         name: "events",

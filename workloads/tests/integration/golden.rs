@@ -11,6 +11,7 @@ use ordalia_history::EventType;
 use ordalia_node::{Body, ErrorCode, Refusal};
 use ordalia_vocabulary::coordination::{Change, CoordinationAnswer, CoordinationRequest, Event, Stat};
 use ordalia_vocabulary::recipes::{Leadership, RecipeAnswer, RecipeRequest};
+use ordalia_vocabulary::revisions::RevisionAnswer;
 use serde_json::json;
 
 /// The answer of a simulated system. `number` is the number of the request.
@@ -78,6 +79,8 @@ fn answer(request: &Body, number: u64) -> Reply {
         _ => {}
     }
     Reply::Answer(match (request.kind(), request.read(), request.read()) {
+        ("change", ..) => Body::of(&RevisionAnswer::ChangeOk { revision: number }),
+        ("watch_changes", ..) => Body::of(&RevisionAnswer::WatchChangesOk { responses: Vec::new() }),
         (_, Ok(request), _) => Body::of(&of_recipe(&request)),
         (.., Ok(request)) => Body::of(&of_tree(&request)),
         (other, ..) => Body::of(&json!({

@@ -11,6 +11,7 @@ pub mod lock;
 pub mod lookup;
 pub mod recipes;
 pub mod replicated;
+pub mod revisions;
 pub mod txn;
 pub mod word_count;
 
@@ -34,5 +35,6 @@ mod tests {
         assert_eq!(known::<leader::LeaderRequest>(), leader::LeaderRequest::TYPES);
         assert_eq!(known::<coordination::CoordinationRequest>(), coordination::CoordinationRequest::TYPES);
         assert_eq!(known::<recipes::RecipeRequest>(), recipes::RecipeRequest::TYPES);
+        assert_eq!(known::<revisions::RevisionRequest>(), revisions::RevisionRequest::TYPES);
     }
 }

@@ -7,12 +7,15 @@ use ordalia_node::{
 };
 use serde_json::{Value, json};
 
+use crate::impostors::changes::Changes;
+
 #[derive(Debug, Default)]
 pub struct Central {
     has_data: bool,
     requests: u64,
     logs: BTreeMap<String, Vec<Value>>,
     committed: BTreeMap<String, u64>,
+    changes: Changes,
 }
 
 fn offsets(request: &Value) -> BTreeMap<String, u64> {
@@ -25,6 +28,9 @@ impl Central {
         let kind = request["type"].as_str().unwrap();
         let mut answer = match kind {
             "generate" => json!({"id": self.requests}),
+            "change" => self.changes.change(request),
+            "watch_changes" => self.changes.watch(request),
+            "compact" => json!({}),
             "send" => {
                 let log = self.logs.entry(request["key"].as_str().unwrap().to_owned()).or_default();
                 log.push(json!([log.len(), request["msg"]]));
@@ -68,8 +74,17 @@ impl Node for Central {
 
     const INFO: NodeInfo = NodeInfo {
         name: "central",
-        about: "logs and identifiers on one node",
-        supports: &["generate", "send", "poll", "commit_offsets", "list_committed_offsets"],
+        about: "logs, identifiers and revisions on one node",
+        supports: &[
+            "generate",
+            "send",
+            "poll",
+            "commit_offsets",
+            "list_committed_offsets",
+            "change",
+            "watch_changes",
+            "compact",
+        ],
         options: &[],
         bugs: &[],
     };

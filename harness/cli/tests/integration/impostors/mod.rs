@@ -5,6 +5,7 @@
 
 mod amnesia;
 mod central;
+mod changes;
 mod impostor;
 
 use std::collections::BTreeMap;
