@@ -15,6 +15,7 @@ use ordalia_runner::placement::{LaunchSpec, Placement, Site, copy_log};
 use ordalia_runner::target::NodePlace;
 
 use crate::access::Access;
+use crate::clients::etcd;
 use crate::error::ProtocolError;
 use crate::excerpt;
 use crate::file::{Description, List, Role, Words};
@@ -61,6 +62,7 @@ pub(crate) struct Deployment {
     pub members: BTreeMap<NodeId, Member>,
     /// The first sign that the programs do not fit their description. It ends the run.
     pub protocol_error: Arc<OnceLock<String>>,
+    pub etcd: Arc<etcd::Shared>,
     /// The directory of the file, on the controller's machine.
     directory: String,
     placement: Weak<dyn Placement>,
@@ -132,6 +134,7 @@ impl Deployment {
             file: Arc::clone(file),
             members: places.iter().map(member).collect(),
             protocol_error,
+            etcd: Arc::default(),
             directory: common["directory"].clone(),
             placement,
         }

@@ -42,6 +42,26 @@ fn zookeeper_survives_kills_and_pauses() {
     test_kills_and_pauses("zookeeper");
 }
 
+/// Runs a workload on one node of etcd without faults. Returns the status, the output and the history.
+fn on_one_etcd(workload: &str) -> (i32, String, String) {
+    let results = results();
+    let command = format!("run etcd -n 1 -w {workload} --faults none -t 2s -c 8 --seed 1 --results");
+    let args = Vec::from_iter(command.split(' ').chain(results.path().to_str()));
+    let (status, said) = with_system(&args);
+    (status, said, fs::read_to_string(latest(results.path()).join("history.jsonl")).unwrap())
+}
+
+#[needs("etcd")]
+#[test]
+fn the_watches_and_locks_of_etcd_work() {
+    for (workload, evidence) in [("watch-revisions", r#""prev":"#), ("lock", r#""type":"ok","f":"release""#)]
+    {
+        let (status, said, history) = on_one_etcd(workload);
+        // On a slow machine the verdict may be unknown, but never invalid.
+        assert!((status == 0 || status == 2) && history.contains(evidence), "status {status}: {said}");
+    }
+}
+
 #[needs("etcd")]
 #[test]
 fn etcd_survives_kills_and_pauses() {

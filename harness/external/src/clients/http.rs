@@ -5,10 +5,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::Request;
-use hyper::body::Bytes;
+use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper::header::LOCATION;
+use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use ordalia_runner::target::Async;
 use tokio::task::JoinSet;
@@ -51,13 +51,14 @@ impl Http {
         })
     }
 
-    pub async fn send(
+    /// Sends a request, and waits for the head of its response.
+    async fn begin(
         &mut self,
         method: &str,
         path: &str,
         headers: &Values,
         body: Option<String>,
-    ) -> io::Result<Answer> {
+    ) -> io::Result<Response<Incoming>> {
         let mut all = Values::from([("host".to_owned(), self.host.clone())]);
         all.extend(self.authorization.clone().map(|value| ("authorization".to_owned(), value)));
         if let Some(body) = &body {
@@ -83,7 +84,24 @@ impl Http {
             }
         };
         self.sender.ready().await.map_err(failed)?;
-        let (head, body) = self.sender.send_request(request).await.map_err(failed)?.into_parts();
+        self.sender.send_request(request).await.map_err(failed)
+    }
+
+    /// Sends a request whose response goes on for as long as the connection does.
+    pub async fn post_for_lines(&mut self, path: &str, body: String) -> io::Result<BodyLines> {
+        let headers = Values::from([("content-type".to_owned(), "application/json".to_owned())]);
+        let body = self.begin("POST", path, &headers, Some(body)).await?.into_body();
+        Ok(BodyLines { body, unread: Vec::new() })
+    }
+
+    pub async fn send(
+        &mut self,
+        method: &str,
+        path: &str,
+        headers: &Values,
+        body: Option<String>,
+    ) -> io::Result<Answer> {
+        let (head, body) = self.begin(method, path, headers, body).await?.into_parts();
         let body = Limited::new(body, LONGEST).collect().await.map_err(io::Error::other)?.to_bytes();
         let (text, is_error) = (String::from_utf8_lossy(&body).into_owned(), !head.status.is_success());
         let answer = Answer {
@@ -101,6 +119,28 @@ impl Http {
             Err(denied(answer.to_string()))
         } else {
             Ok(answer)
+        }
+    }
+}
+
+/// The lines of a response, as they arrive.
+pub(crate) struct BodyLines {
+    body: Incoming,
+    unread: Vec<u8>,
+}
+
+impl BodyLines {
+    /// The next complete line; `None` at the end of the response.
+    pub async fn next(&mut self) -> io::Result<Option<String>> {
+        loop {
+            if let Some(end) = self.unread.iter().position(|byte| *byte == b'\n') {
+                return Ok(Some(String::from_utf8_lossy(self.unread.drain(..=end).as_slice()).into_owned()));
+            }
+            if self.unread.len() > LONGEST {
+                return Err(io::Error::other(format!("a line of the answer has more than {LONGEST} bytes")));
+            }
+            let Some(frame) = self.body.frame().await else { return Ok(None) };
+            self.unread.extend(frame.map_err(io::Error::other)?.into_data().unwrap_or_default());
         }
     }
 }

@@ -177,7 +177,9 @@ impl Caller {
             Ok::<Box<dyn Connection>, io::Error>(match client.protocol {
                 Protocol::Redis => Box::new(Redis::connect(address, &member.access).await?),
                 Protocol::Maelstrom => Box::new(json_lines::Wire::new(connect(address).await?, name)),
-                Protocol::Etcd => Box::new(etcd::Etcd::connect(member).await?),
+                Protocol::Etcd => {
+                    Box::new(etcd::Etcd::connect(member, Arc::clone(&self.deployment.etcd)).await?)
+                }
                 Protocol::Nats => Box::new(nats::Nats::connect(address).await?),
                 #[cfg(feature = "postgres")]
                 Protocol::Postgres => {

@@ -5,8 +5,9 @@
 use std::time::Duration;
 
 use ordalia_generator::Reply;
-use ordalia_node::{Body, NodeId, Value};
+use ordalia_node::{Body, Key, NodeId, Value};
 use ordalia_runner::target::{Async, Client};
+use ordalia_vocabulary::revisions::{RevisionAnswer, WatchResponse};
 use serde_json::Map;
 
 /// A client whose keys are those of one run. The history has them as the workload has chosen them.
@@ -16,6 +17,10 @@ pub(crate) struct OwnKeys {
     pub token: String,
 }
 
+fn prefix(token: &str) -> String {
+    format!("ordalia-{token}-")
+}
+
 /// A text gets a prefix. A number stays a number, because a client may need that, and stays exact in JavaScript.
 fn own(token: &str, key: &Value) -> Value {
     match key.as_u64() {
@@ -23,7 +28,7 @@ fn own(token: &str, key: &Value) -> Value {
             let run = u64::from_str_radix(token, 16).unwrap_or_default() >> 36 | 1 << 28;
             number.wrapping_add(run << 24).into()
         }
-        None => format!("ordalia-{token}-{}", super::plain(key)).into(),
+        None => (prefix(token) + &super::plain(key)).into(),
     }
 }
 
@@ -36,6 +41,19 @@ fn keys(fields: &mut Map<String, Value>) -> impl Iterator<Item = &mut Value> {
     })
 }
 
+/// Removes the prefix of the run from the events of a watch. A watch of a prefix reports keys that its request does not have.
+fn with_chosen_keys(token: &str, answer: Body) -> Body {
+    let Ok(RevisionAnswer::WatchChangesOk { mut responses }) = answer.read() else { return answer };
+    let prefix = prefix(token);
+    for response in &mut responses {
+        let WatchResponse::Events(events) = response else { continue };
+        for Key(key) in events.iter_mut().map(|event| &mut event.key) {
+            *key = key.strip_prefix(&prefix).unwrap_or(key).to_owned();
+        }
+    }
+    Body::of(&RevisionAnswer::WatchChangesOk { responses })
+}
+
 impl Client for OwnKeys {
     fn call<'a>(&'a mut self, request: &'a Body, within: Duration) -> Async<'a, Reply> {
         Box::pin(async move {
@@ -46,8 +64,15 @@ impl Client for OwnKeys {
                 (sent.clone(), std::mem::replace(key, sent))
             });
             let renamed = Vec::from_iter(renamed);
+            // A node is watched by its name, so only that gets the prefix.
+            if let Some(Value::String(path)) = fields.get_mut("path").filter(|_| request.kind() == "SET") {
+                path.insert_str(path.rfind('/').map_or(0, |slash| slash + 1), &prefix(&self.token));
+            }
             let answer = match self.client.call(&Body::of(&fields), within).await {
                 Reply::Answer(answer) if answer.get("txn").is_some() => answer,
+                Reply::Answer(answer) if answer.get("responses").is_some() => {
+                    return Reply::Answer(with_chosen_keys(&self.token, answer));
+                }
                 other => return other,
             };
             let mut fields: Map<String, Value> = answer.read().unwrap_or_default();
@@ -93,5 +118,22 @@ mod tests {
         let seen =
             json!([["r", (1_u64 << 53) - (1 << 24) + 1, null], ["w", "ordalia-ffffffffffffffff-k", 1]]);
         assert_eq!((answer.get("txn"), &answer.get("seen").unwrap()["txn"]), (Some(&txn), &seen));
+    }
+
+    #[tokio::test]
+    async fn the_name_of_a_node_that_is_set_gets_the_prefix() {
+        let mut client = OwnKeys { client: Box::new(Echo), token: "ff".to_owned() };
+        let request = Body::of(&json!({"type": "SET", "path": "/w/k1"}));
+        let Reply::Answer(answer) = client.call(&request, Duration::ZERO).await else { panic!() };
+        assert_eq!(answer.get("seen").unwrap()["path"], "/w/ordalia-ff-k1");
+    }
+
+    #[test]
+    fn the_events_of_a_watch_have_the_keys_of_the_workload() {
+        let answer = |key: &str| {
+            let events = json!([{"revision": 2, "key": key, "type": "delete"}]);
+            Body::of(&json!({"type": "watch_changes_ok", "responses": [{"events": events}]}))
+        };
+        assert_eq!(with_chosen_keys("ff", answer("ordalia-ff-in/a")), answer("in/a"));
     }
 }

@@ -438,6 +438,7 @@ impl Check<'_> {
                 ["client", "local_reads"] => {
                     matches!(protocol, Protocol::Etcd | Protocol::Zookeeper | Protocol::Nats)
                 }
+                ["client", "unfenced_locks"] => protocol == Protocol::Etcd,
                 ["client", "user" | "password" | "tls"] => matches!(
                     protocol,
                     Protocol::Http | Protocol::Redis | Protocol::Etcd | Protocol::Postgres | Protocol::Mysql

@@ -18,6 +18,9 @@ pub(crate) struct ClientSpec {
     pub stdio: bool,
     #[serde(default)]
     pub local_reads: bool,
+    /// Whether the holder of a lock believes the lock service, and does not check that it still has the lock.
+    #[serde(default)]
+    pub unfenced_locks: bool,
     /// Whether a node may refuse requests that another one serves. By default it may if the file has `[leader]`.
     pub followers_refuse: Option<bool>,
     pub user: Option<String>,

@@ -287,7 +287,20 @@ impl Description {
         let usual: &[&str] = match self.client.protocol {
             Protocol::Http | Protocol::Redis => return self.requests.keys().cloned().collect(),
             Protocol::Postgres | Protocol::Mysql => &["txn", "read", "write"],
-            Protocol::Etcd | Protocol::Zookeeper => &["read", "write", "cas", "delete"],
+            Protocol::Etcd => &[
+                "read",
+                "write",
+                "cas",
+                "delete",
+                "acquire",
+                "release",
+                "change",
+                "watch_changes",
+                "compact",
+                "SET",
+                "watch_log",
+            ],
+            Protocol::Zookeeper => &["read", "write", "cas", "delete"],
             Protocol::Exec | Protocol::Maelstrom | Protocol::Nats => &["read", "write", "cas"],
         };
         self.client

@@ -1,15 +1,24 @@
 //! The JSON gateway of etcd 3: each register is a key, with its value as JSON.
 
+mod locks;
+mod watch_logs;
+mod watches;
+
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use ordalia_node::{ErrorCode, Key, Refusal, Status, Value};
+use locks::HeldLocks;
+use ordalia_generator::Reply;
+use ordalia_node::{Body, ErrorCode, Key, Refusal, Status, Value};
 use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::lock::LockRequest;
+use ordalia_vocabulary::revisions::RevisionRequest;
 use serde_json::json;
 use tokio::time::timeout;
+use watch_logs::{LogRequest, WatchLogs};
 
 use super::{Call, Connection, Http, Outcome, Served};
 use crate::access::Access;
@@ -21,25 +30,56 @@ use crate::lock;
 const DENIED: [&str; 4] =
     ["user name is empty", "authentication failed", "authentication is not enabled", "permission denied"];
 
+/// What all clients of a run know. A later request of an owner may go over another connection, or to another node.
+#[derive(Debug, Default)]
+pub(crate) struct Shared {
+    locks: HeldLocks,
+    logs: WatchLogs,
+}
+
 pub(super) struct Etcd {
     http: Http,
     access: Arc<Access>,
-    /// Whether the server has refused the token of this connection. It forgets all tokens when it restarts.
-    is_expired: bool,
+    shared: Arc<Shared>,
+    /// Whether the connection cannot be used again: it has carried a watch, or the server has refused its token. A server
+    /// forgets all tokens when it restarts.
+    is_spent: bool,
+}
+
+/// Why a request of several steps has no answer.
+enum Failure {
+    Refused(Refusal),
+    Lost(io::Error),
+}
+
+impl From<io::Error> for Failure {
+    fn from(error: io::Error) -> Self {
+        Self::Lost(error)
+    }
+}
+
+impl Failure {
+    /// Replaces the code of a refusal.
+    fn with_code(self, code: ErrorCode) -> Self {
+        match self {
+            Self::Refused(refusal) => Self::Refused(Refusal { code, ..refusal }),
+            lost @ Self::Lost(_) => lost,
+        }
+    }
 }
 
 /// The status of a server that knows a leader.
 pub(crate) async fn status(member: &Member, within: Duration) -> Result<Status, String> {
-    let status = timeout(within, async { Etcd::connect(member).await?.status().await }).await;
+    let status = timeout(within, async { Etcd::connect(member, Arc::default()).await?.status().await }).await;
     status.map_err(|_| format!("no answer within {within:?}"))?.map_err(|error| error.to_string())
 }
 
 impl Etcd {
     /// Connects, and logs in unless a token of this server is known.
-    pub async fn connect(member: &Member) -> io::Result<Self> {
+    pub async fn connect(member: &Member, shared: Arc<Shared>) -> io::Result<Self> {
         let access = &member.access;
         let http = Http::connect(member.place.listen, access).await?;
-        let mut own = Self { http, access: Arc::clone(access), is_expired: false };
+        let mut own = Self { http, access: Arc::clone(access), shared, is_spent: false };
         own.http.authorization = lock(&access.etcd_token).clone();
         if access.user.is_some() && own.http.authorization.is_none() {
             let credentials = json!({"name": access.user, "password": access.password});
@@ -63,10 +103,46 @@ impl Etcd {
             return Err(denied(text));
         }
         if answer.number == Some(401) {
-            self.is_expired = true;
+            self.is_spent = true;
             lock(&self.access.etcd_token).take_if(|token| self.http.authorization.as_ref() == Some(token));
         }
         Ok((answer.number.unwrap_or_default(), json))
+    }
+
+    /// The reply to a request, unless it is an error.
+    async fn ask(&mut self, path: &str, body: &Value) -> Result<Value, Failure> {
+        match self.post(path, body).await? {
+            (200, answer) => Ok(answer),
+            (status, answer) => Err(Failure::Refused(refusal(status, &answer))),
+        }
+    }
+
+    async fn serve_register(&mut self, request: KvRequest, is_local: bool) -> Result<KvAnswer, Failure> {
+        let (path, body) = match &request {
+            KvRequest::Read { key } => ("/v3/kv/range", json!({"key": name(key), "serializable": is_local})),
+            KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
+            KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": name(key)})),
+            KvRequest::Cas { key, from, to, create_if_not_exists } => {
+                ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
+            }
+            KvRequest::Transfer { .. } => return Err(impossible("etcd has no such request").into()),
+        };
+        parse_reply(&request, &self.ask(path, &body).await?)?.map_err(Failure::Refused)
+    }
+
+    async fn serve(&mut self, Call { request, file, .. }: Call<'_>) -> Result<Body, Failure> {
+        Ok(if LockRequest::TYPES.contains(&request.kind()) {
+            Body::of(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
+        } else if RevisionRequest::TYPES.contains(&request.kind()) {
+            Body::of(&self.serve_revisions(typed(request)?).await?)
+        } else if LogRequest::TYPES.contains(&request.kind()) {
+            match typed(request)? {
+                LogRequest::Set { path, value } => Body::of(&self.set(&path, &value).await?),
+                LogRequest::WatchLog { key, owner } => Body::of(&self.watch_log(key, owner).await?),
+            }
+        } else {
+            Body::of(&self.serve_register(typed(request)?, file.client.local_reads).await?)
+        })
     }
 
     async fn status(&mut self) -> io::Result<Status> {
@@ -78,14 +154,13 @@ impl Etcd {
         let leader = leader.ok_or_else(|| io::Error::other("it has no leader"))?["name"]
             .as_str()
             .and_then(|name| name.parse().ok());
-        let number = |name: &str| status[name].as_str().and_then(|text| text.parse::<u64>().ok());
-        let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(theirs)?.into()));
+        let shown = |(theirs, ours): (&str, &str)| Some((ours.to_owned(), number(&status[theirs])?.into()));
         let fields =
             [("raftIndex", "commit_index"), ("raftAppliedIndex", "applied_index"), ("dbSize", "bytes")];
         Ok(Status {
             role: if status["leader"] == status["header"]["member_id"] { "leader" } else { "follower" }
                 .to_owned(),
-            term: leader.and(number("raftTerm")),
+            term: leader.and(number(&status["raftTerm"])),
             leader,
             fields: fields.into_iter().filter_map(shown).collect(),
         })
@@ -94,29 +169,37 @@ impl Etcd {
 
 impl Connection for Etcd {
     fn is_open(&mut self) -> Async<'_, bool> {
-        Box::pin(async { !self.is_expired && self.http.is_open().await })
+        Box::pin(async { !self.is_spent && self.http.is_open().await })
     }
 
     fn call<'a>(&'a mut self, call: Call<'a>) -> Async<'a, io::Result<Outcome>> {
         Box::pin(async move {
-            let request = call.request.read().map_err(|error| impossible(error.to_string()))?;
-            let (path, body) = match &request {
-                KvRequest::Read { key } => {
-                    ("/v3/kv/range", json!({"key": name(key), "serializable": call.file.client.local_reads}))
-                }
-                KvRequest::Write { key, value } => ("/v3/kv/put", put(key, value)),
-                KvRequest::Delete { key } => ("/v3/kv/deleterange", json!({"key": name(key)})),
-                KvRequest::Cas { key, from, to, create_if_not_exists } => {
-                    ("/v3/kv/txn", exchange(key, from, to, *create_if_not_exists))
-                }
-                KvRequest::Transfer { .. } => return Err(impossible("etcd has no such request")),
-            };
-            match self.post(path, &body).await? {
-                (200, answer) => parse_reply(&request, &answer).map(Outcome::from),
-                (status, answer) => Ok(Err(refusal(status, &answer)).into()),
+            match self.serve(call).await {
+                Ok(answer) => Ok(Outcome::Done(Reply::Answer(answer))),
+                Err(Failure::Refused(refusal)) => Ok(Outcome::Done(Reply::Refused(refusal))),
+                Err(Failure::Lost(error)) => Err(error),
             }
         })
     }
+}
+
+fn typed<R: serde::de::DeserializeOwned>(request: &Body) -> io::Result<R> {
+    request.read().map_err(|error| impossible(error.to_string()))
+}
+
+/// The gateway writes numbers of 64 bits as text.
+fn number(text: &Value) -> Option<u64> {
+    text.as_str()?.parse().ok()
+}
+
+/// A number that a reply must have.
+fn field(object: &Value, name: &str) -> io::Result<u64> {
+    number(&object[name]).ok_or_else(|| malformed(format!("expected {name} in {object}")))
+}
+
+/// The revision of the store when it gave this reply.
+fn revision(answer: &Value) -> io::Result<u64> {
+    field(&answer["header"], "revision")
 }
 
 fn name(Key(key): &Key) -> String {
@@ -171,17 +254,23 @@ fn parse_reply(request: &KvRequest, answer: &Value) -> io::Result<Served> {
 
 /// Parses the value in the reply to a range request for one key.
 fn value(range: &Value) -> io::Result<Option<Value>> {
-    let Some(pair) = range["kvs"].get(0) else { return Ok(None) };
-    let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
-    let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
-    read.map(Some).ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
+    range["kvs"].get(0).map(stored).transpose()
 }
 
-/// Converts an error, by its gRPC code (`google.rpc.Code`). Only errors from before the proposal are definite.
+/// Parses the value of a key.
+fn stored(pair: &Value) -> io::Result<Value> {
+    let bytes = pair["value"].as_str().and_then(|text| BASE64_STANDARD.decode(text).ok());
+    let read = bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok());
+    read.ok_or_else(|| malformed(format!("the value is not JSON: {pair}")))
+}
+
+/// Converts an error, by its gRPC code (`google.rpc.Code`). Only errors from before the proposal are definite, and
+/// that of a revision which is out of range.
 fn refusal(status: i64, answer: &Value) -> Refusal {
     let code = match answer["code"].as_u64() {
         Some(3) => ErrorCode::MalformedRequest,
         Some(4) => ErrorCode::Timeout,
+        Some(11) => ErrorCode::PreconditionFailed,
         _ => ErrorCode::Crash,
     };
     let text = answer["error"].as_str().unwrap_or("error without text");
@@ -189,39 +278,4 @@ fn refusal(status: i64, answer: &Value) -> Refusal {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn cas(create_if_not_exists: bool) -> KvRequest {
-        KvRequest::Cas { key: Key::new("k"), from: json!(1), to: json!(2), create_if_not_exists }
-    }
-
-    fn code(served: Served) -> ErrorCode {
-        served.unwrap_err().code
-    }
-
-    #[test]
-    fn absent_fields_count_as_false() {
-        let read = KvRequest::Read { key: Key::new("k") };
-        assert_eq!(code(parse_reply(&read, &json!({})).unwrap()), ErrorCode::KeyDoesNotExist);
-        let held = json!({"kvs": [{"key": "aw==", "value": "Mg=="}]});
-        assert_eq!(parse_reply(&read, &held).unwrap(), Ok(KvAnswer::ReadOk { value: json!(2) }));
-        let failed = |range: &Value| json!({"responses": [{"response_range": range}]});
-        assert_eq!(code(parse_reply(&cas(false), &failed(&held)).unwrap()), ErrorCode::PreconditionFailed);
-        assert_eq!(code(parse_reply(&cas(false), &failed(&json!({}))).unwrap()), ErrorCode::KeyDoesNotExist);
-        assert_eq!(parse_reply(&cas(false), &json!({"succeeded": true})).unwrap(), Ok(KvAnswer::CasOk));
-        let nested = json!({"responses": [{"response_txn": {"succeeded": true}}]});
-        assert_eq!(parse_reply(&cas(true), &nested).unwrap(), Ok(KvAnswer::CasOk));
-    }
-
-    #[test]
-    fn unknown_errors_are_indefinite() {
-        assert!(
-            refusal(400, &json!({"code": 3, "error": "etcdserver: key is not provided"})).code.is_definite()
-        );
-        assert!(
-            !refusal(503, &json!({"code": 14, "error": "etcdserver: request timed out"})).code.is_definite()
-        );
-        assert!(!refusal(500, &json!({})).code.is_definite());
-    }
-}
+mod tests;

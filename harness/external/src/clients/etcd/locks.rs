@@ -1,0 +1,79 @@
+//! The lock service of etcd. Each acquire gets a lease of its own, and the lock is a key that ends with that lease.
+//!
+//! A lease is not renewed, because the workloads hold a lock for much less than its time. It can still end before the
+//! holder knows, even while the holder waits for the lock. So etcd documents that a holder must check its key in each
+//! transaction that relies on the lock. A fenced client does so at the acquire and at the release. An unfenced one
+//! believes the lock service.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use ordalia_node::{ErrorCode, Key, Refusal, Value};
+use ordalia_vocabulary::lock::{LockAnswer, LockRequest};
+use serde_json::json;
+
+use super::{Etcd, Failure, field, name, revision};
+use crate::lock;
+
+/// The time of a lease, in seconds. It is the shortest that etcd grants with its default election timeout.
+const LEASE_S: u64 = 2;
+
+/// The key that stands for each held lock, by the name of the lock and its owner.
+#[derive(Debug, Default)]
+pub(super) struct HeldLocks(Mutex<BTreeMap<(Key, String), Value>>);
+
+impl Etcd {
+    pub(super) async fn serve_lock(
+        &mut self,
+        request: LockRequest,
+        is_fenced: bool,
+    ) -> Result<LockAnswer, Failure> {
+        match request {
+            LockRequest::Acquire { key, owner } => {
+                let locked = self.lock(&key).await?;
+                let token = if is_fenced { self.creation(&locked["key"]).await? } else { revision(&locked)? };
+                lock(&self.shared.locks.0).insert((key, owner), locked["key"].clone());
+                Ok(LockAnswer::Acquired { token })
+            }
+            LockRequest::Release { key, owner, token } => {
+                let hold = (key, owner);
+                let held = lock(&self.shared.locks.0).get(&hold).cloned();
+                let held = held.ok_or_else(|| lost("the owner has not acquired the lock"))?;
+                let was_held = self.unlock(&held, is_fenced.then_some(token)).await?;
+                lock(&self.shared.locks.0).remove(&hold);
+                if was_held { Ok(LockAnswer::Released) } else { Err(lost("the lease of the lock has ended")) }
+            }
+        }
+    }
+
+    /// Waits for the lock. The reply has its key.
+    async fn lock(&mut self, key: &Key) -> Result<Value, Failure> {
+        let granted = self.ask("/v3/lease/grant", &json!({"TTL": LEASE_S})).await;
+        // Whether or not there is a lease now, nobody asks for the lock with it.
+        let granted = granted.map_err(|failure| failure.with_code(ErrorCode::TemporarilyUnavailable))?;
+        self.ask("/v3/lock/lock", &json!({"name": name(key), "lease": granted["ID"]})).await
+    }
+
+    /// The revision that created the key of a lock. Holders follow each other in this order, so it is a fencing token.
+    async fn creation(&mut self, held: &Value) -> Result<u64, Failure> {
+        let range = self.ask("/v3/kv/range", &json!({"key": held})).await?;
+        let pair =
+            range["kvs"].get(0).ok_or_else(|| lost("the lease ended before the lock was confirmed"))?;
+        Ok(field(pair, "create_revision")?)
+    }
+
+    /// Removes the key of a lock, and says whether it was still held. Without a token that is assumed, because the lock
+    /// service gives the same reply in both cases.
+    async fn unlock(&mut self, held: &Value, token: Option<u64>) -> Result<bool, Failure> {
+        let Some(token) = token else {
+            return self.ask("/v3/lock/unlock", &json!({"key": held})).await.map(|_| true);
+        };
+        let is_held = json!({"key": held, "target": "CREATE", "result": "EQUAL", "create_revision": token});
+        let txn = json!({"compare": [is_held], "success": [{"requestDeleteRange": {"key": held}}]});
+        Ok(self.ask("/v3/kv/txn", &txn).await?["succeeded"] == true)
+    }
+}
+
+fn lost(why: &str) -> Failure {
+    Failure::Refused(Refusal::new(ErrorCode::PreconditionFailed, why))
+}

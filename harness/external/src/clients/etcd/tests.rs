@@ -1,0 +1,188 @@
+//! The client against a gateway that gives prepared replies.
+
+use ordalia_vocabulary::lock::LockAnswer;
+use ordalia_vocabulary::recipes::RecipeAnswer;
+use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+
+use super::*;
+
+/// The path that a request must have, a text that its body must contain, and the reply.
+type Exchange = (&'static str, &'static str, String);
+
+/// A client whose gateway expects these requests. After the last one it closes the connection.
+async fn client(shared: &Arc<Shared>, script: Vec<Exchange>) -> Etcd {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let (address, access) = (listener.local_addr().unwrap(), Arc::default());
+    tokio::spawn(async move {
+        let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+        for (path, part, reply) in script {
+            let mut head = String::new();
+            while !head.ends_with("\r\n\r\n") && stream.read_line(&mut head).await.unwrap() > 0 {}
+            let length = head.lines().find_map(|line| line.strip_prefix("Content-Length: ")).unwrap();
+            let mut body = vec![0; length.parse().unwrap()];
+            stream.read_exact(&mut body).await.unwrap();
+            let body = String::from_utf8(body).unwrap();
+            assert!(head.starts_with(&format!("POST /v3/{path} ")) && body.contains(part), "{head}{body}");
+            let response = format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{reply}", reply.len());
+            stream.write_all(response.as_bytes()).await.unwrap();
+        }
+    });
+    let http = Http::connect(address, &access).await.unwrap();
+    Etcd { http, access, shared: Arc::clone(shared), is_spent: false }
+}
+
+/// The answer, or the code of the refusal.
+fn outcome<T>(result: Result<T, Failure>) -> Result<T, ErrorCode> {
+    result.map_err(|failure| match failure {
+        Failure::Refused(refusal) => refusal.code,
+        Failure::Lost(error) => panic!("{error}"),
+    })
+}
+
+fn step(path: &'static str, part: &'static str, reply: &Value) -> Exchange {
+    (path, part, reply.to_string())
+}
+
+/// The lock service grants the lock at revision 9. `then` are the exchanges after that.
+async fn locking(shared: &Arc<Shared>, then: &[Exchange]) -> Etcd {
+    let granted = [
+        step("lease/grant", "TTL", &json!({"ID": "77"})),
+        step("lock/lock", r#""lease":"77""#, &json!({"header": {"revision": "9"}, "key": "bC80ZA=="})),
+    ];
+    client(shared, [&granted, then].concat()).await
+}
+
+fn acquire() -> LockRequest {
+    LockRequest::Acquire { key: Key::new("l"), owner: "c1".to_owned() }
+}
+
+fn release(token: u64) -> LockRequest {
+    LockRequest::Release { key: Key::new("l"), owner: "c1".to_owned(), token }
+}
+
+#[tokio::test]
+async fn a_fenced_client_refuses_a_lock_whose_key_is_gone() {
+    let mut etcd = locking(&Arc::default(), &[step("kv/range", "bC80ZA==", &json!({}))]).await;
+    assert_eq!(outcome(etcd.serve_lock(acquire(), true).await), Err(ErrorCode::PreconditionFailed));
+}
+
+#[tokio::test]
+async fn a_fenced_release_at_any_node_says_whether_the_lock_was_still_held() {
+    let (kept, lost) = (Ok(LockAnswer::Released), Err(ErrorCode::PreconditionFailed));
+    for (reply, expected) in [(json!({"succeeded": true}), kept), (json!({}), lost)] {
+        let shared = Arc::default();
+        let held = step("kv/range", "bC80ZA==", &json!({"kvs": [{"create_revision": "5"}]}));
+        let acquired = locking(&shared, &[held]).await.serve_lock(acquire(), true).await;
+        assert_eq!(outcome(acquired), Ok(LockAnswer::Acquired { token: 5 }));
+        let mut other = client(&shared, vec![step("kv/txn", r#""create_revision":5"#, &reply)]).await;
+        assert_eq!(outcome(other.serve_lock(release(5), true).await), expected);
+    }
+}
+
+#[tokio::test]
+async fn an_unfenced_client_believes_the_lock_service() {
+    let mut etcd = locking(&Arc::default(), &[step("lock/unlock", "bC80ZA==", &json!({}))]).await;
+    assert_eq!(outcome(etcd.serve_lock(acquire(), false).await), Ok(LockAnswer::Acquired { token: 9 }));
+    assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockAnswer::Released));
+}
+
+/// A watch that is set, and then sends these messages.
+fn watch(part: &'static str, results: &[Value]) -> Exchange {
+    let results = std::iter::once(json!({"created": true})).chain(results.iter().cloned());
+    ("watch", part, results.map(|result| json!({"result": result}).to_string() + "\n").collect())
+}
+
+async fn served(request: Value, exchange: Exchange) -> Result<Value, ErrorCode> {
+    let mut etcd = client(&Arc::default(), vec![exchange]).await;
+    let answer = etcd.serve_revisions(serde_json::from_value(request).unwrap()).await;
+    outcome(answer).map(|answer| json!(answer))
+}
+
+/// The gateway ends the watch long before its time.
+fn watch_request() -> Value {
+    json!({"type": "watch_changes", "key": "a", "is_prefix": true, "from": 2, "for_ms": 600_000, "asks_progress": false})
+}
+
+#[tokio::test]
+async fn a_watch_keeps_what_it_has_reported_until_its_end() {
+    let one = json!({"key": "YQ==", "create_revision": "2", "mod_revision": "2", "value": "MQ=="});
+    let two = json!({"key": "YQ==", "create_revision": "2", "mod_revision": "3", "value": "Mg=="});
+    let results = [
+        json!({"events": [{"kv": one}, {"kv": two, "prev_kv": one}]}),
+        json!({"header": {"revision": "3"}}),
+        json!({"events": [{"type": "DELETE", "kv": {"key": "YQ==", "mod_revision": "4"}}]}),
+        json!({"canceled": true, "compact_revision": "9"}),
+    ];
+    let answer = served(watch_request(), watch(r#""range_end":"Yf8=""#, &results)).await.unwrap();
+    let puts = json!([
+        {"revision": 2, "key": "a", "type": "put", "value": 1, "created": true},
+        {"revision": 3, "key": "a", "type": "put", "value": 2, "prev": 1, "created": false},
+    ]);
+    let delete = json!([{"revision": 4, "key": "a", "type": "delete"}]);
+    assert_eq!(answer["responses"], json!([{"events": puts}, {"progress": 3}, {"events": delete}]));
+}
+
+#[tokio::test]
+async fn a_watch_from_a_compacted_revision_is_refused() {
+    let compacted = watch(r#""start_revision":2"#, &[json!({"canceled": true, "compact_revision": "9"})]);
+    assert_eq!(served(watch_request(), compacted).await, Err(ErrorCode::PreconditionFailed));
+}
+
+#[tokio::test]
+async fn a_delete_of_nothing_has_no_revision() {
+    let delete = |range: Value| {
+        let reply = json!({"header": {"revision": "7"}, "responses": [{"response_delete_range": range}]});
+        served(json!({"type": "change", "txn": [["delete", "a", null]]}), step("kv/txn", "YQ==", &reply))
+    };
+    assert_eq!(delete(json!({"deleted": "1"})).await.unwrap()["revision"], 7);
+    assert_eq!(delete(json!({})).await, Err(ErrorCode::KeyDoesNotExist));
+}
+
+#[tokio::test]
+async fn a_log_begins_at_its_first_request_and_goes_on_over_other_connections() {
+    let shared = Arc::default();
+    let pair =
+        |revision: u64| json!({"mod_revision": revision.to_string(), "version": (revision - 1).to_string()});
+    let range = |now: u64| {
+        step("kv/range", "", &json!({"header": {"revision": now.to_string()}, "kvs": [pair(now)]}))
+    };
+    let events = [4, 5].map(|revision| json!({"events": [{"kv": pair(revision)}]}));
+    for (script, versions) in [
+        (vec![range(3)], vec![]),
+        (vec![range(5), watch(r#""start_revision":4"#, &events)], vec![3, 4]),
+        (vec![range(5)], vec![3, 4]),
+    ] {
+        let log = client(&shared, script).await.watch_log(Key::new("k"), "c1".to_owned()).await;
+        assert_eq!(outcome(log), Ok(RecipeAnswer::Seen { versions }));
+    }
+}
+
+fn cas(create_if_not_exists: bool) -> KvRequest {
+    KvRequest::Cas { key: Key::new("k"), from: json!(1), to: json!(2), create_if_not_exists }
+}
+
+fn code(served: Served) -> ErrorCode {
+    served.unwrap_err().code
+}
+
+#[test]
+fn absent_fields_count_as_false() {
+    let read = KvRequest::Read { key: Key::new("k") };
+    assert_eq!(code(parse_reply(&read, &json!({})).unwrap()), ErrorCode::KeyDoesNotExist);
+    let held = json!({"kvs": [{"key": "aw==", "value": "Mg=="}]});
+    assert_eq!(parse_reply(&read, &held).unwrap(), Ok(KvAnswer::ReadOk { value: json!(2) }));
+    let failed = |range: &Value| json!({"responses": [{"response_range": range}]});
+    assert_eq!(code(parse_reply(&cas(false), &failed(&held)).unwrap()), ErrorCode::PreconditionFailed);
+    assert_eq!(code(parse_reply(&cas(false), &failed(&json!({}))).unwrap()), ErrorCode::KeyDoesNotExist);
+    assert_eq!(parse_reply(&cas(false), &json!({"succeeded": true})).unwrap(), Ok(KvAnswer::CasOk));
+    let nested = json!({"responses": [{"response_txn": {"succeeded": true}}]});
+    assert_eq!(parse_reply(&cas(true), &nested).unwrap(), Ok(KvAnswer::CasOk));
+}
+
+#[test]
+fn unknown_errors_are_indefinite() {
+    assert!(refusal(400, &json!({"code": 3, "error": "etcdserver: key is not provided"})).code.is_definite());
+    assert!(!refusal(503, &json!({"code": 14, "error": "etcdserver: request timed out"})).code.is_definite());
+    assert!(!refusal(500, &json!({})).code.is_definite());
+}

@@ -1,0 +1,93 @@
+//! The requests of the workload `watch`, which was written for persistent watches on the nodes of a tree.
+//!
+//! A watch of etcd ends with its connection, and its client resumes it from a revision. So the log of an owner is kept
+//! here, and each request resumes its watch until it has reported the latest change of the key.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use ordalia_node::{Key, Value};
+use ordalia_vocabulary::coordination::{CoordinationAnswer, Stat};
+use ordalia_vocabulary::recipes::RecipeAnswer;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::watches::Message;
+use super::{Etcd, Failure, field, name, put, revision};
+use crate::lock;
+
+/// The parent of the paths that the workload sets. It watches them by their names.
+const PARENT: &str = "/w/";
+
+#[derive(Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub(super) enum LogRequest {
+    #[serde(rename = "SET")]
+    Set {
+        path: Key,
+        value: Value,
+    },
+    WatchLog {
+        key: Key,
+        owner: String,
+    },
+}
+
+impl LogRequest {
+    pub const TYPES: &[&str] = &["SET", "watch_log"];
+}
+
+/// What the watch of one owner has reported about one key.
+#[derive(Clone, Debug)]
+struct Log {
+    /// The revision from which the watch is resumed.
+    next: u64,
+    versions: Vec<u64>,
+}
+
+/// The logs by key and owner.
+#[derive(Debug, Default)]
+pub(super) struct WatchLogs(Mutex<BTreeMap<(Key, String), Log>>);
+
+impl Etcd {
+    pub(super) async fn set(&mut self, path: &Key, value: &Value) -> Result<CoordinationAnswer, Failure> {
+        let mut request = put(path, value);
+        request["prev_kv"] = true.into();
+        let answer = self.ask("/v3/kv/put", &request).await?;
+        let before = answer.get("prev_kv").map(|pair| field(pair, "version")).transpose()?;
+        let (version, modified) = (before.unwrap_or(0).saturating_add(1), revision(&answer)?);
+        let stat = Stat { version, children_version: 0, created: 0, modified, owner: None };
+        Ok(CoordinationAnswer::SetDone { stat })
+    }
+
+    pub(super) async fn watch_log(&mut self, key: Key, owner: String) -> Result<RecipeAnswer, Failure> {
+        let (path, watcher) = (Key(format!("{PARENT}{}", key.0)), (key, owner));
+        let range = self.ask("/v3/kv/range", &json!({"key": name(&path)})).await?;
+        let new = Log { next: revision(&range)?.saturating_add(1), versions: Vec::new() };
+        let mut log = lock(&self.shared.logs.0).get(&watcher).cloned().unwrap_or(new);
+        let latest = range["kvs"].get(0).map(|pair| field(pair, "mod_revision")).transpose()?;
+        if let Some(latest) = latest.filter(|latest| *latest >= log.next) {
+            self.resume(&path, &mut log, latest).await?;
+        }
+        lock(&self.shared.logs.0).insert(watcher, log.clone());
+        Ok(RecipeAnswer::Seen { versions: log.versions })
+    }
+
+    /// Adds what the watch reports, at least up to the revision `latest`.
+    async fn resume(&mut self, path: &Key, log: &mut Log, latest: u64) -> Result<(), Failure> {
+        let create = json!({"key": name(path), "start_revision": log.next});
+        let mut watch = self.open_watch(&create, false).await?;
+        while log.next <= latest {
+            let events = match watch.next().await? {
+                Message::Events(events) => events,
+                Message::Ended(refusal) => return Err(Failure::Refused(refusal)),
+                Message::Created | Message::Progress(_) => continue,
+            };
+            for event in events {
+                log.versions.push(field(&event["kv"], "version")?);
+                log.next = field(&event["kv"], "mod_revision")?.saturating_add(1);
+            }
+        }
+        Ok(())
+    }
+}
