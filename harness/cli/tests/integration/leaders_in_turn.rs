@@ -1,5 +1,7 @@
 //! `run --leaders-in-turn`: each real node leads in the final phase.
 
+use ordalia_needs::needs;
+
 use crate::support::{assert_same_verdict_again, expect_in, json, latest, results};
 
 #[test]
@@ -14,6 +16,21 @@ fn each_node_leads_and_the_history_has_the_cuts() {
     let (_, after_last_cut) = history.rsplit_once("partition to replace the leader").unwrap();
     assert!(after_last_cut.contains(r#""type":"ok","f":"read""#), "{after_last_cut}");
     assert_same_verdict_again(&run);
+}
+
+#[needs("python3")]
+#[test]
+fn a_run_whose_leader_is_never_replaced_is_unknown() {
+    let results = results();
+    for (name, text) in [
+        ("monarch.py", include_str!("own_system/monarch.py")),
+        ("monarch.toml", include_str!("own_system/monarch.toml")),
+    ] {
+        std::fs::write(results.path().join(name), text).unwrap();
+    }
+    let command =
+        "run monarch.toml -n 3 -w set --faults none -t 1s -r 50 --client-timeout 10s --leaders-in-turn";
+    expect_in(results.path(), command, 2, "n1 stayed the leader, so no other node has shown its state");
 }
 
 #[test]

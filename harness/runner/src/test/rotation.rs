@@ -21,6 +21,9 @@ use crate::world::{POLL_INTERVAL, World};
 /// The longest wait for an election.
 const ELECTION_LIMIT: Duration = Duration::from_secs(15);
 
+/// The longest wait in election timeouts, if the target says how long they are.
+const ELECTION_TIMEOUTS: u32 = 100;
+
 /// The most elections for each node. Among three nodes, the other follower wins half of them.
 const ELECTIONS_PER_NODE: usize = 3;
 
@@ -111,8 +114,10 @@ impl Test<'_> {
         let links = Link::for_succession(&Vec::from_iter(world.electing.keys().copied()), old, hub);
         record(FaultPhase::Start)?;
         world.network.change_links(id, &links, LinkChange::Cut(CutMode::Reject)).await;
+        let timeout = world.target.info().fault_model.election_timeout;
+        let limit = timeout.map_or(ELECTION_LIMIT, |timeout| ELECTION_LIMIT.min(timeout * ELECTION_TIMEOUTS));
         let begun = Instant::now();
-        let may_wait = || begun.elapsed() < ELECTION_LIMIT && !self.is_interrupted();
+        let may_wait = || begun.elapsed() < limit && !self.is_interrupted();
         while may_wait() && leader(world).await.is_none_or(|now| now == old) {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
