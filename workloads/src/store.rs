@@ -17,7 +17,7 @@ use rand::RngExt;
 use serde_json::json;
 
 use crate::shared::keys::{Draws, Keys, key};
-use crate::shared::settings::{reads_value, request_key, with_general};
+use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
 use crate::shared::translated::{Translated, Translation};
 
 /// The name of the second workload, and of its operation.
@@ -123,6 +123,10 @@ impl Workload for Store {
     /// Reads the keys used last, forwards and backwards.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         self.keys.final_reads("read")
+    }
+
+    fn read_back(&self, op: &Op) -> Option<Op> {
+        read_of_changed_key(op)
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {

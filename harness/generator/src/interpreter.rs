@@ -9,7 +9,7 @@ use ordalia_history::verdict::{Probed, operation_kind};
 use ordalia_history::{Event, EventType, Process, Value};
 use ordalia_node::NodeId;
 
-use crate::{Completion, Context, Generator, Next, Op, Probe, Thread};
+use crate::{AimedReads, Completion, Context, Generator, Next, Op, Probe, Thread};
 
 /// What the driver must do now.
 #[derive(Clone, Debug, PartialEq)]
@@ -36,7 +36,7 @@ pub struct Invocation {
     pub op: Op,
     /// The event to record. The recorder sets its index and time.
     pub event: Event,
-    /// The node that the probe asks. `None` in all other phases, where the [routing](crate::Routing) chooses.
+    /// The node that the probe or an aimed read asks. Otherwise `None`, and the [routing](crate::Routing) chooses.
     pub node: Option<NodeId>,
 }
 
@@ -86,6 +86,8 @@ pub struct Interpreter<'g> {
     threads: Vec<ThreadState>,
     free: Vec<Thread>,
     source: Option<Source<'g>>,
+    /// Reads that come before the operations of the source.
+    aim: Option<AimedReads>,
     /// Whether the phase invokes no more operations. Its generator still gets the completions.
     is_over: bool,
     /// The kinds of operation that the phase has invoked, and whether any operation was answered.
@@ -103,6 +105,7 @@ impl<'g> Interpreter<'g> {
             threads: (0..threads).map(state).collect(),
             free: (0..threads).collect(),
             source: None,
+            aim: None,
             is_over: true,
             kinds: BTreeMap::new(),
             was_answered: false,
@@ -123,7 +126,18 @@ impl<'g> Interpreter<'g> {
     fn begin_with(&mut self, source: Source<'g>, now_ns: u64) {
         (self.source, self.phase_start) = (Some(source), now_ns);
         (self.is_over, self.was_answered) = (false, false);
+        self.aim = None;
         self.kinds.clear();
+    }
+
+    /// Adds aimed reads to the phase that has begun.
+    pub fn aim(&mut self, reads: AimedReads) {
+        self.aim = Some(reads);
+    }
+
+    /// The aimed reads of this phase, if it has any. The driver tells them of each acknowledged write.
+    pub fn aimed_reads(&mut self) -> Option<&mut AimedReads> {
+        self.aim.as_mut()
     }
 
     /// Takes the load after it has finished. `None` if the last phase was the probe, or if there was none.
@@ -156,8 +170,10 @@ impl<'g> Interpreter<'g> {
         let time = now_ns.saturating_sub(self.phase_start);
         let threads = self.threads.len();
         let Some(source) = self.source.as_mut().filter(|_| !self.is_over) else { return self.drain() };
-        if self.free.is_empty() {
-            return Poll::Wait { until: None };
+        // The last thread, because many generators prefer the first.
+        let Some(&last) = self.free.last() else { return Poll::Wait { until: None } };
+        if let Some((read, node)) = self.aim.as_mut().and_then(AimedReads::take) {
+            return Poll::Invoke(Box::new(Invocation { node: Some(node), ..self.open(read, last, time) }));
         }
         match source.generator().next(&Context { time, free: &self.free, threads }) {
             Next::Op { op, thread, intended } => self.invoke(op, thread, intended, time),
@@ -197,13 +213,19 @@ impl<'g> Interpreter<'g> {
         if self.free.len() == self.threads.len() { Poll::Finished } else { Poll::Wait { until: None } }
     }
 
-    fn invoke(&mut self, op: Op, thread: Thread, intended: u64, time: u64) -> Poll {
+    /// Gives an operation to a free thread.
+    fn open(&mut self, op: Op, thread: Thread, intended: u64) -> Invocation {
         self.free.retain(|free| *free != thread);
         let state = &mut self.threads[thread];
         let mut event = event(state.process, EventType::Invoke, &op, op.value.clone());
-        event.intended = Some(intended.min(time) + self.phase_start);
-        let process = state.process;
+        event.intended = Some(intended + self.phase_start);
         state.open = Some(op.clone());
+        Invocation { thread, process: state.process, op, event, node: None }
+    }
+
+    /// Invokes an operation of the source.
+    fn invoke(&mut self, op: Op, thread: Thread, intended: u64, time: u64) -> Poll {
+        let Invocation { process, op, event, .. } = self.open(op, thread, intended.min(time));
         self.update(time + self.phase_start, &event);
         let kind =
             self.kinds.entry(operation_kind(op.f, &op.value)).or_insert(InvokedKind { f: op.f, thread });
@@ -275,6 +297,21 @@ mod tests {
         assert_eq!(invoked(interpreter.poll(103)), (0, Process::Client(2)));
         assert!(interpreter.complete(104, 1, Completion::ok(Value::Null)).is_some());
         assert_eq!(invoked(interpreter.poll(105)), (1, Process::Client(1)));
+    }
+
+    #[test]
+    fn aimed_reads_come_first_and_end_with_their_phase() {
+        let (old, new) = (NodeId::new(2), NodeId::new(1));
+        let mut interpreter = Interpreter::new(2);
+        interpreter.begin(Box::new(Writes(0)), 0);
+        interpreter.aim(AimedReads::new(NodeId::all(2), Some(old)));
+        let read = Op { f: "read", key: None, value: Value::Null };
+        interpreter.aimed_reads().unwrap().note_write(&read, Some(new));
+        let Poll::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };
+        assert_eq!((first.op, first.thread, first.node), (read, 1, Some(old)));
+        interpreter.begin(Box::new(Writes(0)), 0);
+        let Poll::Invoke(next) = interpreter.poll(0) else { panic!("expected an invocation") };
+        assert_eq!((next.op.f, next.node), ("write", None));
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! This crate uses no clock, no global random numbers and no network. So the runner with real processes and the
 //! simulator in virtual time use the same workloads. It does not depend on any target.
 
+mod aimed_reads;
 mod generator;
 pub mod generators;
 mod interpreter;
@@ -11,6 +12,7 @@ mod routing;
 mod shape;
 mod workload;
 
+pub use aimed_reads::AimedReads;
 pub use generator::{Context, Generator, Next, Op, Thread};
 pub use interpreter::{Interpreter, Invocation, Poll, SuspendedLoad};
 pub use probe::Probe;

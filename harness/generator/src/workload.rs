@@ -221,6 +221,13 @@ pub trait Workload: Send + Sync {
         false
     }
 
+    /// The read that shows the effect of this operation, if it is a write and the checkers allow more reads at any time.
+    /// Only such a workload has [`AimedReads`](crate::AimedReads).
+    fn read_back(&self, op: &Op) -> Option<Op> {
+        let _ = op;
+        None
+    }
+
     /// The request of an operation of a process. Processes are never reused, so the process can be used as the name of an
     /// owner, for example of a lock.
     fn request(&self, op: &Op, process: u64) -> Body;

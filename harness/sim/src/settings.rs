@@ -128,6 +128,9 @@ pub struct SimSettings {
     /// operations that are all reads.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub leaders_in_turn: bool,
+    /// Whether the load has [aimed reads](ordalia_generator::AimedReads) after each change of the leader.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub aimed_reads: bool,
     /// The options of the target that the seed drew, by name. The others were given.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub drawn: BTreeSet<String>,
@@ -152,6 +155,7 @@ impl SimSettings {
             invariants: true,
             invariant: None,
             leaders_in_turn: false,
+            aimed_reads: false,
             drawn: BTreeSet::new(),
         }
     }

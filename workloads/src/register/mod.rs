@@ -15,7 +15,7 @@ use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
 use plan::Plan;
 pub(crate) use variants::Variant;
 
-use crate::shared::settings::{reads_value, request_key, with_general};
+use crate::shared::settings::{read_of_changed_key, reads_value, request_key, with_general};
 
 /// The types of request that a target must support.
 pub(crate) const REQUIRES: &[&str] = &["read", "write", "cas"];
@@ -50,6 +50,10 @@ impl Workload for Register {
         let back: Vec<u64> = keys.iter().rev().copied().collect();
         let read = |key| Op { f: "read", key: Some(plan::key(key)), value: Value::Null };
         Box::new(generators::ops(keys.into_iter().chain(back).map(read)))
+    }
+
+    fn read_back(&self, op: &Op) -> Option<Op> {
+        read_of_changed_key(op)
     }
 
     fn request(&self, op: &Op, _: u64) -> Body {

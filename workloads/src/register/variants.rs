@@ -8,7 +8,7 @@ use ordalia_node::Body;
 use serde_json::json;
 
 use super::{REQUIRES, Register};
-use crate::shared::settings::{key_text, lenient_stats, reads_value, with_general};
+use crate::shared::settings::{key_text, lenient_stats, read_of_changed_key, reads_value, with_general};
 
 /// A variant of the workload `register`.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +42,10 @@ impl Workload for Variant {
 
     fn final_phase(&self, invoked: u64) -> Box<dyn Generator> {
         self.adapted(self.register().final_phase(invoked))
+    }
+
+    fn read_back(&self, op: &Op) -> Option<Op> {
+        read_of_changed_key(op)
     }
 
     fn request(&self, op: &Op, process: u64) -> Body {

@@ -41,6 +41,15 @@ pub(crate) fn reads_value(operation: &Operation) -> bool {
     operation.f == "read" && !operation.output.is_null()
 }
 
+/// The read of the key that an operation of a key-value store changes; `None` if it changes none.
+pub(crate) fn read_of_changed_key(op: &Op) -> Option<Op> {
+    matches!(op.f, "write" | "cas" | "delete").then(|| Op {
+        f: "read",
+        key: op.key.clone(),
+        value: Value::Null,
+    })
+}
+
 /// Whether a value is a list with at least one element.
 pub(crate) fn has_elements(value: &Value) -> bool {
     value.as_array().is_some_and(|elements| !elements.is_empty())

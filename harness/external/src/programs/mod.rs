@@ -133,6 +133,10 @@ impl Workload for Judged {
         self.workload.keeps_node(op)
     }
 
+    fn read_back(&self, op: &Op) -> Option<Op> {
+        self.workload.read_back(op)
+    }
+
     fn request(&self, op: &Op, process: u64) -> Body {
         self.workload.request(op, process)
     }

@@ -19,6 +19,9 @@ impl Shrinker<'_> {
             plainer.target.options.remove(&option);
             self.take(plainer);
         }
+        if self.best.aimed_reads {
+            self.take(SimSettings { aimed_reads: false, ..self.best.clone() });
+        }
         if self.best.leaders_in_turn {
             self.take(SimSettings { leaders_in_turn: false, ..self.best.clone() });
         }

@@ -62,6 +62,7 @@ struct Draws {
     /// Whether options may have their extremes.
     has_extremes: bool,
     leaders_in_turn: bool,
+    aimed_reads: bool,
 }
 
 impl Swarm {
@@ -88,6 +89,7 @@ impl Swarm {
             client_timeout: plan.client_timeout.unwrap_or(draws.client_timeout),
             environment: draws.environment,
             leaders_in_turn: draws.leaders_in_turn,
+            aimed_reads: draws.aimed_reads,
             liveness: plan.liveness(),
             invariants: !plan.no_invariants,
             invariant: plan.invariant.clone(),
@@ -122,6 +124,7 @@ impl Swarm {
             environment,
             has_extremes: false,
             leaders_in_turn: false,
+            aimed_reads: false,
         }
     }
 

@@ -30,6 +30,8 @@ struct TestProfile {
     writes_per_key: &'static [u64],
     /// Whether the load is so light that options may have their [extremes](ordalia_node::OptionInfo::extremes).
     is_light: bool,
+    /// Whether the first writes under a new leader are read from every node.
+    aimed_reads: bool,
 }
 
 /// Finds lost and repeated writes, and replicas that differ.
@@ -43,6 +45,7 @@ const LASTING: TestProfile = TestProfile {
     keys: &[1, 2, 4],
     writes_per_key: &[3, 6, 12],
     is_light: true,
+    aimed_reads: true,
 };
 
 /// Finds stale reads: each node has a free client that reads the only key, just after another node has written it.
@@ -72,6 +75,7 @@ const COMEBACK: TestProfile = TestProfile {
     keys: &[4, 8],
     writes_per_key: &[],
     is_light: false,
+    aimed_reads: false,
     ..SCRIPTED
 };
 
@@ -115,6 +119,7 @@ impl Swarm {
             has_extremes: profile.is_light && self.plan.rate.is_none(),
             // Clients of a Byzantine protocol believe no single node.
             leaders_in_turn: profile.is_light && !self.scope.tolerates_byzantine(),
+            aimed_reads: profile.aimed_reads && !self.scope.tolerates_byzantine(),
         })
     }
 
@@ -192,6 +197,7 @@ mod tests {
             count(|test| test.shape.keys == Some(1) && test.concurrency >= 30 && test.rate >= Some(200.0))
                 >= 5
         );
+        assert!((130..170).contains(&count(|test| test.aimed_reads)));
         assert!(count(|test| test.nodes == 7) >= 3, "some seeds keep their independent draws");
         let extreme = Vec::from_iter(tests.iter().filter(|test| test.drawn.contains("batch")));
         assert!(
@@ -207,7 +213,11 @@ mod tests {
         let pair = TestPlan { nodes: Some(2), ..TestPlan::default() };
         let given = Swarm { profile: Some(Profile::default()), ..electing(TestPlan::default()) };
         for swarm in [electing(short), electing(pair), given, free()] {
-            assert!(tests(&swarm).iter().all(|test| !test.leaders_in_turn && test.shape.keys != Some(1)));
+            assert!(
+                tests(&swarm)
+                    .iter()
+                    .all(|test| !test.leaders_in_turn && !test.aimed_reads && test.shape.keys != Some(1))
+            );
         }
     }
 

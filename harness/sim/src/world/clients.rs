@@ -2,10 +2,12 @@
 
 use std::time::Duration;
 
-use ordalia_generator::{Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread};
+use ordalia_generator::{
+    AimedReads, Generator, Interpreter, Invocation, Op, Poll, Probe, Reply, Routing, Thread,
+};
 use ordalia_history::nanos;
-use ordalia_history::{Event, OpError};
-use ordalia_node::{Body, NodeId, Refusal, Ticket, process};
+use ordalia_history::{Event, EventType, OpError};
+use ordalia_node::{Body, Group, NodeId, Refusal, Ticket, process};
 
 use super::{World, WorldEvent};
 use crate::SimSettings;
@@ -31,7 +33,7 @@ pub(super) struct Clients<'a> {
     pub(super) rng: Rng,
     /// The last number that was given to a request or a message.
     last_number: u64,
-    /// Operations invoked so far, without those of the probe.
+    /// Operations invoked so far, without those of the probe and the aimed reads.
     pub(super) invoked: u64,
     /// How long a client waits for an answer.
     timeout: Duration,
@@ -80,6 +82,23 @@ impl<'a> World<'a> {
         self.clients.interpreter.begin(generator, now);
         self.clients.finished = false;
         self.poll_clients();
+    }
+
+    /// Adds aimed reads to the phase that has begun, if the test has them.
+    pub(super) fn aim_reads(&mut self) {
+        if self.settings.aimed_reads {
+            let groups = (self.topology.groups)(self.settings.nodes, &self.settings.target.options);
+            let reads = AimedReads::new(Group::for_clients(&groups), self.leader());
+            self.clients.interpreter.aim(reads);
+        }
+    }
+
+    /// Tells the aimed reads of an acknowledged operation. The leader is the one that a probe of the status would show.
+    fn note_acknowledged(&mut self, op: &Op) {
+        let is_aimed = self.clients.interpreter.aimed_reads().is_some();
+        let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
+        let leader = self.leader();
+        self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(&read, leader));
     }
 
     /// Runs the probe to its end. It has time limits of its own.
@@ -235,6 +254,9 @@ impl<'a> World<'a> {
             },
             replied,
         });
+        if completion.kind == EventType::Ok {
+            self.note_acknowledged(&call.op);
+        }
         if let Some(event) = self.clients.interpreter.complete(now, thread, completion) {
             self.record(Event { node: Some(self.nodes[call.node.index()].name.clone()), ..event });
         }

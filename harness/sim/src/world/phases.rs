@@ -1,6 +1,6 @@
 //! Runs one test, with the same phases as a test with real processes.
 
-use ordalia_generator::{Generator, Probe, SuspendedLoad, generators};
+use ordalia_generator::{Probe, SuspendedLoad, generators};
 use ordalia_history::nanos;
 use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
 use ordalia_node::NodeId;
@@ -38,11 +38,9 @@ impl<'a> World<'a> {
         if self.watch.status {
             self.sample_status();
         }
-        self.run_operations(
-            self.workload.load(),
-            nanos(self.settings.time_limit),
-            self.settings.max_operations,
-        );
+        self.begin_phase(self.workload.load());
+        self.aim_reads();
+        self.run_operations(nanos(self.settings.time_limit), self.settings.max_operations);
         self.end_phase(&mut info, "load", 0);
         let load = self.clients.interpreter.suspend(self.load_ns());
         info.messages = Some(self.sent);
@@ -93,7 +91,8 @@ impl<'a> World<'a> {
         let (invoked, before) = (self.clients.invoked, self.history.len());
         let run = |world: &mut Self| {
             let operations = generators::final_phase(world.workload, invoked, within_ns);
-            world.run_operations(Box::new(operations), liveness_ns.max(FINAL_LIMIT_NS), None);
+            world.begin_phase(Box::new(operations));
+            world.run_operations(liveness_ns.max(FINAL_LIMIT_NS), None);
         };
         run(self);
         // Other final operations, such as those that drain a queue, cannot be repeated.
@@ -111,16 +110,10 @@ impl<'a> World<'a> {
         self.history.iter_mut().for_each(|event| event.time = 0);
     }
 
-    /// Runs the operations of a generator until it is finished, the time limit is over, or `max_operations` were
+    /// Runs the phase that has begun until it is finished, the time limit is over, or `max_operations` were
     /// invoked. Then waits for the operations in progress, which end at their timeout at the latest.
-    fn run_operations(
-        &mut self,
-        generator: Box<dyn Generator + 'a>,
-        limit_ns: u64,
-        max_operations: Option<u64>,
-    ) {
+    fn run_operations(&mut self, limit_ns: u64, max_operations: Option<u64>) {
         let end_ns = self.now_ns.saturating_add(limit_ns);
-        self.begin_phase(generator);
         let max_operations = max_operations.unwrap_or(u64::MAX);
         while !self.clients.is_finished() && self.clients.invoked < max_operations && self.advance(end_ns) {}
         if self.clients.is_finished() {

@@ -51,7 +51,7 @@ impl World<'_> {
         self.wait_until(nanos(self.settings.liveness), |world| world.is_ready());
     }
 
-    fn leader(&self) -> Option<NodeId> {
+    pub(super) fn leader(&self) -> Option<NodeId> {
         self.cluster_view().roles().leader
     }
 }

@@ -2,6 +2,7 @@
 //! reports as impossible is in `assertions`. Without a bug reads are linearizable, also while clients transfer the
 //! leadership.
 
+mod aimed_reads;
 mod leaders_in_turn;
 mod membership;
 

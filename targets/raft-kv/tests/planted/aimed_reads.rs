@@ -1,0 +1,36 @@
+//! Aimed reads show a stale read that a light load misses.
+
+use ordalia_checker::{Budget, Verdict};
+use ordalia_nemesis::{Profile, Subject, generate_for};
+use ordalia_raft_kv::RaftKv;
+use ordalia_sim::{SimSettings, Watch, simulate};
+
+/// How many of ten tests with cuts of the leader are invalid by their histories alone.
+fn invalid(bugs: &[&str], aimed_reads: bool) -> usize {
+    let profile = Profile { interval_ms: 3_000, ..Profile::parse("partition:leader").unwrap() };
+    let is_invalid = |seed: &u64| {
+        let usual = SimSettings::under(generate_for(*seed, &Subject::of(3), 10_000, &profile));
+        let mut settings = SimSettings {
+            seed: *seed,
+            aimed_reads,
+            concurrency: 9,
+            rate: Some(10.0),
+            invariants: false,
+            ..usual
+        };
+        settings.shape.keys = Some(100);
+        settings.target.options.insert("rules".to_owned(), "off".to_owned());
+        settings.target.bugs = bugs.iter().map(|bug| (*bug).to_owned()).collect();
+        let workload = (ordalia_workloads::register().make)(&settings.workload());
+        let run = simulate::<RaftKv>(&settings, workload.as_ref(), Watch::default());
+        run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap().valid == Verdict::Invalid
+    };
+    (0..10).filter(is_invalid).count()
+}
+
+#[test]
+fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
+    let (without, with) = (invalid(&["stale-read"], false), invalid(&["stale-read"], true));
+    assert!(without <= 2 && with >= 7, "{without} and {with}");
+    assert_eq!(invalid(&[], true), 0);
+}
