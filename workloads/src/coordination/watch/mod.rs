@@ -6,10 +6,11 @@
 
 mod checker;
 
-use ordalia_checker::{Checker, CheckerInfo, Stats};
+use ordalia_checker::{Budget, Checker, CheckerInfo, Findings, Judgement, Scope, Stats, View};
 use ordalia_generator::generators::{self, ClientGenerator};
 use ordalia_generator::{Completion, Generator, Op, Reply, Thread, Workload, WorkloadSettings};
 use ordalia_history::Event;
+use ordalia_history::verdict::Finding;
 use ordalia_node::Body;
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest};
@@ -44,6 +45,34 @@ impl Watch {
     /// A workload with these settings. Each node has few operations, because every log lists all its changes.
     pub fn new(settings: &WorkloadSettings) -> Self {
         Self { settings: *settings, keys: Keys::new(3, 400, settings) }
+    }
+}
+
+/// `sessions-kept`, for a system that has sessions. The watches of an installed system need none, and its nodes record no
+/// events. The evidence that watches work is that of `watch-log` in both cases.
+#[derive(Default)]
+struct AnySessionsKept(SessionsKept);
+
+impl Checker for AnySessionsKept {
+    fn name(&self) -> &str {
+        self.0.name()
+    }
+
+    fn is_about_time(&self, finding: &Finding) -> bool {
+        self.0.is_about_time(finding)
+    }
+
+    fn scope(&self) -> Scope {
+        self.0.scope()
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        if seen.operations.iter().any(|one| one.f == "session") {
+            return self.0.judge(seen, budget);
+        }
+        let mut findings = Findings::of(&[]);
+        findings.detail("sessions", 0_usize);
+        findings.conclude()
     }
 }
 
@@ -118,6 +147,21 @@ impl Workload for Watch {
         let stats = Stats::default()
             .expecting(["write", "watch_log"])
             .observing(&["write"], |one| has_elements(&one.output["versions"]));
-        with_general(vec![Box::new(checker::Watch::default()), Box::new(SessionsKept::default())], stats)
+        with_general(vec![Box::new(checker::Watch::default()), Box::new(AnySessionsKept::default())], stats)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use ordalia_checker::{History, Verdict};
+
+    use super::*;
+
+    #[test]
+    fn a_system_without_sessions_has_none_to_keep() {
+        let history = History::new(Vec::new()).unwrap();
+        let verdict = |checker: &dyn Checker| checker.check(&history, &Budget::default()).valid;
+        assert_eq!(verdict(&SessionsKept::default()), Verdict::Unknown);
+        assert_eq!(verdict(&AnySessionsKept::default()), Verdict::Valid);
     }
 }
