@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use ordalia::generator::{Interpreter, Invocation, Op, Poll, Reply, Routing, Thread};
-use ordalia::history::{Event, nanos};
+use ordalia::history::{Event, EventType, nanos};
 use ordalia::node::{Body, NodeId};
 use ordalia_sim::{Happened, SimSettings};
 
@@ -62,7 +62,7 @@ impl Cluster<'_> {
 
     fn invoke(&mut self, invocation: Invocation) {
         let Invocation { thread, process, op, event, node } = invocation;
-        // Only the probe chooses its nodes, and its operations do not count.
+        // Only the probe and aimed reads choose their nodes, and they do not count.
         self.log.run.effort.operations += u64::from(node.is_none());
         let (now_ns, number) = (self.log.load_ns(), self.log.run.events.len() as u64);
         let node = node
@@ -103,6 +103,11 @@ impl Cluster<'_> {
         let (mut completion, Open { number, node, .. }) =
             (self.workload.complete(&open.op, &open.request, reply), &open);
         let (number, node) = (*number, *node);
+        let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
+        if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
+            let leader = self.leader();
+            self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(&read, leader));
+        }
         self.blame.inspect(open, &mut completion, now_ns);
         self.log.trace(|| {
             let result =

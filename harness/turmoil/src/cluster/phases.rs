@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ordalia::generator::{Probe, SuspendedLoad, generators};
+use ordalia::generator::{AimedReads, Probe, SuspendedLoad, generators};
 use ordalia::history::nanos;
 use ordalia::history::verdict::Probed;
 use ordalia::node::NodeId;
@@ -70,6 +70,9 @@ impl<'a> Cluster<'a> {
         self.sample_status();
         self.start_faults();
         self.clients.interpreter.begin(self.workload.load(), 0);
+        if self.settings.aimed_reads {
+            self.clients.interpreter.aim(AimedReads::new(NodeId::all(self.settings.nodes), self.leader()));
+        }
         self.run_operations(self.settings.time_limit, self.settings.max_operations.unwrap_or(u64::MAX))
     }
 

@@ -46,7 +46,7 @@ impl Cluster<'_> {
         self.wait_until(self.settings.liveness, Self::is_ready)
     }
 
-    fn leader(&self) -> Option<NodeId> {
+    pub(super) fn leader(&self) -> Option<NodeId> {
         self.view().roles().leader
     }
 }
