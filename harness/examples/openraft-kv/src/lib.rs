@@ -1,4 +1,4 @@
-//! A key-value server on [openraft](https://docs.rs/openraft), with bugs that can be planted.
+//! A key-value server on [openraft](https://docs.rs/openraft), with three bugs that can be planted.
 //!
 //! It is ordinary async code on tokio. Only [`io`] and `simulated` know of the simulator.
 
@@ -29,8 +29,6 @@ pub enum Bug {
     LateSync,
     /// A snapshot from the leader only adds the keys that the node does not have.
     MergedSnapshot,
-    /// Appends with a gap are sent. This one is not planted: openraft makes them, and the server usually stops them.
-    SendsGaps,
 }
 
 impl Bug {
@@ -40,7 +38,6 @@ impl Bug {
             "local-read" => Some(Self::LocalRead),
             "late-sync" => Some(Self::LateSync),
             "merged-snapshot" => Some(Self::MergedSnapshot),
-            "sends-gaps" => Some(Self::SendsGaps),
             _ => None,
         }
     }

@@ -15,9 +15,9 @@ use openraft::{EmptyNode, LogIdOptionExt, RaftNetwork, RaftNetworkFactory};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::Types;
 use crate::kv::Request;
 use crate::wire::Connection;
-use crate::{Bug, Types};
 
 #[derive(Serialize, Deserialize)]
 pub enum Call {
@@ -49,7 +49,6 @@ pub struct Peer {
     id: u64,
     address: Arc<str>,
     idle: Arc<Mutex<Vec<Connection>>>,
-    bug: Option<Bug>,
 }
 
 impl Peer {
@@ -96,7 +95,7 @@ impl RaftNetwork<Types> for Peer {
             .entries
             .first()
             .is_some_and(|first| first.log_id.index != request.prev_log_id.next_index());
-        if has_gap && self.bug != Some(Bug::SendsGaps) {
+        if has_gap {
             return Err(Unreachable::new(&io::Error::other("the entries were purged")).into());
         }
         self.raft(Call::Append(request)).await
@@ -125,9 +124,9 @@ impl RaftNetwork<Types> for Peer {
 pub struct Peers(pub BTreeMap<u64, Peer>);
 
 impl Peers {
-    pub fn at(addresses: &BTreeMap<u64, String>, bug: Option<Bug>) -> Self {
+    pub fn at(addresses: &BTreeMap<u64, String>) -> Self {
         let peer = |(id, address): (&u64, &String)| {
-            (*id, Peer { id: *id, address: address.as_str().into(), idle: Arc::default(), bug })
+            (*id, Peer { id: *id, address: address.as_str().into(), idle: Arc::default() })
         };
         Self(addresses.iter().map(peer).collect())
     }

@@ -70,7 +70,7 @@ struct Server {
 pub async fn run(settings: Settings) -> Result<(), Box<dyn Error>> {
     let Settings { id, listen, client, peers, data, bug } = settings;
     let (log, state) = (Log::open(&data.join("log"), bug)?, State::open(&data.join("snapshot"), bug)?);
-    let (members, peers) = (BTreeSet::from_iter(peers.keys().copied().chain([id])), Peers::at(&peers, bug));
+    let (members, peers) = (BTreeSet::from_iter(peers.keys().copied().chain([id])), Peers::at(&peers));
     let raft = Raft::new(id, Arc::new(config().validate()?), peers.clone(), log, state.clone()).await?;
     if id == 1 && !raft.is_initialized().await? {
         raft.initialize(members).await?;

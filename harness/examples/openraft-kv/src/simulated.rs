@@ -35,11 +35,6 @@ impl Service for OpenraftKv {
                 about: "a snapshot does not replace the keys that a node has",
                 with: &[],
             },
-            BugInfo {
-                name: "sends-gaps",
-                about: "the appends of a deposed leader may skip purged entries",
-                with: &[],
-            },
         ],
     };
     const ELECTION_TIMEOUT: Option<Duration> = Some(server::ELECTION_TIMEOUT);

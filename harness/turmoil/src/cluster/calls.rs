@@ -61,7 +61,7 @@ impl Caller {
 
 impl Calls {
     pub(super) async fn perform<S: Service>(mut self) {
-        let idle: Rc<RefCell<BTreeMap<(Thread, NodeId), S::Client>>> = Rc::default();
+        let idle = Rc::new(RefCell::new(BTreeMap::<(Thread, NodeId), S::Client>::new()));
         while let Some(call) = self.calls.recv().await {
             let (idle, replies) = (Rc::clone(&idle), Rc::clone(&self.replies));
             sandbox::spawn(async move {
