@@ -19,6 +19,7 @@ macro_rules! refused {
         fn $name() {
             struct Bad;
             impl Quirk for Bad {
+                #[allow(clippy::diverging_sub_expression, reason = "one service exits")]
                 async fn in_node() {
                     let _ = $body;
                 }
