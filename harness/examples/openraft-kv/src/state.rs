@@ -123,6 +123,6 @@ impl RaftStateMachine<Types> for State {
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<Types>>> {
         let stored: Option<Applied> = disk::read(&self.path).map_err(failed)?.pop();
-        stored.map(|stored| stored.snapshot().map_err(failed)).transpose()
+        stored.as_ref().map(Applied::snapshot).transpose().map_err(failed)
     }
 }
