@@ -5,6 +5,7 @@
 
 use std::ffi::OsString;
 use std::fs::{self, File};
+use std::io::{self, Write};
 use std::os::unix::process::{CommandExt, parent_id};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
@@ -45,8 +46,7 @@ impl Job {
         let job =
             fs::read(&file).map_err(anyhow::Error::from).and_then(|json| Ok(serde_json::from_slice(&json)?));
         Some(job.unwrap_or_else(|why| {
-            eprintln!("{DIRECTORY} is set, but {} has no job: {why}", file.display());
-            std::process::exit(254)
+            give_up(&format!("{DIRECTORY} is set, but {} has no job: {why}", file.display()))
         }))
     }
 
@@ -60,10 +60,17 @@ impl Job {
         }
         let file = directory.join(RESULT);
         let written = serde_json::to_vec(result).map_err(Into::into).and_then(|json| fs::write(file, json));
-        let written =
-            written.inspect_err(|why| eprintln!("cannot write the result of the simulation: {why}"));
-        std::process::exit(written.is_err().into())
+        match written {
+            Ok(()) => std::process::exit(0),
+            Err(why) => give_up(&format!("cannot write the result of the simulation: {why}")),
+        }
     }
+}
+
+/// Ends the process without a result. The parent shows its last output.
+fn give_up(why: &str) -> ! {
+    let _ = writeln!(io::stderr(), "{why}");
+    std::process::exit(254)
 }
 
 fn directory() -> Option<PathBuf> {
