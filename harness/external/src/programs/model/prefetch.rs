@@ -9,7 +9,7 @@
 
 use std::sync::Arc;
 
-use super::table::{Call, Known, StateId, Stop, Table};
+use super::table::{Call, Known, StateId, Step, Stop, Table};
 
 /// The calls of the first attempt, and of each later one.
 const CALLS: (usize, usize) = (128, 2_048);
@@ -24,15 +24,12 @@ const STATES: usize = 12;
 const REACH: usize = 24;
 
 pub(super) fn prefetch(table: &mut Table) -> Result<(), Stop> {
-    let (mut size, mut credit) = (CALLS.0, 0_usize);
+    let mut size = CALLS.0;
     for mut calls in Arc::clone(&table.keys).iter().map(Vec::as_slice) {
         while !calls.is_empty() {
-            // A long chain of updates that each need the one before is no reason to give up all other calls.
-            credit = match (propagate(table, &calls[..calls.len().min(size + REACH)])?, credit) {
-                (true, _) => credit + 1,
-                (false, 0) => return Ok(()),
-                (false, _) => credit / 2,
-            };
+            if !propagate(table, &calls[..calls.len().min(size + REACH)])? {
+                return Ok(());
+            }
             (calls, size) = (&calls[calls.len().min(size)..], CALLS.1);
         }
     }
@@ -62,10 +59,22 @@ fn propagate(table: &mut Table, calls: &[Call]) -> Result<bool, Stop> {
             }
         }
         if waiting.is_empty() {
+            table.fetch(repeated(table, calls, &tried))?;
             return Ok(tried.iter().filter(|states| states.len() == STATES).count() <= calls.len() / 2);
         }
     }
     Ok(false)
+}
+
+/// Each update in the states that it leads to. The search asks for that when it looks for orders that it can skip.
+fn repeated(table: &Table, calls: &[Call], tried: &[Vec<StateId>]) -> Vec<Step> {
+    let steps =
+        calls.iter().zip(tried).flat_map(|(call, states)| states.iter().map(|state| (*state, call.op)));
+    let again = |(state, op): Step| match table.known((state, op))? {
+        Known::Next(next) => Some((next, op)),
+        Known::Illegal | Known::Failed => None,
+    };
+    steps.filter_map(again).collect()
 }
 
 /// For each call, those that real time allows directly after it. A crashed call counts as if it had ended soon.
