@@ -17,8 +17,8 @@ const CALLS: (usize, usize) = (128, 2_048);
 /// The most round trips of one attempt.
 const ROUNDS: usize = 32;
 
-/// The most states to which one call is applied.
-const STATES: usize = 12;
+/// The most states to which one call is applied. With 12, a register with five busy clients looked as if it did not converge.
+const STATES: usize = 32;
 
 /// How far apart, in order of invocation, two calls can be that follow each other.
 const REACH: usize = 24;
