@@ -8,7 +8,7 @@ use crate::links::{all_links, both_ways, one_way};
 use crate::presets::ELECTION_MS;
 use crate::rng::Rng;
 use crate::script::Script;
-use crate::{CutMode, Fault, Kill, Link, Partition, PartitionShape, Pause, Role, Targets, TimedFault};
+use crate::{CutMode, Delay, Fault, Kill, Link, Partition, PartitionShape, Pause, Role, Targets, TimedFault};
 
 /// The most rounds of a scenario.
 const MOST_ROUNDS: u64 = 5;
@@ -17,6 +17,8 @@ const LENGTHS_MS: [(u64, u64); 3] = [(150, 750), (450, 1050), (750, 1500)];
 const CALM_MS: (u64, u64) = (600, 1500);
 /// A frozen leader must sleep through an election and some writes.
 const FREEZE_MS: (u64, u64) = (900, 1700);
+/// A leader survives the first two lags, and is replaced during the last.
+const LAGS_MS: [u64; 3] = [ELECTION_MS / 6, ELECTION_MS / 2, 2 * ELECTION_MS];
 /// Rounds overlap, so that no held message is delivered between two of them.
 const OVERLAP_MS: u64 = 5;
 
@@ -33,18 +35,21 @@ enum Move {
     Peers,
     /// One node only sends, or only receives.
     OneWay,
+    /// One node hears late, or is heard late. So it acts on what the others have left behind.
+    Lag,
     CutLeader,
     KillLeader,
     /// The leader is paused. When it resumes, it finds the requests of clients before the messages of its peers.
     FreezeLeader,
 }
 
-const MOVES: [Move; 8] = [
+const MOVES: [Move; 9] = [
     Move::Split,
     Move::Star,
     Move::Links,
     Move::Peers,
     Move::OneWay,
+    Move::Lag,
     Move::CutLeader,
     Move::KillLeader,
     Move::FreezeLeader,
@@ -128,6 +133,12 @@ impl Script<'_> {
             Move::Peers => (PartitionShape::Bridge, both_ways(one, minority)),
             Move::OneWay if self.rng.one_in(2) => (PartitionShape::OneWay, one_way(one, others)),
             Move::OneWay => (PartitionShape::OneWay, one_way(others, one)),
+            Move::Lag => {
+                let links = if self.rng.one_in(3) { one_way(one, others) } else { one_way(others, one) };
+                let delay_ms = LAGS_MS[self.rng.index(LAGS_MS.len())];
+                self.add(at_ms, for_ms, Delay { links, delay_ms, jitter_ms: 0 });
+                return for_ms;
+            }
             Move::CutLeader => (PartitionShape::Leader, Vec::new()),
             Move::KillLeader => {
                 let down_ms = if self.rng.one_in(2) { for_ms } else { self.rng.between(5, ELECTION_MS) };
