@@ -1,18 +1,21 @@
-//! Reads the key of each of the first writes under a new leader from every node, the old leader first.
+//! Reads the key of an acknowledged write at once from the nodes that may have missed it.
 //!
 //! A deposed leader gives a stale answer only until it learns of its successor, and only for a key that the successor has
-//! written. A light load hardly ever asks it for that key in that time.
+//! written. Its own clients hardly ever ask in that time, because they wait for their writes. Two signs point to such a node:
+//!
+//! - The leader has changed. The first writes under the new one are read from every node, the old leader first.
+//! - A write has overtaken an earlier request to that node. Clients see this without a status, and without its delay.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use ordalia_node::NodeId;
 
-use crate::Op;
+use crate::{Op, Thread};
 
 /// How many writes are read back after each change of the leader.
 const WRITES: u32 = 3;
 
-/// Chooses these reads. It knows only which writes were acknowledged, and which node says that it leads.
+/// Chooses these reads. It knows only the requests and replies of the clients, and which node says that it leads.
 #[derive(Clone, Debug)]
 pub struct AimedReads {
     nodes: Vec<NodeId>,
@@ -21,31 +24,73 @@ pub struct AimedReads {
     /// How many more writes are read back under this leader.
     writes_left: u32,
     due: VecDeque<(Op, NodeId)>,
+    open: BTreeMap<Thread, Request>,
+    /// The number of requests so far.
+    requests: u64,
+}
+
+/// A request without a reply.
+#[derive(Clone, Copy, Debug)]
+struct Request {
+    node: NodeId,
+    /// Its place among all requests.
+    number: u64,
+    is_aimed: bool,
 }
 
 impl AimedReads {
     /// For clients of these nodes, of which `leader` leads at first.
     pub fn new(nodes: Vec<NodeId>, leader: Option<NodeId>) -> Self {
-        Self { nodes, leader, old_leader: None, writes_left: 0, due: VecDeque::new() }
+        let (due, open) = Default::default();
+        Self { nodes, leader, old_leader: None, writes_left: 0, due, open, requests: 0 }
     }
 
-    /// Notes an acknowledged write that `read` would show, and the node that leads now.
-    pub fn note_write(&mut self, read: &Op, leader: Option<NodeId>) {
+    /// Notes the node to which a thread sends its operation.
+    pub fn note_request(&mut self, thread: Thread, node: NodeId) {
+        self.requests += 1;
+        self.open.entry(thread).or_insert(Request { node, number: self.requests, is_aimed: false });
+    }
+
+    /// Notes that the write of a thread is acknowledged, before the interpreter completes it. `read` would show it, and
+    /// `leader` leads now.
+    pub fn note_write(&mut self, thread: Thread, read: &Op, leader: Option<NodeId>) {
         if leader.is_some() && leader != self.leader {
             (self.old_leader, self.leader, self.writes_left) = (self.leader, leader, WRITES);
             // They would delay the reads that matter now.
             self.due.clear();
         }
-        let Some(left) = self.writes_left.checked_sub(1) else { return };
-        self.writes_left = left;
-        let mut nodes = self.nodes.clone();
+        let mut nodes = match self.writes_left {
+            0 => self.overtaken_by(thread),
+            _ => self.nodes.clone(),
+        };
+        self.writes_left = self.writes_left.saturating_sub(1);
         nodes.sort_by_key(|node| Some(*node) != self.old_leader);
         self.due.extend(nodes.into_iter().map(|node| (read.clone(), node)));
     }
 
-    /// Takes the next read that is due, with its node.
-    pub(crate) fn take(&mut self) -> Option<(Op, NodeId)> {
-        self.due.pop_front()
+    /// The other nodes that have not answered an earlier request than that of this thread. Those that have an aimed read
+    /// already are left out, so that a silent node does not hold up all threads.
+    fn overtaken_by(&self, thread: Thread) -> Vec<NodeId> {
+        let Some(write) = self.open.get(&thread) else { return Vec::new() };
+        let earlier = self.open.values().filter(|other| other.number < write.number);
+        let mut nodes = BTreeSet::from_iter(earlier.map(|other| other.node));
+        let aimed = self.open.values().filter(|other| other.is_aimed).map(|other| other.node);
+        for asked in aimed.chain(self.due.iter().map(|(_, node)| *node)).chain([write.node]) {
+            nodes.remove(&asked);
+        }
+        Vec::from_iter(nodes)
+    }
+
+    /// Gives the next read that is due to a thread, and returns it with its node.
+    pub(crate) fn take(&mut self, thread: Thread) -> Option<(Op, NodeId)> {
+        let (read, node) = self.due.pop_front()?;
+        self.open.insert(thread, Request { node, number: self.requests, is_aimed: true });
+        Some((read, node))
+    }
+
+    /// Notes that the operation of a thread has ended, in whatever way.
+    pub(crate) fn note_end(&mut self, thread: Thread) {
+        self.open.remove(&thread);
     }
 }
 
@@ -55,10 +100,15 @@ mod tests {
 
     use super::*;
 
-    /// The numbers of the nodes that are asked after a write under this leader.
+    const WRITER: Thread = 0;
+    const READER: Thread = 9;
+
+    /// The numbers of the nodes that are asked after a write at n1 under this leader. The last of them does not answer.
     fn asked(aim: &mut AimedReads, leader: Option<u16>) -> Vec<usize> {
-        aim.note_write(&Op { f: "read", key: None, value: Value::Null }, leader.map(NodeId::new));
-        std::iter::from_fn(|| aim.take()).map(|(_, node)| node.index() + 1).collect()
+        aim.note_request(WRITER, NodeId::new(1));
+        aim.note_write(WRITER, &Op { f: "read", key: None, value: Value::Null }, leader.map(NodeId::new));
+        aim.note_end(WRITER);
+        std::iter::from_fn(|| aim.take(READER)).map(|(_, node)| node.index() + 1).collect()
     }
 
     #[test]
@@ -68,5 +118,27 @@ mod tests {
         (0..WRITES).for_each(|_| assert_eq!(asked(&mut aim, Some(2)), [3, 1, 2]));
         assert!(asked(&mut aim, Some(2)).is_empty());
         assert_eq!(asked(&mut aim, Some(1)), [2, 1, 3]);
+    }
+
+    #[test]
+    fn a_node_whose_request_was_overtaken_gets_one_read_at_a_time() {
+        let mut aim = AimedReads::new(NodeId::all(3), None);
+        aim.note_request(1, NodeId::new(1));
+        aim.note_request(2, NodeId::new(3));
+        assert_eq!(asked(&mut aim, None), [3]);
+        assert!(asked(&mut aim, None).is_empty());
+        aim.note_end(READER);
+        assert_eq!(asked(&mut aim, None), [3]);
+        aim.note_end(READER);
+        aim.note_end(2);
+        assert!(asked(&mut aim, None).is_empty());
+    }
+
+    #[test]
+    fn a_later_request_is_not_overtaken() {
+        let mut aim = AimedReads::new(NodeId::all(3), None);
+        aim.note_request(WRITER, NodeId::new(1));
+        aim.note_request(1, NodeId::new(2));
+        assert!(asked(&mut aim, None).is_empty());
     }
 }

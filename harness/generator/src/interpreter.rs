@@ -135,7 +135,7 @@ impl<'g> Interpreter<'g> {
         self.aim = Some(reads);
     }
 
-    /// The aimed reads of this phase, if it has any. The driver tells them of each acknowledged write.
+    /// The aimed reads of this phase, if it has any. The driver tells them of each request and each acknowledged write.
     pub fn aimed_reads(&mut self) -> Option<&mut AimedReads> {
         self.aim.as_mut()
     }
@@ -172,7 +172,7 @@ impl<'g> Interpreter<'g> {
         let Some(source) = self.source.as_mut().filter(|_| !self.is_over) else { return self.drain() };
         // The last thread, because many generators prefer the first.
         let Some(&last) = self.free.last() else { return Poll::Wait { until: None } };
-        if let Some((read, node)) = self.aim.as_mut().and_then(AimedReads::take) {
+        if let Some((read, node)) = self.aim.as_mut().and_then(|aim| aim.take(last)) {
             return Poll::Invoke(Box::new(Invocation { node: Some(node), ..self.open(read, last, time) }));
         }
         match source.generator().next(&Context { time, free: &self.free, threads }) {
@@ -200,6 +200,7 @@ impl<'g> Interpreter<'g> {
         }
         let at = self.free.partition_point(|free| *free < thread);
         self.free.insert(at, thread);
+        self.aim.iter_mut().for_each(|aim| aim.note_end(thread));
         self.was_answered |= event.is_answer();
         if let Some(Source::Probe(probe)) = &mut self.source {
             probe.count(now_ns.saturating_sub(self.phase_start), thread, &event);
@@ -306,7 +307,7 @@ mod tests {
         interpreter.begin(Box::new(Writes(0)), 0);
         interpreter.aim(AimedReads::new(NodeId::all(2), Some(old)));
         let read = Op { f: "read", key: None, value: Value::Null };
-        interpreter.aimed_reads().unwrap().note_write(&read, Some(new));
+        interpreter.aimed_reads().unwrap().note_write(0, &read, Some(new));
         let Poll::Invoke(first) = interpreter.poll(0) else { panic!("expected an invocation") };
         assert_eq!((first.op, first.thread, first.node), (read, 1, Some(old)));
         interpreter.begin(Box::new(Writes(0)), 0);

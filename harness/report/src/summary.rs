@@ -43,6 +43,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
         lines.push(format!("{head:12}{}: {}", one_line(&metric.title), metric.unit.text(metric.value)));
     }
     lines.extend(loaded.info.as_ref().and_then(final_leaders));
+    lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(aimed_reads));
     lines.extend(loaded.verdict.as_ref().and_then(never_fired));
     lines.extend(loaded.verdict.as_ref().and_then(not_compared));
     lines.extend(loaded.missing.iter().map(|missing| format!("note        {}", one_line(missing))));
@@ -95,6 +96,14 @@ fn final_leaders(info: &RunInfo) -> Option<String> {
     info.leaders_in_turn.then(|| {
         format!("leaders     the final reads were answered under {led} of {} nodes: {names}", info.nodes)
     })
+}
+
+fn aimed_reads(count: u64) -> String {
+    match count {
+        0 => "note        no read was aimed: no node lagged, or the workload cannot read a write back"
+            .to_owned(),
+        _ => format!("aimed       {count} of the reads went to a node that may have missed a write"),
+    }
 }
 
 fn never_fired(verdict: &TestVerdict) -> Option<String> {

@@ -201,6 +201,7 @@ impl SimSettings {
             client_timeout_ms: milliseconds(self.client_timeout),
             liveness_ms: Some(milliseconds(self.liveness)),
             simulated: true,
+            aimed_reads: self.aimed_reads,
             assumptions: Some(assumes.to_string()),
             beyond_assumptions: beyond.into_iter().map(|kind| kind.name().to_owned()).collect(),
             ..RunInfo::default()

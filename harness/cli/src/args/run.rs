@@ -26,6 +26,9 @@ pub struct RunArgs {
     /// At the end, let each node lead and answer the final reads, so that clients see a follower whose state is wrong
     #[arg(long, help_heading = "Test")]
     pub leaders_in_turn: bool,
+    /// Read a written key at once from a node that lags or has just led, so that clients see a short-lived stale answer
+    #[arg(long, help_heading = "Test")]
+    pub aimed_reads: bool,
     /// Draw the faults and the load from the seed, as far as they are not given; `search` runs such tests
     #[arg(long, help_heading = "Test")]
     pub draw: bool,
@@ -60,6 +63,7 @@ impl RunArgs {
             draw: self.draw,
             fail_fast: self.fail_fast,
             leaders_in_turn: self.leaders_in_turn,
+            aimed_reads: self.aimed_reads,
             seeds: self.seed.map(Seeds::from).unwrap_or_default(),
             ..self.target.plan(&self.test, Mode::Real)
         }

@@ -29,12 +29,14 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
                 hosts: Vec::new(),
                 fail_fast: false,
                 leaders_in_turn: false,
+                aimed_reads: false,
                 ..args.plan()
             })?;
             let mut plan = TestPlan { executable: args.executable.clone(), ..repeated(directory)? };
             plan.hosts = Some(args.hosts.all()).filter(|hosts| !hosts.is_empty()).unwrap_or(plan.hosts);
             plan.fail_fast |= args.fail_fast;
             plan.leaders_in_turn |= args.leaders_in_turn;
+            plan.aimed_reads |= args.aimed_reads;
             args.target.check_is(&plan.target, catalog.default_target())?;
             consent::ask_unless_made_here(catalog, directory, &plan, args.yes || args.dry_run)?;
             plan

@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, reason = "a test may fail by panicking")]
 
+mod aimed_reads;
 mod algorithms;
 mod campaign;
 mod check;

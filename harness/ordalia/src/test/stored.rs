@@ -73,6 +73,7 @@ pub fn plan_of(info: &RunInfo) -> TestPlan {
         check_memory: info.check_memory_bytes,
         fail_fast: info.fail_fast,
         leaders_in_turn: info.leaders_in_turn,
+        aimed_reads: info.aimed_reads,
         direct: !info.simulated && !info.proxied && !info.namespaces && info.placed.is_none(),
         hosts: info
             .placed

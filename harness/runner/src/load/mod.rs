@@ -9,23 +9,28 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ordalia_generator::{Generator, Interpreter, Invocation, Poll, Probe, Routing, Workload};
-use ordalia_history::Event;
+use ordalia_generator::{
+    AimedReads, Generator, Interpreter, Invocation, Op, Poll, Probe, Routing, Thread, Workload,
+};
 use ordalia_history::verdict::Probed;
+use ordalia_history::{Event, EventType};
+use ordalia_node::NodeId;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use crate::Recorder;
 use crate::blame::audit::Audit;
 use crate::blame::timeouts::Timeouts;
 use crate::load::clients::{Clients, Done, Job};
 use crate::load::counts::Counts;
 use crate::load::final_reads::FinalReads;
 use crate::world::World;
+use crate::world::monitor::SharedView;
+use crate::{Recorder, lock};
 
 /// The clients of a test. They are used for all phases.
 pub(crate) struct Load<'a> {
     pub(crate) world: &'a World<'a>,
+    pub(crate) view: &'a SharedView,
     pub(crate) workload: &'a dyn Workload,
     pub(crate) recorder: &'a Arc<Recorder>,
     pub(crate) counts: &'a RefCell<Counts>,
@@ -34,8 +39,10 @@ pub(crate) struct Load<'a> {
     pub(crate) routing: Routing,
     pub(crate) audit: Audit<'a>,
     pub(crate) timeouts: Timeouts,
-    /// Operations invoked so far.
+    /// Operations invoked so far, without the aimed reads.
     pub(crate) invoked: u64,
+    /// The aimed reads so far.
+    pub(crate) aimed: u64,
     /// What the latest final phase has read, if the nodes lead in turn.
     pub(crate) final_reads: Option<FinalReads>,
 }
@@ -53,6 +60,23 @@ impl<'a> Load<'a> {
         stop: &mut watch::Receiver<bool>,
     ) -> io::Result<()> {
         self.interpreter.begin(generator, self.recorder.now_ns());
+        self.run_phase(limit, stop).await
+    }
+
+    /// Runs the load of the workload like [`Self::run`], with aimed reads if they are wanted.
+    ///
+    /// # Errors
+    /// Fails if the history cannot be written.
+    pub(crate) async fn run_load(
+        &mut self,
+        has_aimed_reads: bool,
+        limit: Duration,
+        stop: &mut watch::Receiver<bool>,
+    ) -> io::Result<()> {
+        self.interpreter.begin(self.workload.load(), self.recorder.now_ns());
+        if has_aimed_reads {
+            self.interpreter.aim(AimedReads::new(self.world.for_clients.clone(), self.leader()));
+        }
         self.run_phase(limit, stop).await
     }
 
@@ -106,11 +130,15 @@ impl<'a> Load<'a> {
 
     fn invoke(&mut self, invocation: Invocation) -> io::Result<()> {
         let Invocation { thread, process, op, event, node } = invocation;
+        match node {
+            Some(_) => self.aimed += 1,
+            None => self.invoked += 1,
+        }
         let node = node.unwrap_or_else(|| {
             self.routing.node_for(thread, self.recorder.now_ns(), self.workload.keeps_node(&op))
         });
         let invoked_ns = self.recorder.record(Event { node: Some(node.to_string().into()), ..event })?;
-        self.invoked += 1;
+        self.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_request(thread, node));
         let request = self.workload.request(&op, process);
         self.clients.send(thread, Job { node, op, request, invoked_ns });
         Ok(())
@@ -138,12 +166,28 @@ impl<'a> Load<'a> {
         self.timeouts.note(self.world, &job, served, latency_ns);
         self.final_reads.iter_mut().for_each(|reads| reads.note(&job.op, completion.kind));
         self.counts.borrow_mut().count(completion.kind, latency_ns);
+        if completion.kind == EventType::Ok {
+            self.note_acknowledged(thread, &job.op);
+        }
         match self.interpreter.complete(now, thread, completion) {
             Some(event) => {
                 self.recorder.record(Event { node: Some(job.node.to_string().into()), ..event }).map(|_| ())
             }
             None => Ok(()),
         }
+    }
+
+    /// Tells the aimed reads of an acknowledged operation.
+    fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
+        let is_aimed = self.interpreter.aimed_reads().is_some();
+        let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
+        let leader = self.leader();
+        self.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(thread, &read, leader));
+    }
+
+    /// The leader at the last poll of the status.
+    fn leader(&self) -> Option<NodeId> {
+        lock(&self.view.electing).roles().leader
     }
 
     fn instant(&self, ns: u64) -> Instant {

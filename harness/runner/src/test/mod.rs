@@ -236,11 +236,12 @@ impl Test<'_> {
 
     /// Runs the load with faults, the heal, the final phase and the probe, while the nodes are monitored.
     async fn run_phases(&mut self, world: &World<'_>, recorder: &Arc<Recorder>) -> Result<(), RunError> {
-        let counts = RefCell::default();
+        let (counts, view) = (RefCell::default(), SharedView::default());
         let threads = self.settings.threads();
         let timeout = self.settings.plan.real_client_timeout();
         let mut load = Load {
             world,
+            view: &view,
             workload: self.workload,
             recorder,
             counts: &counts,
@@ -250,9 +251,9 @@ impl Test<'_> {
             audit: Audit::new(world),
             timeouts: Timeouts::new(timeout),
             invoked: 0,
+            aimed: 0,
             final_reads: None,
         };
-        let view = SharedView::default();
         let path = self.directory.status().path().to_owned();
         let watching = watch(world, &view, recorder, &path);
         let (directory, workload) = (self.directory.clone(), self.workload);
@@ -298,6 +299,7 @@ impl Test<'_> {
 
         self.observer.phase("final phase");
         let begun = recorder.now_ns();
+        self.info.reads_aimed = self.settings.plan.aimed_reads.then_some(load.aimed);
         let invoked = load.invoked;
         self.run_final_phase(load, invoked).await?;
         if self.settings.plan.leaders_in_turn && self.has_recovered() {
@@ -503,6 +505,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
         has_drawn_kinds: settings.has_drawn_kinds,
         fail_fast: plan.fail_fast,
         leaders_in_turn: plan.leaders_in_turn,
+        aimed_reads: plan.aimed_reads,
         proxied: !plan.direct && target.info().wiring.transport != Transport::Packets,
         placed: target.info().site.record(nodes),
         namespaces: has_router(target, settings),

@@ -44,7 +44,7 @@ impl Test<'_> {
         self.observer.schedule(&self.schedule);
         let loading = async {
             let outcome = tokio::select! {
-                outcome = load.run(self.workload.load(), plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
+                outcome = load.run_load(plan.aimed_reads, plan.time_limit(), &mut ended) => outcome.map(ControlFlow::Continue),
                 // The open operations stay without a completion, because each could take until its timeout.
                 () = self.wait_for_violation() => Ok(ControlFlow::Break(())),
             };

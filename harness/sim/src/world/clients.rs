@@ -94,11 +94,15 @@ impl<'a> World<'a> {
     }
 
     /// Tells the aimed reads of an acknowledged operation. The leader is the one that a probe of the status would show.
-    fn note_acknowledged(&mut self, op: &Op) {
+    fn note_acknowledged(&mut self, thread: Thread, op: &Op) {
         let is_aimed = self.clients.interpreter.aimed_reads().is_some();
         let Some(read) = is_aimed.then(|| self.workload.read_back(op)).flatten() else { return };
         let leader = self.leader();
-        self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(&read, leader));
+        self.clients
+            .interpreter
+            .aimed_reads()
+            .into_iter()
+            .for_each(|aim| aim.note_write(thread, &read, leader));
     }
 
     /// Runs the probe to its end. It has time limits of its own.
@@ -149,6 +153,7 @@ impl<'a> World<'a> {
             node.unwrap_or_else(|| self.clients.routing.node_for(thread, now, self.workload.keeps_node(&op)));
         self.record(Event { node: Some(self.nodes[id.index()].name.clone()), ..event });
         self.clients.invoked += u64::from(node.is_none());
+        self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_request(thread, id));
         let request = self.workload.request(&op, process);
         let number = self.clients.next_number();
         self.digest.add([6, self.now_ns, thread as u64, number]);
@@ -255,7 +260,7 @@ impl<'a> World<'a> {
             replied,
         });
         if completion.kind == EventType::Ok {
-            self.note_acknowledged(&call.op);
+            self.note_acknowledged(thread, &call.op);
         }
         if let Some(event) = self.clients.interpreter.complete(now, thread, completion) {
             self.record(Event { node: Some(self.nodes[call.node.index()].name.clone()), ..event });

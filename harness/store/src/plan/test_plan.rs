@@ -115,6 +115,9 @@ pub struct TestPlan {
     /// Whether each node of a real test leads in turn in the final phase, and answers the final reads.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub leaders_in_turn: bool,
+    /// Whether a real test reads acknowledged writes back from the nodes that may have missed them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub aimed_reads: bool,
     /// The time limit of the checkers. Beyond it the verdict is unknown.
     #[serde(
         rename = "check_time_ms",
@@ -227,6 +230,9 @@ impl TestPlan {
         }
         if self.leaders_in_turn && self.mode == Mode::Real {
             command.word("--leaders-in-turn");
+        }
+        if self.aimed_reads && self.mode == Mode::Real {
+            command.word("--aimed-reads");
         }
         command.flag_if("--invariant", self.invariant.as_ref());
         if self.no_invariants {

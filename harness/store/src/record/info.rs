@@ -204,6 +204,12 @@ pub struct RunInfo {
     /// The nodes that then led after a round of final reads, in that order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub final_leaders: Vec<NodeId>,
+    /// Whether the run was to read acknowledged writes back from the nodes that may have missed them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub aimed_reads: bool,
+    /// The number of these reads in a real run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reads_aimed: Option<u64>,
     /// Whether the run was simulated, with virtual time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub simulated: bool,
