@@ -79,6 +79,8 @@ pub(super) fn draw(
     // It cuts links, so it is not added to faults that were given.
     let may_lead_in_turn = profile.may_lead_in_turn && !has_faults && allowed.can_lead_in_turn();
     plan.leaders_in_turn |= may_lead_in_turn && draws.index("leaders-in-turn", 2) == 0;
+    // Clients of a Byzantine protocol believe no single node.
+    plan.aimed_reads |= !allowed.scope.tolerates_byzantine();
     plan.concurrency =
         plan.concurrency.or(draws.pick("clients", profile.clients_per_node).map(Concurrency::PerNode));
     plan.keys = plan.keys.or(draws.pick("keys", profile.keys));
@@ -100,10 +102,12 @@ fn with_cluster(catalog: &Catalog, own: &TargetEntry, plan: TestPlan, seed: u64)
     else {
         return plan;
     };
-    let mut workloads = tests.workload_names();
-    // Half of the tests have the default.
-    workloads.extend(std::iter::repeat_n(own.workload(), workloads.len().saturating_sub(2)));
-    let workload = plan.workload.clone().or(Draws(seed).pick("workload", &workloads).map(str::to_owned));
+    let (draws, mut workloads) = (Draws(seed), tests.workload_names());
+    // Half of the tests leave out the workloads that only some bugs need.
+    if draws.index("rare-workloads", 2) == 0 {
+        workloads.retain(|name| own.workloads.contains(name));
+    }
+    let workload = plan.workload.clone().or(draws.pick("workload", &workloads).map(str::to_owned));
     let drawn = tests.test(seed).settings;
     let nodes = plan.nodes.or(plan.hosts.is_empty().then_some(drawn.nodes));
     TestPlan { options: drawn.target.options, nodes, workload, ..plan }

@@ -89,6 +89,13 @@ pub(super) const ALL: &[TestProfile] = &[
         fault_intervals_ms: &[3_000],
         ..HOT_KEYS
     },
+    TestProfile {
+        name: "lag",
+        needs: &["delay:one-way"],
+        adds: &["kill:leader"],
+        fault_intervals_ms: &[700, 1_500],
+        ..HOT_KEYS
+    },
     TestProfile { name: "rounds", needs: &["rounds"], adds: &[], keys: &[1, 2], ..HOT_KEYS },
     TestProfile { name: "figure-8", needs: &["figure-8"], adds: &[], ..HOT_KEYS },
     TestProfile { name: "vote-storm", needs: &["vote-storm"], adds: &[], ..HOT_KEYS },
