@@ -8,6 +8,7 @@ use ordalia_node::NodeId;
 use crate::bugs::Bug;
 use crate::message::{Answers, Entry, Message, Outcome};
 use crate::record::parse_state;
+use crate::role::Role;
 use crate::session::Sessions;
 use crate::{Cx, Raft, StateMachine};
 
@@ -38,6 +39,9 @@ impl<S: StateMachine> Raft<S> {
 
     fn apply_entry(&mut self, entry: &Entry<S::Command>, index: u64) -> Option<S::Response> {
         let proposal = entry.proposal.as_ref()?;
+        if let Role::Leader(leader) = &mut self.role {
+            leader.forwarded.remove(&(proposal.session, proposal.seq));
+        }
         if self.settings.bugs.has(Bug::ApplyTwice) {
             return Some(self.machine.apply(&proposal.command));
         }

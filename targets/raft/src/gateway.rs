@@ -13,6 +13,7 @@ use ordalia_node::{ErrorCode, NodeId, Refusal, Ticket, Time};
 
 use crate::message::{Answers, Forward, Message, Op, Outcome, Proposal, SessionId};
 use crate::reads::Requester;
+use crate::role::Role;
 use crate::settings::{GATEWAY_TICK, NO_LEADER_TIMEOUT, REQUEST_TIMEOUT, RETRY_AFTER};
 use crate::{Cx, Raft, Reads, StateMachine, Timer};
 
@@ -177,6 +178,7 @@ impl<S: StateMachine> Raft<S> {
         }
         match op {
             Op::Command(_) if self.is_transferring() => false,
+            Op::Command(_) if self.is_retry(requester) => true,
             Op::Command(command) => {
                 self.propose(
                     Proposal { session: requester.session, seq: requester.seq, oldest, command },
@@ -192,6 +194,13 @@ impl<S: StateMachine> Raft<S> {
                 true
             }
         }
+    }
+
+    /// Whether a forwarded command still waits in the leader's log; notes it otherwise. If a slow leader appended each
+    /// retry, its backlog would cause more retries, and so outlast the delay that caused it.
+    fn is_retry(&mut self, requester: Requester) -> bool {
+        let Role::Leader(leader) = &mut self.role else { return false };
+        requester.node != self.id && !leader.forwarded.insert((requester.session, requester.seq))
     }
 
     pub(crate) fn on_forward(&mut self, from: NodeId, forward: Forward<S>, cx: &mut Cx<'_, S>) {

@@ -6,6 +6,7 @@ use ordalia_node::{NodeId, Time};
 
 use crate::StateMachine;
 use crate::membership::Change;
+use crate::message::SessionId;
 use crate::progress::Progress;
 use crate::reads::Waiting;
 use crate::transfer::Transfer;
@@ -50,6 +51,8 @@ pub(crate) struct Leader<S: StateMachine> {
     pub confirmed: Option<(u64, Time)>,
     /// Reads that wait for a round.
     pub reads: VecDeque<Waiting<S::Query>>,
+    /// The forwarded commands that it has appended and not applied yet, by their sessions and numbers.
+    pub forwarded: BTreeSet<(SessionId, u64)>,
     pub transfer: Option<Transfer>,
     /// Set for the rest of the term once a TimeoutNow was sent: it may arrive at any time, and the election that it
     /// starts ignores leader stickiness.
@@ -67,6 +70,7 @@ impl<S: StateMachine> Leader<S> {
             rounds: VecDeque::new(),
             confirmed: None,
             reads: VecDeque::new(),
+            forwarded: BTreeSet::new(),
             transfer: None,
             lease_void: false,
             change: None,

@@ -106,6 +106,7 @@ ordalia_sim::golden_scenarios! { "tests/scenarios", play::<Kv>;
     removed_leader
     removed_server
     restart
+    retry_while_waiting
     snapshot_install
     split_vote
     superseded_change

@@ -28,7 +28,9 @@ pub(super) enum Cause {
     TimeoutNow {
         term: u64,
     },
-    ForwardedCommand,
+    ForwardedCommand {
+        seq: u64,
+    },
     ForwardedRead,
     ForwardedTransfer(Option<NodeId>),
     ForwardedChange,
@@ -102,7 +104,7 @@ impl Cause {
                 Op::Query(_) => Self::ForwardedRead,
                 Op::Transfer(to) => Self::ForwardedTransfer(to),
                 Op::Reconfigure(_) => Self::ForwardedChange,
-                Op::Command(_) => Self::ForwardedCommand,
+                Op::Command(_) => Self::ForwardedCommand { seq: forward.seq },
             },
             Message::Answers(_) => Self::Client,
         }
@@ -132,7 +134,7 @@ impl Cause {
     pub fn describe(&self, from: NodeId) -> String {
         let (what, term) = match self {
             Self::Timer(timer) => return format!("its {timer:?} timer").to_lowercase(),
-            Self::ForwardedCommand => return format!("a command from {from}"),
+            Self::ForwardedCommand { .. } => return format!("a command from {from}"),
             Self::ForwardedRead => return format!("a read from {from}"),
             Self::ForwardedTransfer(_) => return format!("a request for a transfer from {from}"),
             Self::ForwardedChange => return format!("a request for a membership change from {from}"),

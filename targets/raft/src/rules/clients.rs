@@ -46,8 +46,13 @@ pub(super) fn check<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation
 
 fn check_leader<S: StateMachine>(step: &Step<'_, S>) -> Result<(), Violation> {
     let (before, after) = (&step.before, &step.after);
-    if matches!(step.cause, Cause::ForwardedCommand) && !after.is_transferring {
-        ensure!(INFO, after.last == before.last + 1, "did not append it");
+    if let Cause::ForwardedCommand { seq } = step.cause
+        && !after.is_transferring
+        && after.last != before.last + 1
+    {
+        let mut waiting = step.raft.log.after(after.commit).filter_map(|entry| entry.proposal.as_ref());
+        let is_retry = waiting.any(|it| it.session.node == step.from.number() && it.seq == seq);
+        ensure!(INFO, is_retry, "did not append it");
     }
     if (before.role != RoleKind::Leader || before.is_transferring) && !after.is_transferring {
         let mut commands = step.raft.gateway.unanswered().filter(|(_, op, _)| matches!(op, Op::Command(_)));
