@@ -77,13 +77,15 @@ pub(super) fn draw(
         plan.faults = Some(profile.needs.join(","));
     }
     // It cuts links, so it is not added to faults that were given.
-    let may_lead_in_turn = profile.may_lead_in_turn && !has_faults && allowed.can_lead_in_turn();
-    plan.leaders_in_turn |= may_lead_in_turn && draws.index("leaders-in-turn", 2) == 0;
+    let leads_in_turn = draws.pick("leaders-in-turn", profile.leaders_in_turn) == Some(true);
+    plan.leaders_in_turn |= leads_in_turn && !has_faults && allowed.can_lead_in_turn();
     // Clients of a Byzantine protocol believe no single node.
     plan.aimed_reads |= !allowed.scope.tolerates_byzantine();
     plan.concurrency =
         plan.concurrency.or(draws.pick("clients", profile.clients_per_node).map(Concurrency::PerNode));
     plan.keys = plan.keys.or(draws.pick("keys", profile.keys));
+    plan.max_writes_per_key =
+        plan.max_writes_per_key.or(draws.pick("writes-per-key", profile.writes_per_key));
     plan.client_timeout = plan.client_timeout.or(draws.millis("client-timeout", profile.client_timeouts_ms));
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
     let mut plan = with_usual_rate(plan, &workload);

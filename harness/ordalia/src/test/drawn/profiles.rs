@@ -20,8 +20,10 @@ pub(super) struct TestProfile {
     pub client_timeouts_ms: &'static [u64],
     /// Operations per second. They are low, so that a small machine runs several tests at a time.
     pub rates: &'static [u64],
-    /// Whether half of the tests end with each node leading in turn. A hot load overwrites the damage that this would show.
-    pub may_lead_in_turn: bool,
+    /// With a few writes of each key, a lost one is still missing at the end. Empty for the default of the workload.
+    pub writes_per_key: &'static [u64],
+    /// Whether a test ends with each node leading in turn. A hot load overwrites the damage that this would show.
+    pub leaders_in_turn: &'static [bool],
 }
 
 /// Each kind of fault, and a usual load. Every target has this profile.
@@ -35,7 +37,8 @@ const MIXED: TestProfile = TestProfile {
     keys: &[4, 8, 16],
     client_timeouts_ms: &[500, 1_000],
     rates: &[150, 300],
-    may_lead_in_turn: true,
+    writes_per_key: &[],
+    leaders_in_turn: &[true, false],
 };
 
 /// Many impatient clients on few keys, so that whatever a node gets wrong is read at once.
@@ -45,7 +48,18 @@ const HOT_KEYS: TestProfile = TestProfile {
     keys: &[2, 3],
     client_timeouts_ms: &[300, 500],
     rates: &[300, 500],
-    may_lead_in_turn: false,
+    leaders_in_turn: &[false],
+    ..MIXED
+};
+
+/// Few writes of each key, so that the damage of a replica lasts until it leads.
+const LIGHT: TestProfile = TestProfile {
+    load: "light load",
+    clients_per_node: &[4, 8],
+    keys: &[1, 2],
+    rates: &[80],
+    writes_per_key: &[3, 6],
+    leaders_in_turn: &[true],
     ..MIXED
 };
 
@@ -97,6 +111,7 @@ pub(super) const ALL: &[TestProfile] = &[
         ..HOT_KEYS
     },
     TestProfile { name: "rounds", needs: &["rounds"], adds: &[], keys: &[1, 2], ..HOT_KEYS },
+    TestProfile { name: "light-rounds", needs: &["rounds"], adds: &[], ..LIGHT },
     TestProfile { name: "figure-8", needs: &["figure-8"], adds: &[], ..HOT_KEYS },
     TestProfile { name: "vote-storm", needs: &["vote-storm"], adds: &[], ..HOT_KEYS },
     TestProfile { name: "comeback", needs: &["comeback"], adds: &[], ..HOT_KEYS },
