@@ -13,6 +13,7 @@ use crate::transfer::Transfer;
 
 /// The role of a node.
 #[derive(Debug)]
+#[expect(clippy::large_enum_variant, reason = "a node has only one, and the leader's is used most")]
 pub(crate) enum Role<S: StateMachine> {
     /// Replicates a leader's log.
     Follower,
