@@ -7,6 +7,7 @@ mod durability;
 mod echo;
 mod kafka;
 mod leader;
+mod lease;
 mod lock;
 mod lookup;
 mod mutex;
@@ -114,6 +115,13 @@ pub static ALL: &[WorkloadInfo] = &[
         make: |settings| Box::new(lock::Lock::new(settings)),
         requires: lock::REQUIRES,
         checkers: &[],
+    },
+    WorkloadInfo {
+        name: "lease",
+        about: "leases are kept alive or left to end; each must last for its time to live, and then end",
+        make: |settings| Box::new(lease::Lease(*settings)),
+        requires: lease::REQUIRES,
+        checkers: lease::CHECKERS,
     },
     WorkloadInfo {
         name: "election",

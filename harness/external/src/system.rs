@@ -26,12 +26,13 @@ pub(crate) const LEVEL: OptionInfo =
     OptionInfo::new(txn::LEVEL, "claimed", "the isolation level that transactions are judged by");
 
 /// The usual workload of a system that has a request. The first that fits counts.
-const WORKLOADS: [(&str, &str); 10] = [
+const WORKLOADS: [(&str, &str); 11] = [
     (Programs::REQUEST, Programs::WORKLOAD),
     ("txn", "list-append"),
     ("cas", "register"),
     ("write", "plain-register"),
     ("acquire", "lock"),
+    ("grant_lease", "lease"),
     ("broadcast", "broadcast"),
     ("send", "kafka"),
     ("add", "g-set"),

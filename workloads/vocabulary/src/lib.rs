@@ -6,6 +6,7 @@ pub mod coordination;
 pub mod detection;
 pub mod kv;
 pub mod leader;
+pub mod lease;
 pub mod ledger;
 pub mod lock;
 pub mod lookup;
@@ -33,6 +34,7 @@ mod tests {
     fn the_lists_of_types_are_complete() {
         assert_eq!(known::<kv::KvRequest>(), kv::KvRequest::TYPES);
         assert_eq!(known::<leader::LeaderRequest>(), leader::LeaderRequest::TYPES);
+        assert_eq!(known::<lease::LeaseRequest>(), lease::LeaseRequest::TYPES);
         assert_eq!(known::<coordination::CoordinationRequest>(), coordination::CoordinationRequest::TYPES);
         assert_eq!(known::<recipes::RecipeRequest>(), recipes::RecipeRequest::TYPES);
         assert_eq!(known::<revisions::RevisionRequest>(), revisions::RevisionRequest::TYPES);

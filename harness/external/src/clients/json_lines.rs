@@ -29,10 +29,11 @@ const START_LIMIT: Duration = Duration::from_secs(20);
 pub(crate) const CLIENT_LOG: &str = "clients.log";
 
 /// Requests, with the field that their answers must have.
-const RESULTS: [(&str, &str); 5] = [
+const RESULTS: [(&str, &str); 6] = [
     (Programs::REQUEST, "result"),
     ("acquire", "token"),
     ("generate", "id"),
+    ("read_lease", "exists"),
     ("send", "offset"),
     ("txn", "txn"),
 ];

@@ -1,5 +1,6 @@
 //! The JSON gateway of etcd 3: each register is a key, with its value as JSON.
 
+mod leases;
 mod locks;
 mod watch_logs;
 mod watches;
@@ -14,6 +15,7 @@ use ordalia_generator::Reply;
 use ordalia_node::{Body, ErrorCode, Key, Refusal, Status, Value};
 use ordalia_runner::target::Async;
 use ordalia_vocabulary::kv::{KvAnswer, KvRequest};
+use ordalia_vocabulary::lease::LeaseRequest;
 use ordalia_vocabulary::lock::LockRequest;
 use ordalia_vocabulary::revisions::RevisionRequest;
 use serde_json::json;
@@ -133,6 +135,8 @@ impl Etcd {
     async fn serve(&mut self, Call { request, file, .. }: Call<'_>) -> Result<Body, Failure> {
         Ok(if LockRequest::TYPES.contains(&request.kind()) {
             Body::of(&self.serve_lock(typed(request)?, !file.client.unfenced_locks).await?)
+        } else if LeaseRequest::TYPES.contains(&request.kind()) {
+            Body::of(&self.serve_lease(typed(request)?).await?)
         } else if RevisionRequest::TYPES.contains(&request.kind()) {
             Body::of(&self.serve_revisions(typed(request)?).await?)
         } else if LogRequest::TYPES.contains(&request.kind()) {

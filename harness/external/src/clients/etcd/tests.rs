@@ -87,6 +87,18 @@ async fn an_unfenced_client_believes_the_lock_service() {
     assert_eq!(outcome(etcd.serve_lock(release(9), false).await), Ok(LockAnswer::Released));
 }
 
+#[tokio::test]
+async fn a_keep_alive_succeeds_only_with_a_time_to_live() {
+    for (reply, expected) in [
+        (json!({"result": {"ID": "7", "TTL": "2"}}), Ok(ordalia_vocabulary::lease::LeaseAnswer::KeepAliveOk)),
+        (json!({"result": {"ID": "7"}}), Err(ErrorCode::KeyDoesNotExist)),
+        (json!({"error": {"message": "no leader"}}), Err(ErrorCode::Crash)),
+    ] {
+        let mut etcd = client(&Arc::default(), vec![step("lease/keepalive", r#""ID":7"#, &reply)]).await;
+        assert_eq!(outcome(etcd.serve_lease(LeaseRequest::KeepAlive { lease: 7 }).await), expected);
+    }
+}
+
 /// A watch that is set, and then sends these messages.
 fn watch(part: &'static str, results: &[Value]) -> Exchange {
     let results = std::iter::once(json!({"created": true})).chain(results.iter().cloned());

@@ -1,0 +1,161 @@
+//! `time-to-live`: a lease lasts for its time to live after each grant and keep-alive, and then ends for good.
+//!
+//! Source: Gray and Cheriton, *Leases*, SOSP 1989, and the guarantees of etcd's API. Without this property a holder acts
+//! on a lease that others already take for free, or the lease of a crashed holder blocks everybody.
+//!
+//! Assumptions: each key is a lease. It has one `grant`, whose value is the time to live in milliseconds, and any number of
+//! `keep-alive`. A `read` is linearizable, and completes with whether the lease exists.
+//!
+//! - No read misses a lease before its time is over. That time is counted from the *invocation* of a successful grant or
+//!   keep-alive, because the holder knows no more. It is not checked while a fault moves a clock.
+//! - No read shows a lease after another one has missed it.
+//! - No read shows a lease long after its time. A new leader may begin that time anew, so only time without faults counts.
+//!
+//! The verdict is unknown unless some lease was seen to outlast its first time to live, and some lease was seen to end.
+
+use std::time::Duration;
+
+use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
+use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
+use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
+
+use crate::shared::operations::{begun, ended, quiet_until};
+
+/// The name of the checker.
+pub(super) const NAME: &str = "time-to-live";
+
+/// A lease may end sooner by one part in this many, because the clocks of the nodes may be fast.
+const DRIFT_DIVISOR: u64 = 10;
+
+/// How long a lease may outlast its time.
+const GRACE: Duration = Duration::from_secs(10);
+
+/// Checks the time for which leases exist.
+pub(super) struct TimeToLive;
+
+/// The operations on a lease that was granted.
+struct Granted<'a> {
+    of: &'a OfKey<'a>,
+    grant: &'a Operation,
+    ttl_ms: u64,
+    /// Of the reads that began after the grant and missed the lease, the one that completed first.
+    missed: Option<&'a Operation>,
+    /// Of the reads that showed the lease, the one that began last.
+    shown: Option<&'a Operation>,
+}
+
+/// When an operation completed, or else began.
+fn done_ns(operation: &Operation) -> u64 {
+    operation.completed_ns.unwrap_or(operation.invoked_ns)
+}
+
+impl<'a> Granted<'a> {
+    /// `None` if no grant has succeeded.
+    fn of(of: &'a OfKey<'a>) -> Option<Self> {
+        let ok =
+            |f| of.operations.iter().copied().filter(move |one| one.f == f && one.outcome == Outcome::Ok);
+        let grant = ok("grant").next()?;
+        let reads = |exists| ok("read").filter(move |read| read.output == Value::Bool(exists));
+        Some(Self {
+            of,
+            grant,
+            ttl_ms: grant.input.as_u64()?,
+            missed: reads(false)
+                .filter(|read| read.invoked_ns > done_ns(grant))
+                .min_by_key(|read| done_ns(read)),
+            shown: reads(true).max_by_key(|read| read.invoked_ns),
+        })
+    }
+
+    fn ttl_ns(&self) -> u64 {
+        nanos(Duration::from_millis(self.ttl_ms))
+    }
+
+    /// The operations that begin the time to live anew, or try to.
+    fn renewals(&self) -> impl Iterator<Item = &'a Operation> {
+        self.of.operations.iter().copied().filter(|one| one.f == "grant" || one.f == "keep-alive")
+    }
+
+    fn has_outlasted_its_grant(&self) -> bool {
+        let first_end_ns = done_ns(self.grant).saturating_add(self.ttl_ns());
+        let is_renewed = self.renewals().any(|one| one.f != "grant" && one.outcome == Outcome::Ok);
+        is_renewed && self.shown.is_some_and(|read| read.invoked_ns > first_end_ns)
+    }
+
+    fn check_early(&self, faults: &[FaultWindow], findings: &mut Findings) {
+        let last = self.renewals().filter(|one| one.outcome == Outcome::Ok).max_by_key(|one| one.invoked_ns);
+        let Some((renewal, read)) = last.zip(self.missed) else { return };
+        let promised_ns = renewal.invoked_ns.saturating_add(self.ttl_ns() - self.ttl_ns() / DRIFT_DIVISOR);
+        let moves_clock = |fault: &FaultWindow| {
+            fault.has(FaultEffect::MovesClock) && fault.overlaps(renewal.invoked_ns, done_ns(read))
+        };
+        if done_ns(read) < promised_ns && !faults.iter().any(moves_clock) {
+            findings.broken("early", || {
+                let (f, ttl_ms) = (&renewal.f, self.ttl_ms);
+                let (of, what, when, promised) =
+                    (of_key(self.of.key), wrong(read), at(done_ns(read)), begun(renewal));
+                message!(
+                    "{}{} missed the lease at {}, although a {f} begun {} had promised it for {ttl_ms} ms",
+                    of,
+                    what,
+                    when,
+                    promised
+                )
+            });
+        }
+    }
+
+    fn check_late(&self, faults: &[FaultWindow], findings: &mut Findings) {
+        let Some(read) = self.shown else { return };
+        let (of, what) = (|| of_key(self.of.key), || wrong(read));
+        if let Some(missed) = self.missed.filter(|missed| done_ns(missed) < read.invoked_ns) {
+            return findings.broken("returned", || {
+                message!("{}{} showed the lease, which a read had missed {}", of(), what(), ended(missed))
+            });
+        }
+        let possible = self.renewals().filter(|one| one.outcome != Outcome::Fail);
+        let Some(last) = possible.max_by_key(|one| done_ns(one)) else { return };
+        let limit_ns = quiet_until(faults, done_ns(last), self.ttl_ns().saturating_add(nanos(GRACE)));
+        if limit_ns.is_some_and(|limit_ns| read.invoked_ns > limit_ns) {
+            findings.broken("lingering", || {
+                let (f, ttl_ms) = (&last.f, self.ttl_ms);
+                message!(
+                    "{}{} showed a lease of {ttl_ms} ms at {}, long after its last {f} {}",
+                    of(),
+                    what(),
+                    at(read.invoked_ns),
+                    ended(last)
+                )
+            });
+        }
+    }
+}
+
+impl Checker for TimeToLive {
+    fn name(&self) -> &str {
+        NAME
+    }
+
+    fn judge(&self, seen: &View<'_>, _: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["early", "returned", "lingering"]);
+        let (faults, keys) = (fault_windows(seen.events), by_key(&seen.operations));
+        let (mut kept, mut over) = (0_u64, 0_u64);
+        for lease in keys.iter().filter_map(Granted::of) {
+            lease.check_early(&faults, &mut findings);
+            lease.check_late(&faults, &mut findings);
+            kept += u64::from(lease.has_outlasted_its_grant());
+            over += u64::from(lease.missed.is_some());
+        }
+        if kept == 0 {
+            findings.unknown("none-kept", || {
+                "no lease was seen to be kept alive beyond its first time to live".to_owned()
+            });
+        }
+        if over == 0 {
+            findings.unknown("none-ended", || "no lease was seen to end".to_owned());
+        }
+        findings.detail("kept", kept);
+        findings.detail("ended", over);
+        findings.conclude()
+    }
+}
