@@ -17,6 +17,8 @@ const AVOID: Duration = Duration::from_millis(500);
 pub struct Routing {
     nodes: Vec<NodeId>,
     threads: Vec<Route>,
+    /// The position of the node that all threads prefer, if there is one.
+    common: Option<usize>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -32,7 +34,13 @@ struct Route {
 impl Routing {
     /// Distributes the threads evenly over the nodes.
     pub fn new(nodes: Vec<NodeId>, threads: usize) -> Self {
-        Self { nodes, threads: vec![Route::default(); threads] }
+        Self { nodes, threads: vec![Route::default(); threads], common: None }
+    }
+
+    /// Lets all threads prefer one node from now on. With `None`, or a node that takes no clients, each prefers its own again.
+    pub fn prefer(&mut self, node: Option<NodeId>) {
+        self.common = self.nodes.iter().position(|other| Some(*other) == node);
+        self.threads.iter_mut().for_each(|route| route.offset = 0);
     }
 
     /// The node for the next request of a thread.
@@ -41,7 +49,7 @@ impl Routing {
         if u128::from(now_ns.saturating_sub(route.left_ns)) >= AVOID.as_nanos() {
             route.offset = 0;
         }
-        *route.last.insert(self.nodes[(thread + route.offset) % self.nodes.len()])
+        *route.last.insert(self.nodes[(self.common.unwrap_or(thread) + route.offset) % self.nodes.len()])
     }
 
     /// The node for the next request of a thread. With `keeps_node`, this is the node of its last request, if it has made one.
@@ -62,6 +70,17 @@ impl Routing {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn all_threads_can_prefer_one_node() {
+        let nodes = NodeId::all(3);
+        let mut routing = Routing::new(nodes.clone(), 2);
+        routing.failed(1, 0);
+        routing.prefer(Some(nodes[2]));
+        assert_eq!([routing.node(0, 0), routing.node(1, 0)], [nodes[2]; 2]);
+        routing.prefer(None);
+        assert_eq!([routing.node(0, 0), routing.node(1, 0)], nodes[..2]);
+    }
 
     #[test]
     fn threads_avoid_a_failed_node_for_a_while() {

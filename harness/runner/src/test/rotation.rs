@@ -61,7 +61,12 @@ impl Test<'_> {
         let (first_id, most) =
             (self.schedule.faults.len() as u64, (ELECTIONS_PER_NODE * waiting.len()) as u64);
         for elections in 0.. {
-            let Some(leader) = leader(world).await.filter(|_| self.has_recovered()) else { break };
+            let leader = leader(world).await.filter(|_| self.has_recovered());
+            // A follower may answer by itself, so only reads that go to the leader show its state.
+            load.routing.prefer(leader);
+            self.run_final_phase(load, invoked).await?;
+            load.routing.prefer(None);
+            let Some(leader) = leader else { break };
             // The next leader would answer them, and hide that this one does not.
             if let unread @ 1.. = load.final_reads.as_ref().map_or(0, FinalReads::unread) {
                 let why = format!("while {leader} led, no final read of {} succeeded", many(unread, "key"));
@@ -80,7 +85,6 @@ impl Test<'_> {
             if !healed.problems.is_empty() || !healed.network_problems.is_empty() {
                 self.info.heal = Some(healed);
             }
-            self.run_final_phase(load, invoked).await?;
         }
         if self.is_interrupted() && !waiting.is_empty() {
             self.info.ended_early.get_or_insert_with(|| "it was interrupted".to_owned());
