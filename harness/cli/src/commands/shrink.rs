@@ -62,7 +62,8 @@ fn show(progress: Progress<'_>) {
             };
             let numbers = Vec::from_iter(faults.iter().map(u64::to_string)).join(", ");
             match faults.len() {
-                1..=LISTED => note!("test {count}: {size} (of the run: {numbers}): {outcome}"),
+                1 => note!("test {count}: {size} (from fault {numbers} of the run): {outcome}"),
+                2..=LISTED => note!("test {count}: {size} (from faults {numbers} of the run): {outcome}"),
                 _ => note!("test {count}: {size}: {outcome}"),
             }
         }
@@ -81,6 +82,9 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
         experiment.faults.iter().filter(|_| experiment.smallest.is_some())
     {
         lines.push(format!("            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"));
+    }
+    if experiment.smallest.is_some() && !experiment.faults.is_empty() {
+        lines.push("            nodes have changed places if another one led in this test".to_owned());
     }
     let story = read_json::<Story>(&smallest.file(Story::FILE), "a finding").ok();
     lines.push(match story.filter(|story| story.checker == experiment.checker) {

@@ -5,6 +5,8 @@ use std::fmt;
 use ordalia_history::verdict::text::many;
 use serde::{Deserialize, Serialize};
 
+const ROTATION: &str = "the partitions that let each node lead in turn";
+
 /// How often the repetitions of one test had the finding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Repeats {
@@ -44,6 +46,9 @@ pub struct Experiment {
     pub concurrency: usize,
     /// Its faults, in order of time.
     pub faults: Vec<Control>,
+    /// Whether all repetitions ended with the partitions that let each node lead in turn. These may be a cause too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub leaders_in_turn: bool,
     /// Its repetitions with all of these faults. The run by which it was chosen is not among them.
     pub repeats: Repeats,
     /// A failing run of the smallest test, relative to the run that has this file. Absent if that is this run.
@@ -90,6 +95,7 @@ impl Experiment {
         write!(f, "{test} fails {} times ", self.repeats)?;
         let controls = self.faults.iter().filter(|fault| fault.without.decided() > 0);
         match &self.faults[..] {
+            [] if self.leaders_in_turn => write!(f, "with no fault but {ROTATION}"),
             [] => f.write_str("without any fault"),
             [fault] => {
                 write!(f, "with this one {}", fault.kind)?;
@@ -128,6 +134,9 @@ impl fmt::Display for Experiment {
                     "Not shown by experiment: "
                 })?;
                 self.write_rates(f)?;
+                if self.leaders_in_turn && !self.faults.is_empty() {
+                    write!(f, ". All of them also had {ROTATION}")?;
+                }
             }
         }
         let all = self.faults.iter().map(|fault| fault.without).chain([self.repeats]);
@@ -166,7 +175,7 @@ mod tests {
 
     #[test]
     fn the_sentence_claims_only_what_was_shown() {
-        let sentence = |repeats, controls: &[Repeats]| {
+        let experiment = |repeats, controls: &[Repeats]| {
             let control = |&without| Control {
                 fault: 0,
                 kind: "kill".into(),
@@ -181,11 +190,16 @@ mod tests {
                 time_limit_ms: 1,
                 concurrency: 1,
                 faults,
+                leaders_in_turn: false,
                 repeats,
                 smallest: None,
             }
-            .to_string()
         };
+        let sentence = |repeats, controls: &[Repeats]| experiment(repeats, controls).to_string();
+        for controls in [&[][..], &[of_ten(0)]] {
+            let said = Experiment { leaders_in_turn: true, ..experiment(of_ten(9), controls) }.to_string();
+            assert!(said.contains(ROTATION) && !said.contains("without any fault"), "{said}");
+        }
         assert_eq!(
             sentence(of_ten(9), &[of_ten(0)]),
             "Shown by experiment: this test fails 9 of 10 times with this one kill, 0 of 10 without it."
