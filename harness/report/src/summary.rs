@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
-use ordalia_store::record::{ConfinedPath, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS};
+use ordalia_store::record::{ConfinedPath, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -34,9 +34,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().and_then(commits));
     latency(loaded, Basis::Invocation, "latency     ", &mut lines);
     latency(loaded, Basis::Intended, "  intended  ", &mut lines);
-    if let Some(line) = loaded.verdict.as_ref().and_then(recovery) {
-        lines.push(line);
-    }
+    lines.extend(recovery(loaded));
     lines.extend(messages(loaded));
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
         let head = if at == 0 { "metrics" } else { "" };
@@ -112,8 +110,15 @@ fn never_fired(verdict: &TestVerdict) -> Option<String> {
 }
 
 fn not_compared(verdict: &TestVerdict) -> Option<String> {
-    let why = verdict.checkers.get(STATUS)?.details.get(NOT_COMPARED)?.as_str()?;
-    Some(format!("note        the states of the replicas were not compared: {}", one_line(why)))
+    let details = &verdict.checkers.get(STATUS)?.details;
+    [
+        (NOT_COMPARED, "the states of the replicas were not compared"),
+        (LEFT_OUT, "not all replicas were compared"),
+    ]
+    .into_iter()
+    .find_map(|(detail, what)| {
+        Some(format!("note        {what}: {}", one_line(details.get(detail)?.as_str()?)))
+    })
 }
 
 /// The numbers of messages, if the harness has seen each of them.
@@ -164,9 +169,12 @@ fn commits(verdict: &TestVerdict) -> Option<String> {
     ))
 }
 
-/// After how many faults the system recovered, and the slowest recovery.
-fn recovery(verdict: &TestVerdict) -> Option<String> {
-    let recoveries = recoveries(verdict);
+/// After how many faults the system recovered, and the slowest recovery. A fault that had no effect is not counted.
+fn recovery(loaded: &Loaded) -> Option<String> {
+    let without_effect = loaded.faults.iter().filter(|record| record.effective == Some(false));
+    let without_effect = BTreeSet::from_iter(without_effect.map(|record| record.fault));
+    let mut recoveries = recoveries(loaded.verdict.as_ref()?);
+    recoveries.retain(|recovery| !without_effect.contains(&recovery.fault));
     if recoveries.is_empty() {
         return None;
     }

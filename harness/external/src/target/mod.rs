@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -53,6 +54,8 @@ pub(crate) struct External {
     deployment: OnceLock<Arc<Deployment>>,
     hub: OnceLock<Arc<Hub>>,
     spellings: Arc<Spellings>,
+    /// Whether a leader has given its term. From then on, the description is taken to be right.
+    has_seen_term: AtomicBool,
 }
 
 /// Completes the files of a run when its nodes have stopped.
@@ -131,6 +134,7 @@ impl External {
             deployment: OnceLock::new(),
             hub: OnceLock::new(),
             spellings: Arc::default(),
+            has_seen_term: AtomicBool::new(false),
         })
     }
 

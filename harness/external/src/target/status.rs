@@ -1,5 +1,6 @@
 //! What a node says of itself: its role, its term, its commit index and the hash of its state.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use ordalia_node::Status;
@@ -37,18 +38,27 @@ impl External {
     }
 
     pub(super) async fn has_one_leader(&self) -> Result<(), String> {
-        let mut leaders = Vec::new();
+        let (mut leaders, mut others) = (Vec::new(), Vec::new());
         for (node, member) in &self.deployment().members {
-            let status = self.status_of(member, PROBE_TIMEOUT).await.ok().filter(Status::is_leader);
-            leaders.extend(status.map(|status| (node.to_string(), status.term)));
+            match self.status_of(member, PROBE_TIMEOUT).await {
+                Ok(status) if status.is_leader() => leaders.push((node.to_string(), status.term)),
+                Ok(status) => {
+                    others.extend(status.fields.get("answer").map(|text| format!("{node} answers {text}")))
+                }
+                Err(why) => others.push(format!("{node}: {why}")),
+            }
         }
         let needs_term = self.file.leader.as_ref().is_some_and(|probe| probe.term.is_some());
         let found = match &leaders[..] {
-            [(node, None)] if needs_term => {
+            // Later, a missing term must not look like a cluster that has not recovered.
+            [(node, None)] if needs_term && !self.has_seen_term.load(Ordering::Relaxed) => {
                 return Err(format!("[leader]: `term` selects no number in the answer of {node}"));
             }
-            [_] => return Ok(()),
-            [] => "none".to_owned(),
+            [_] => {
+                self.has_seen_term.store(true, Ordering::Relaxed);
+                return Ok(());
+            }
+            [] => ["none".to_owned()].into_iter().chain(others).collect::<Vec<_>>().join("; "),
             _ => Vec::from_iter(leaders.into_iter().map(|(node, _)| node)).join(", "),
         };
         Err(format!("expected one node that passes the probe [leader], found {found}"))
@@ -60,7 +70,7 @@ impl External {
         let Probed { passes, whole, .. } = probed.map_err(|error| format!("[state] of {node}: {error}"))?;
         let index = probe.index.as_ref().and_then(|index| index.text(&whole, values));
         let hash = probe.hash.as_ref().and_then(|hash| hash.text(&whole, values));
-        match index.zip(hash).filter(|_| passes) {
+        match index.zip(hash).filter(|(_, hash)| passes && !hash.is_empty()) {
             Some((index, hash)) => Ok(StateHash { node, index, hash }),
             None => {
                 Err(format!("[state] of {node}: expected an index and a hash, found {}", excerpt(&whole)))

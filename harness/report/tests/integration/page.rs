@@ -172,7 +172,8 @@ fn the_summary_has_verdict_latency_recovery_and_report() {
     for line in ["operations", "latency", "recovery", "report"] {
         assert!(starts.contains(&line), "{text}");
     }
-    assert!(text.contains("after 6 of 7 faults, the slowest in 224 ms"), "{text}");
+    // One of the seven faults had no effect.
+    assert!(text.contains("after 5 of 6 faults, the slowest in 224 ms"), "{text}");
     assert!(!starts.contains(&"minimal"), "{text}");
     fs::write(run.minimal(), "").unwrap();
     assert!(Reporter::default().summary(&run).contains("minimal.jsonl\nreport "));

@@ -321,8 +321,8 @@ impl Test<'_> {
 
     async fn record_states(&mut self, world: &World<'_>) {
         let (states, error) = world.states().await;
-        error.inspect(|error| self.observer.note(error));
-        self.info.states = states;
+        error.as_ref().inspect(|error| self.observer.note(error));
+        (self.info.states, self.info.state_error) = (states, error);
     }
 
     /// Finds out whether the nodes that timed out are slow, or hang. Built-in nodes are left alone, because they could add the

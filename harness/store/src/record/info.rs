@@ -271,6 +271,9 @@ pub struct RunInfo {
     /// The hashes of the replicas after the final phase.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub states: Vec<StateHash>,
+    /// Why a node gave no state when it was last asked.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state_error: Option<String>,
     /// What the nodes asserted, and which coverage points they never reached. Violations are in `findings`.
     #[serde(default, skip_serializing_if = "Assertions::is_empty")]
     pub assertions: Assertions,

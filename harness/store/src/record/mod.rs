@@ -65,8 +65,8 @@ pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
 pub use history::{history_file, read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunInfo, TargetSettings};
 pub use judge::{
-    ASSERTIONS, JUDGEMENTS, JudgeError, LIVENESS, NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded, STATUS,
-    judge, judge_directory,
+    ASSERTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded,
+    STATUS, judge, judge_directory,
 };
 pub use latest::link_latest;
 pub use lock::DirectoryLock;

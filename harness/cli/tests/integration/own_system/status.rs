@@ -63,6 +63,11 @@ fn a_description_that_selects_nothing_does_not_pass_in_silence() {
         "`term` selects no number",
     );
     run(
+        ("[defaults]", "start_timeout = '5s'\nwhen.flaw.none.leader.contains = 'primary'\n[defaults]"),
+        254,
+        "found none; n1 answers \"true\"",
+    );
+    run(
         ("(\\w+)", "\\w+"),
         254,
         "senate.toml:20: expected a JSON pointer such as /term, or a regular expression with one group",

@@ -28,7 +28,7 @@ use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Me
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
 use recorded::Replayed;
-pub use status::NOT_COMPARED;
+pub use status::{LEFT_OUT, NOT_COMPARED};
 
 use crate::record::{RunInfo, judge_faults};
 

@@ -4,7 +4,8 @@
 //! views of Viewstamped Replication. They need no code of the system, and often fail long before a client notices.
 //!
 //! A status shows the memory of a node, which can be ahead of its disk. So a restart may set the commit index back, and a term
-//! that the node had only just reached. After a fault that may have changed its data, both may be anything.
+//! that the node had only just reached. During a fault that may change its data, both may be anything, and its
+//! disk is not trusted afterwards.
 
 #[cfg(test)]
 mod tests;
@@ -32,6 +33,9 @@ const MAY_LOSE_DATA: [FaultEffect; 4] = [
 /// The detail of the judgement with the reason why no states were compared. It is absent if some were, or none were to be.
 pub const NOT_COMPARED: &str = "states_not_compared";
 
+/// The detail of the judgement with the reason why a state was compared with no other, although some states were compared.
+pub const LEFT_OUT: &str = "state_left_out";
+
 /// Judges the samples of a run one by one, in order of time.
 pub(super) struct StatusJudge<'a> {
     info: &'a RunInfo,
@@ -39,6 +43,8 @@ pub(super) struct StatusJudge<'a> {
     /// The first node that was seen to lead in each term, and when.
     leaders: BTreeMap<u64, (NodeId, u64)>,
     nodes: BTreeMap<NodeId, Seen>,
+    /// The highest term that any node has reported.
+    highest_term: u64,
     terms: u64,
     commit_indexes: u64,
     judgement: Judgement,
@@ -66,6 +72,11 @@ struct Seen {
     /// The latest end of those that have paused it.
     paused_until: Option<u64>,
     may_have_lost_data: bool,
+    /// It may have forgotten the terms up to this one, and lead in them.
+    forgotten_term: Option<u64>,
+    /// Whether it was seen to lead, and whether it has ever reported a term.
+    has_led: bool,
+    has_term: bool,
     /// The highest numbers of the present process.
     term: Option<Since>,
     commit_index: Option<Since>,
@@ -81,6 +92,7 @@ impl<'a> StatusJudge<'a> {
             faults,
             leaders: BTreeMap::new(),
             nodes: BTreeMap::new(),
+            highest_term: 0,
             terms: 0,
             commit_indexes: 0,
             judgement,
@@ -92,13 +104,16 @@ impl<'a> StatusJudge<'a> {
         self.note_faults(node, &mut seen, time);
         // Unless a pause explains its silence, somebody else may be restarting it.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
-        if is_absent || seen.may_have_lost_data || self.may_have_restarted(node, &seen, time) {
+        if is_absent || self.may_have_restarted(node, &seen, time) {
             (seen.term, seen.commit_index) = (None, None);
+            seen.forgotten_term = seen.may_have_lost_data.then_some(self.highest_term);
         }
+        let is_leader = status.as_ref().is_some_and(Status::is_leader);
+        seen.has_led |= is_leader;
         seen.durable_term.take_if(|_| seen.may_have_lost_data);
         if let Some(term) = status.as_ref().and_then(|status| status.term) {
             self.add_term(node, &mut seen, Since { value: term, time });
-            if status.as_ref().is_some_and(Status::is_leader) && !seen.may_have_lost_data {
+            if is_leader && Some(term) > seen.forgotten_term {
                 self.add_leader(node, term, time);
             }
         }
@@ -119,6 +134,7 @@ impl<'a> StatusJudge<'a> {
 
     fn add_term(&mut self, node: NodeId, seen: &mut Seen, now: Since) {
         self.terms += 1;
+        (self.highest_term, seen.has_term) = (self.highest_term.max(now.value), true);
         // A node that has not read its disk yet may say 0.
         let before = seen.term.or(seen.durable_term.filter(|_| now.value > 0));
         self.demand_rise(("term-fell", "term"), node, before, now);
@@ -185,7 +201,11 @@ impl<'a> StatusJudge<'a> {
                 let end = |effect| fault.has(effect).then(|| fault.end_ns.unwrap_or(u64::MAX));
                 seen.restarts_until = seen.restarts_until.max(end(FaultEffect::EndsProcess));
                 seen.paused_until = seen.paused_until.max(end(FaultEffect::Pauses));
-                seen.may_have_lost_data |= MAY_LOSE_DATA.iter().any(|effect| fault.has(*effect));
+                let loses_data_until = MAY_LOSE_DATA.into_iter().find_map(end);
+                // The nodes of a change of the members may be set up anew as late as the end of the run.
+                let changes_members = fault.has(FaultEffect::ChangesMembers).then_some(u64::MAX);
+                seen.restarts_until = seen.restarts_until.max(loses_data_until).max(changes_members);
+                seen.may_have_lost_data |= loses_data_until.is_some();
             }
         }
     }
@@ -202,6 +222,13 @@ impl<'a> StatusJudge<'a> {
                 "not-reported",
                 format!("no status of a node had its {what}, so that was not checked"),
             );
+        }
+        let needs_term = self.info.reported.contains(&Reported::Term) && self.terms > 0;
+        if let Some((node, _)) =
+            self.nodes.iter().find(|(_, seen)| needs_term && seen.has_led && !seen.has_term)
+        {
+            let why = format!("{node} has led, but its status never had a term, so that was not checked");
+            self.judgement.unknown("not-reported", why);
         }
         self.judgement.detail("terms_with_a_leader", self.leaders.len());
         if self.info.reported.contains(&Reported::State) {
@@ -233,8 +260,21 @@ impl<'a> StatusJudge<'a> {
             (0, _) => self
                 .judgement
                 .detail(NOT_COMPARED, "no two nodes gave the hash of their state at the same index"),
-            _ => {}
+            _ => self.left_out().into_iter().for_each(|why| self.judgement.detail(LEFT_OUT, why)),
         }
+    }
+
+    /// Why the state of some node was compared with no other.
+    fn left_out(&self) -> Option<String> {
+        let states = &self.info.states;
+        let has_partner =
+            |one: &StateHash| states.iter().any(|other| other.node != one.node && other.index == one.index);
+        let is_compared = |node| states.iter().any(|own| own.node == node && has_partner(own));
+        let alone = states.iter().rfind(|state| !is_compared(state.node));
+        let alone = alone.map(|StateHash { node, index, .. }| {
+            format!("{node} was at index {index}, and no other node was")
+        });
+        alone.or_else(|| self.info.state_error.clone())
     }
 }
 

@@ -82,6 +82,28 @@ fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
 }
 
 #[test]
+fn a_fault_that_may_lose_data_excuses_nothing_that_happens_long_after_it() {
+    let custom = [fault(FaultEffect::Custom, 1)];
+    assert_eq!(kinds(&custom, &follower(&[(2, 5), (1, 0), (2, 5), (2, 6), (2, 4)])), "commit-index-fell");
+    let leads = |second, node, term| (second, node, Some(("leader", term, 0)));
+    let mut lines = follower(&[(2, 0); 4]);
+    lines.insert(0, leads(1, 2, 2));
+    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 1, 2)]].concat()), "");
+    assert_eq!(kinds(&custom, &[&lines[..], &[leads(5, 2, 3), leads(6, 1, 3)]].concat()), "two-leaders");
+}
+
+#[test]
+fn a_leader_without_a_term_is_not_blamed() {
+    let info = reporting(&[Reported::Term]);
+    let mut judge = StatusJudge::new(&info, Vec::new());
+    for (node, term) in [(1, Some(1)), (2, None)] {
+        let status = Some(Status { term, ..Status::of("leader") });
+        judge.add(StatusSample { time: SECOND, node: NodeId::new(node), status });
+    }
+    assert_eq!(judge.finish().valid, Verdict::Unknown);
+}
+
+#[test]
 fn neither_a_pause_nor_an_exit_at_another_time_is_an_excuse() {
     let lines = [(1, 1, Some(("follower", 2, 5))), (2, 1, None), (3, 1, Some(("follower", 2, 4)))];
     assert_eq!(kinds(&[fault(FaultEffect::Pauses, 1)], &lines), "commit-index-fell");
@@ -109,9 +131,13 @@ fn states_are_compared_only_at_equal_indexes() {
         };
         let info = RunInfo { states: states.iter().map(state).collect(), ..reporting(&[Reported::State]) };
         let judgement = judged(&info, &[], &[]);
-        (judgement.valid, judgement.details.contains_key(NOT_COMPARED))
+        (
+            judgement.valid,
+            [NOT_COMPARED, LEFT_OUT].into_iter().find(|gap| judgement.details.contains_key(*gap)),
+        )
     };
-    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b"), (3, 7, "a")]), (Verdict::Valid, false));
-    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b")]), (Verdict::Valid, true));
-    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b"), (3, 8, "c")]), (Verdict::Invalid, false));
+    assert_eq!(judged(&[(1, 7, "a"), (2, 6, "b"), (2, 7, "a")]), (Verdict::Valid, None));
+    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b"), (3, 7, "a")]), (Verdict::Valid, Some(LEFT_OUT)));
+    assert_eq!(judged(&[(1, 7, "a"), (2, 8, "b")]), (Verdict::Valid, Some(NOT_COMPARED)));
+    assert_eq!(judged(&[(2, 8, "b"), (3, 8, "c")]), (Verdict::Invalid, None));
 }
