@@ -87,6 +87,7 @@ fn text(searched: &Searched) -> String {
         profiles,
         effective,
         never_fired,
+        not_awaited,
         features,
         is_interrupted,
     } = searched;
@@ -124,6 +125,10 @@ fn text(searched: &Searched) -> String {
     }
     lines.extend(
         never_fired.iter().map(|name| format!("note        the trigger {} never fired", one_line(name))),
+    );
+    let not_awaited = not_awaited.iter().filter(|_| finding.is_none());
+    lines.extend(
+        not_awaited.map(|name| format!("note        no fault has waited for the trigger {}", one_line(name))),
     );
     lines.extend(
         is_interrupted.then(|| "unfinished  it was interrupted; the same command goes on".to_owned()),

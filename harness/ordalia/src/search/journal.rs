@@ -37,7 +37,7 @@ pub struct Tested {
     pub effective: BTreeMap<String, u64>,
     /// For each trigger in its schedule, whether it fired.
     pub triggers: BTreeMap<String, bool>,
-    /// Whether the states of two replicas were compared; `None` if the target gives none.
+    /// Whether the states of all replicas were compared; `None` if the target gives none.
     pub has_compared_states: Option<bool>,
 }
 

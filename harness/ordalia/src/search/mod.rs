@@ -22,12 +22,13 @@ use ordalia_nemesis::FaultKind;
 use ordalia_runner::{Observer, TestSettings};
 use ordalia_store::campaign::not_valid;
 use ordalia_store::plan::{TestPlan, span};
-use ordalia_store::record::{NEVER_FIRED, STATUS, link_latest};
+use ordalia_store::record::{LEFT_OUT, NEVER_FIRED, STATUS, link_latest};
 use serde::Deserialize;
+use summary::Expected;
 pub use summary::Searched;
 use tokio::sync::watch;
 
-use crate::test::RealTest;
+use crate::test::{PROFILES, RealTest};
 use crate::{Catalog, Failure};
 
 /// The length of a test's load, unless it is given. Two faults that outlast an election fit into it.
@@ -217,9 +218,11 @@ impl<'a> Search<'a> {
                 tested.why =
                     not_valid(&verdict).first().map(|worst| format!("{}: {}", worst.checker, worst.why));
                 (tested.effective, tested.triggers) = evidence(&ended.settings, &verdict);
-                let compared =
-                    verdict.checkers.get(STATUS).and_then(|status| status.details.get("states_compared"));
-                tested.has_compared_states = compared.map(|count| count != 0);
+                tested.has_compared_states = verdict.checkers.get(STATUS).and_then(|status| {
+                    Some(
+                        status.details.get("states_compared")? != 0 && !status.details.contains_key(LEFT_OUT),
+                    )
+                });
                 (tested.verdict, tested.new) = (verdict.valid, features);
             }
         }
@@ -242,14 +245,24 @@ impl<'a> Search<'a> {
         crate::store::remove(self.results, &name.to_string_lossy(), verdict, command, why).map(drop)
     }
 
+    fn expected(&self) -> Result<Expected, Failure> {
+        let info = self.first.target().info();
+        let mut expected = Expected { triggers: info.own_triggers.clone(), ..Expected::default() };
+        if self.first.settings().has_drawn_kinds
+            && info.faults.iter().any(|kind| *kind != FaultKind::ClientCut)
+        {
+            // The seeds take turns with the profiles.
+            for seed in 0..PROFILES as u64 {
+                expected
+                    .profiles
+                    .extend(RealTest::new(self.catalog, &self.plan.with_seed(seed), self.results)?.profile());
+            }
+        }
+        Ok(expected)
+    }
+
     fn conclude(&self, is_interrupted: bool) -> Result<Searched, Failure> {
-        let can_have_faults =
-            self.first.target().info().faults.iter().any(|kind| *kind != FaultKind::ClientCut);
-        let searched = Searched::of(
-            &self.journal.tests,
-            self.first.settings().has_drawn_kinds && can_have_faults,
-            is_interrupted,
-        );
+        let searched = Searched::of(&self.journal.tests, &self.expected()?, is_interrupted);
         let kept = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
         if let Some(name) = kept.and_then(|run| run.strip_prefix(self.results).ok()) {
             link_latest(self.results, name)?;
@@ -285,7 +298,9 @@ fn evidence(
     let detail = |name| verdict.checkers.get("faults").and_then(|faults| faults.details.get(name));
     let never_fired =
         detail(NEVER_FIRED).and_then(|names| Vec::<String>::deserialize(names).ok()).unwrap_or_default();
-    let triggers = settings.schedule.faults.iter().filter_map(|timed| timed.trigger.as_ref());
+    let faults = settings.schedule.faults.iter();
+    let triggers =
+        faults.flat_map(|timed| timed.trigger.iter().chain(timed.until.iter().map(|until| &until.trigger)));
     let effective = detail("effective").and_then(|counts| BTreeMap::deserialize(counts).ok());
     (
         effective.unwrap_or_default(),

@@ -26,15 +26,25 @@ pub struct Searched {
     pub effective: BTreeMap<String, u64>,
     /// The triggers for which faults waited, but that fired in no test.
     pub never_fired: BTreeSet<String>,
+    /// The triggers of the target file for which no fault has waited.
+    pub not_awaited: BTreeSet<String>,
     /// The number of kinds of log lines and changes of the cluster that were seen.
     pub features: usize,
     /// Whether the search was interrupted before a finding. The same search then goes on.
     pub is_interrupted: bool,
 }
 
+/// What a search is expected to try.
+#[derive(Debug, Default)]
+pub(super) struct Expected {
+    /// The profiles of the target. Empty if the search was not to choose faults.
+    pub profiles: BTreeSet<&'static str>,
+    /// The triggers that the target file declares.
+    pub triggers: Vec<String>,
+}
+
 impl Searched {
-    /// `needs_faults` says whether the search was to choose faults.
-    pub(super) fn of(tests: &[Tested], needs_faults: bool, is_interrupted: bool) -> Self {
+    pub(super) fn of(tests: &[Tested], expected: &Expected, is_interrupted: bool) -> Self {
         let (mut profiles, mut effective, mut triggers) =
             (BTreeMap::new(), BTreeMap::<_, u64>::new(), BTreeMap::new());
         for tested in tests {
@@ -51,7 +61,7 @@ impl Searched {
         let with = |verdict| tests.iter().filter(move |tested| tested.verdict == verdict);
         let finding = with(Verdict::Invalid).next().cloned();
         let is_interrupted = is_interrupted && finding.is_none();
-        let not_tested = not_tested(tests, &effective, needs_faults);
+        let not_tested = not_tested(tests, &effective, expected);
         let least = if is_interrupted || !not_tested.is_empty() { Verdict::Unknown } else { Verdict::Valid };
         Self {
             verdict: tests.iter().map(|tested| tested.verdict).fold(least, Verdict::max),
@@ -61,6 +71,12 @@ impl Searched {
             not_tested,
             profiles,
             effective,
+            not_awaited: expected
+                .triggers
+                .iter()
+                .filter(|name| !triggers.contains_key(name))
+                .cloned()
+                .collect(),
             never_fired: triggers
                 .into_iter()
                 .filter(|(_, has_fired)| !has_fired)
@@ -72,16 +88,20 @@ impl Searched {
     }
 }
 
-fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, needs_faults: bool) -> Vec<String> {
+fn not_tested(tests: &[Tested], effective: &BTreeMap<String, u64>, expected: &Expected) -> Vec<String> {
     let missed = effective.iter().filter(|(_, count)| **count == 0);
     let mut all =
         Vec::from_iter(missed.map(|(kind, _)| format!("no {kind} fault had an effect in any test")));
-    if tests.is_empty() || needs_faults && effective.is_empty() {
+    let is_untried = |name: &&str| tests.iter().all(|tested| tested.profile != *name);
+    let untried = Vec::from_iter(expected.profiles.iter().copied().filter(is_untried));
+    if tests.is_empty() || !expected.profiles.is_empty() && effective.is_empty() {
         all.push("no test with faults was completed; give the search more time".to_owned());
+    } else if !untried.is_empty() {
+        all.push(format!("these profiles had no test: {}; give the search more time", untried.join(", ")));
     }
     if tests.iter().filter_map(|tested| tested.has_compared_states).max() == Some(false) {
         all.push(
-            "the states of the replicas were never compared; `target check` shows what [state] selects"
+            "no test has compared the states of all replicas; `target check` shows what [state] selects"
                 .to_owned(),
         );
     }
@@ -111,15 +131,22 @@ mod tests {
         }
     }
 
+    fn searched(tests: &[Tested], is_interrupted: bool) -> Searched {
+        let expected =
+            Expected { profiles: ["mixed"].into(), triggers: vec!["elected".into(), "other".into()] };
+        Searched::of(tests, &expected, is_interrupted)
+    }
+
     #[test]
     fn a_search_is_valid_only_with_evidence() {
-        let verdict = |tests: &[Tested], is_interrupted| Searched::of(tests, true, is_interrupted).verdict;
+        let verdict = |tests: &[Tested], is_interrupted| searched(tests, is_interrupted).verdict;
         assert_eq!(verdict(&[valid(0, false), valid(1, false)], false), Verdict::Valid);
         let unknown = Tested { verdict: Verdict::Unknown, ..valid(1, true) };
         for (tests, is_interrupted) in [
             (&[][..], false),
             (&[Tested { effective: BTreeMap::new(), ..valid(1, true) }], false),
             (&[Tested { has_compared_states: Some(false), ..valid(1, true) }], false),
+            (&[Tested { profile: "lag".to_owned(), ..valid(1, true) }], false),
             (&[valid(0, true)], false),
             (&[valid(1, true)], true),
             (&[valid(1, true), unknown], false),
@@ -134,8 +161,9 @@ mod tests {
 
     #[test]
     fn a_trigger_is_named_if_it_fired_in_no_test() {
-        assert_eq!(Vec::from_iter(Searched::of(&[valid(1, false)], true, false).never_fired), ["elected"]);
-        assert!(Searched::of(&[valid(1, true), valid(1, false)], true, false).never_fired.is_empty());
+        assert_eq!(Vec::from_iter(searched(&[valid(1, false)], false).never_fired), ["elected"]);
+        assert_eq!(Vec::from_iter(searched(&[valid(1, false)], false).not_awaited), ["other"]);
+        assert!(searched(&[valid(1, true), valid(1, false)], false).never_fired.is_empty());
     }
 
     #[test]

@@ -18,6 +18,9 @@ use super::{SimTests, real_scope, with_usual_rate};
 use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
+/// The most profiles that a target can have.
+pub(crate) const PROFILES: usize = profiles::ALL.len();
+
 /// The most nodes of a cluster whose size is drawn.
 const MOST_NODES: u16 = 5;
 
