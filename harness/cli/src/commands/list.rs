@@ -41,13 +41,15 @@ pub fn list(catalog: &Catalog, args: &ListArgs) -> Outcome {
 
 /// All that has a name: its kind, the name, and its description.
 pub fn described(catalog: &Catalog) -> Vec<(&'static str, String, String)> {
-    let bugs = rows(catalog.infos().flat_map(|info| info.bugs).map(|bug| (bug.name, bug.about)));
+    let bugs = catalog.infos().flat_map(|info| {
+        info.bugs.iter().map(move |bug| (bug.name.to_owned(), format!("in {}, {}", info.name, bug.about)))
+    });
     let lists = [
         ("The checker", checkers(catalog)),
         ("The model", models()),
         ("The workload", workloads(catalog)),
         ("The fault", faults()),
-        ("The planted bug", bugs),
+        ("The planted bug", bugs.collect()),
     ];
     lists
         .into_iter()
