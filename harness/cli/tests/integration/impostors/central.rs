@@ -1,9 +1,11 @@
 //! A correct system for the workloads that no built-in target supports: n1 has the data, and the others forward to it.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use ordalia_node::{
-    Effects, Env, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status, Ticket,
+    Effects, Env, ErrorCode, Group, Input, Node, NodeConfig, NodeId, NodeInfo, Recovered, StartError, Status,
+    Ticket,
 };
 use serde_json::{Value, json};
 
@@ -16,17 +18,36 @@ pub struct Central {
     logs: BTreeMap<String, Vec<Value>>,
     committed: BTreeMap<String, u64>,
     changes: Changes,
+    /// The time to live of each lease that exists.
+    leases: BTreeMap<u64, Duration>,
 }
 
 fn offsets(request: &Value) -> BTreeMap<String, u64> {
     serde_json::from_value(request["offsets"].clone()).unwrap()
 }
 
+fn reply(ticket: Ticket, answer: Value, out: &mut Effects<Central>) {
+    if answer["type"] == "error" {
+        out.refuse(ticket, ErrorCode::KeyDoesNotExist, "the lease has ended");
+    } else {
+        out.reply(ticket, Ok(answer));
+    }
+}
+
 impl Central {
     fn apply(&mut self, request: &Value) -> Value {
         self.requests += 1;
         let kind = request["type"].as_str().unwrap();
+        let lease = request["lease"].as_u64().unwrap_or_default();
         let mut answer = match kind {
+            "grant_lease" => {
+                self.leases.insert(lease, Duration::from_millis(request["ttl_ms"].as_u64().unwrap()));
+                json!({})
+            }
+            "keep_alive" if !self.leases.contains_key(&lease) => return json!({"type": "error", "code": 20}),
+            "keep_alive" => json!({}),
+            "read_lease" => json!({"exists": self.leases.contains_key(&lease)}),
+            "expire" => json!({"existed": self.leases.remove(&lease).is_some()}),
             "generate" => json!({"id": self.requests}),
             "change" => self.changes.change(request),
             "watch_changes" => self.changes.watch(request),
@@ -59,6 +80,10 @@ impl Central {
 
     fn serve(&mut self, request: Value, out: &mut Effects<Self>) -> Value {
         let answer = self.apply(&request);
+        let renewed = request["lease"].as_u64().filter(|_| request["type"] != "read_lease");
+        if let Some((lease, ttl)) = renewed.and_then(|lease| self.leases.get_key_value(&lease)) {
+            out.set_timer(*lease, *ttl);
+        }
         out.persist(request);
         answer
     }
@@ -68,13 +93,14 @@ impl Node for Central {
     /// A ticket, with a request to n1 or an answer from it.
     type Message = (u64, Value);
     type Record = Value;
-    type Timer = ();
+    /// The lease that ends.
+    type Timer = u64;
     type Request = Value;
     type Reply = Value;
 
     const INFO: NodeInfo = NodeInfo {
         name: "central",
-        about: "logs, identifiers and revisions on one node",
+        about: "logs, identifiers, revisions and leases on one node",
         supports: &[
             "generate",
             "send",
@@ -84,6 +110,9 @@ impl Node for Central {
             "change",
             "watch_changes",
             "compact",
+            "grant_lease",
+            "keep_alive",
+            "read_lease",
         ],
         options: &[],
         bugs: &[],
@@ -93,10 +122,11 @@ impl Node for Central {
         config: &NodeConfig,
         disk: Recovered<Value>,
         _: &mut Env,
-        _: &mut Effects<Self>,
+        out: &mut Effects<Self>,
     ) -> Result<Self, StartError> {
         let mut node = Self { has_data: config.id == NodeId::new(1), ..Self::default() };
         disk.records.iter().for_each(|request| drop(node.apply(request)));
+        node.leases.iter().for_each(|(lease, ttl)| out.set_timer(*lease, *ttl));
         Ok(node)
     }
 
@@ -104,15 +134,16 @@ impl Node for Central {
         match input {
             Input::Request { ticket, request } if self.has_data => {
                 let answer = self.serve(request, out);
-                out.reply(ticket, Ok(answer));
+                reply(ticket, answer, out);
             }
             Input::Request { ticket, request } => out.send(NodeId::new(1), (ticket.0, request)),
             Input::Message { from, message: (ticket, request) } if self.has_data => {
                 let answer = self.serve(request, out);
                 out.send(from, (ticket, answer));
             }
-            Input::Message { message: (ticket, answer), .. } => out.reply(Ticket(ticket), Ok(answer)),
-            Input::Timer(()) | Input::HttpReply { .. } => {}
+            Input::Message { message: (ticket, answer), .. } => reply(Ticket(ticket), answer, out),
+            Input::Timer(lease) => drop(self.serve(json!({"type": "expire", "lease": lease}), out)),
+            Input::HttpReply { .. } => {}
         }
     }
 
