@@ -34,7 +34,8 @@ fn a_pointer_can_contain_the_key() {
 #[test]
 fn a_new_version_with_the_same_value_is_a_conflict_and_no_failed_precondition() {
     let directory = store("rewrites", &[]);
-    expect_in(directory.path(), RUN, 0, "VALID");
+    // Other clients would add conflicts, and on a busy machine leave too few cas that succeed.
+    expect_in(directory.path(), &format!("{RUN} -c 1"), 0, "VALID");
     let history = fs::read_to_string(directory.path().join("results/latest/history.jsonl")).unwrap();
     assert!(history.contains("txn-conflict") && history.contains("precondition-failed"));
 }
