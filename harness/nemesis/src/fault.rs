@@ -1,5 +1,6 @@
 //! The common methods of all faults. Each kind implements them in its file.
 
+use ordalia_history::FaultEffect;
 use ordalia_node::NodeId;
 
 use crate::{Fault, Injection, Role, Roles, Targets, Upgrade};
@@ -19,6 +20,14 @@ impl Fault {
         match self {
             Self::Upgrade(Upgrade { to: None, .. }) => "upgrade:restart",
             other => other.name(),
+        }
+    }
+
+    /// Its effects, as the history records them. They are those of its kind, except that a rolling restart keeps the version.
+    pub(crate) fn effects(&self) -> &'static [FaultEffect] {
+        match self {
+            Self::Upgrade(Upgrade { to: None, .. }) => &[FaultEffect::EndsProcess],
+            other => other.kind().effects(),
         }
     }
 
@@ -68,6 +77,13 @@ mod tests {
 
     fn cut_leader(links: Vec<Link>) -> Fault {
         Fault::from(Partition { shape: PartitionShape::Leader, links, mode: CutMode::Drop, hub: None })
+    }
+
+    #[test]
+    fn a_rolling_restart_changes_no_version() {
+        let effects = |to| Fault::from(Upgrade { targets: Targets::Nodes(NodeId::all(3)), to }).effects();
+        assert_eq!(effects(None), [FaultEffect::EndsProcess]);
+        assert!(effects(Some(crate::Version::New)).contains(&FaultEffect::ChangesVersion));
     }
 
     #[test]

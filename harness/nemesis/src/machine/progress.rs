@@ -317,7 +317,7 @@ impl Moment<'_> {
     }
 
     fn first_record(&self, phase: FaultPhase, label: &str) -> FaultRecord {
-        let effects = self.timed.fault.kind().effects().to_vec();
+        let effects = self.timed.fault.effects().to_vec();
         FaultRecord { effects, ..self.record(phase, label, Outcome::default()) }
     }
 

@@ -166,8 +166,9 @@ impl<'a> Explanation<'a> {
         let is_during =
             |one: &&&Operation| end(one) > start && one.invoked_ns < healed && !is_after_restart(one);
         let during = self.failing().iter().chain(self.core.iter().rev()).find(is_during).copied();
-        // A kill is a moment. What lasts is that the node is down.
-        let lasting = if only_kills(fault) { "and stayed down " } else { "" };
+        // A kill is a moment. What lasts is that the node is down, except in a rolling restart.
+        let stays_down = only_kills(fault) && fault.effects != [FaultEffect::EndsProcess];
+        let lasting = if stays_down { "and stayed down " } else { "" };
         match (before, during, self.core.iter().find(|one| one.invoked_ns >= start)) {
             _ if !self.is_timed => format!("at {}", self.loaded.moment(start)),
             _ if self.is_over(fault) => {
