@@ -28,7 +28,7 @@ use summary::Expected;
 pub use summary::Searched;
 use tokio::sync::watch;
 
-use crate::test::{PROFILES, RealTest};
+use crate::test::RealTest;
 use crate::{Catalog, Failure};
 
 /// The length of a test's load, unless it is given. Two faults that outlast an election fit into it.
@@ -49,6 +49,8 @@ pub struct Search<'a> {
     pub first: RealTest,
     jobs: usize,
     journal: Journal,
+    /// The profiles that the cluster of some test has allowed.
+    profiles: BTreeSet<&'static str>,
 }
 
 /// A test that has ended, with the features of its run.
@@ -99,7 +101,8 @@ impl<'a> Search<'a> {
         let seed = plan.seeds.get(0).unwrap_or_else(|| rand::random::<u32>().into());
         let first = RealTest::new(catalog, &plan.with_seed(seed), results)?;
         let (jobs, journal) = (first.jobs(jobs)?, Journal::open(results, &plan, fresh)?);
-        Ok(Self { catalog, plan, results, first, jobs, journal })
+        let profiles = first.allowed_profiles().iter().copied().collect();
+        Ok(Self { catalog, plan, results, first, jobs, journal, profiles })
     }
 
     /// The tests that an earlier call has run.
@@ -175,10 +178,11 @@ impl<'a> Search<'a> {
     }
 
     /// The test of the next seed whose profile gets its turn.
-    fn next_test(&self, seed: &mut u64) -> Result<RealTest, Failure> {
+    fn next_test(&mut self, seed: &mut u64) -> Result<RealTest, Failure> {
         loop {
             let mut test = RealTest::new(self.catalog, &self.plan.with_seed(*seed), self.results)?;
             *seed = seed.wrapping_add(1);
+            self.profiles.extend(test.allowed_profiles());
             if self.first.settings().may_reset {
                 test.allow_reset();
             }
@@ -245,24 +249,16 @@ impl<'a> Search<'a> {
         crate::store::remove(self.results, &name.to_string_lossy(), verdict, command, why).map(drop)
     }
 
-    fn expected(&self) -> Result<Expected, Failure> {
+    fn expected(&self) -> Expected {
         let info = self.first.target().info();
-        let mut expected = Expected { triggers: info.own_triggers.clone(), ..Expected::default() };
-        if self.first.settings().has_drawn_kinds
-            && info.faults.iter().any(|kind| *kind != FaultKind::ClientCut)
-        {
-            // The seeds take turns with the profiles.
-            for seed in 0..PROFILES as u64 {
-                expected
-                    .profiles
-                    .extend(RealTest::new(self.catalog, &self.plan.with_seed(seed), self.results)?.profile());
-            }
-        }
-        Ok(expected)
+        let chooses_faults = self.first.settings().has_drawn_kinds
+            && info.faults.iter().any(|kind| *kind != FaultKind::ClientCut);
+        let profiles = if chooses_faults { self.profiles.clone() } else { BTreeSet::new() };
+        Expected { profiles, triggers: info.own_triggers.clone() }
     }
 
     fn conclude(&self, is_interrupted: bool) -> Result<Searched, Failure> {
-        let searched = Searched::of(&self.journal.tests, &self.expected()?, is_interrupted);
+        let searched = Searched::of(&self.journal.tests, &self.expected(), is_interrupted);
         let kept = searched.finding.iter().chain(&searched.unknown).find_map(|tested| tested.run.as_ref());
         if let Some(name) = kept.and_then(|run| run.strip_prefix(self.results).ok()) {
             link_latest(self.results, name)?;

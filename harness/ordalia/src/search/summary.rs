@@ -35,7 +35,7 @@ pub struct Searched {
 }
 
 /// What a search is expected to try.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Expected {
     /// The profiles of the target. Empty if the search was not to choose faults.
     pub profiles: BTreeSet<&'static str>,

@@ -15,7 +15,6 @@ mod shrinking;
 mod simulated;
 mod stored;
 
-pub(crate) use drawn::PROFILES;
 pub use keep::{Kept, keep, repeat_command};
 use ordalia_history::verdict::text::{bytes, many};
 use ordalia_nemesis::{Profile, ProfileError};

@@ -14,7 +14,7 @@ use ordalia_store::record::{JudgeError, RunDirectory, judge_directory};
 use tokio::runtime::Runtime;
 use tokio::sync::watch;
 
-use super::drawn::draw;
+use super::drawn::{Chosen, draw};
 use super::{Resolved, check_schedule, random_schedule, real_scope, resolve, with_usual_rate, wrong_faults};
 use crate::Catalog;
 use crate::Failure;
@@ -44,7 +44,7 @@ pub struct RealTest {
     workload: Box<dyn Workload>,
     settings: TestSettings,
     note: Option<String>,
-    profile: Option<&'static str>,
+    profile: Option<Chosen>,
 }
 
 impl RealTest {
@@ -154,7 +154,12 @@ impl RealTest {
 
     /// The name of the profile from which the faults and the load were drawn; `None` if the plan does not draw.
     pub fn profile(&self) -> Option<&'static str> {
-        self.profile
+        self.profile.as_ref().map(|chosen| chosen.profile)
+    }
+
+    /// The names of the profiles that its cluster allows. Empty if the plan does not draw.
+    pub(crate) fn allowed_profiles(&self) -> &[&'static str] {
+        self.profile.as_ref().map_or(&[], |chosen| &chosen.among)
     }
 
     /// How many such tests run at a time: the given number, or two for each processor, because they mostly wait.

@@ -18,11 +18,15 @@ use super::{SimTests, real_scope, with_usual_rate};
 use crate::catalog::{Startable, TargetEntry};
 use crate::{Catalog, Failure};
 
-/// The most profiles that a target can have.
-pub(crate) const PROFILES: usize = profiles::ALL.len();
-
 /// The most nodes of a cluster whose size is drawn.
 const MOST_NODES: u16 = 5;
+
+/// The profile of a test, by name.
+pub(super) struct Chosen {
+    pub profile: &'static str,
+    /// Those among which its seed has chosen. They depend on the drawn cluster.
+    pub among: Vec<&'static str>,
+}
 
 /// The random numbers of a seed. Each setting has its own, so one that is given changes no other.
 #[derive(Clone, Copy)]
@@ -47,7 +51,7 @@ impl Draws {
     }
 }
 
-/// The plan with all settings that the seed draws, and the name of its profile.
+/// The plan with all settings that the seed draws, and its profile.
 ///
 /// # Errors
 /// Fails if the target cannot be made.
@@ -56,7 +60,7 @@ pub(super) fn draw(
     entry: &Startable,
     given: &TestPlan,
     seed: u64,
-) -> Result<(TestPlan, &'static str), Failure> {
+) -> Result<(TestPlan, Chosen), Failure> {
     let (draws, mut plan) = (Draws(seed), entry.with_usual(given.clone()));
     if let Startable::Own(own) = entry {
         plan = with_cluster(catalog, own, plan, seed);
@@ -93,7 +97,8 @@ pub(super) fn draw(
     let workload = catalog.find_workload(plan.workload.as_deref().unwrap_or(entry.workload()))?;
     let mut plan = with_usual_rate(plan, &workload);
     plan.rate = plan.rate.or(draws.pick("rate", profile.rates).map(|rate| Rate(Some(rate as f64))));
-    Ok((plan, if has_faults { profile.load } else { profile.name }))
+    let name = |profile: &TestProfile| if has_faults { profile.load } else { profile.name };
+    Ok((plan, Chosen { profile: name(profile), among: profiles.into_iter().map(name).collect() }))
 }
 
 /// Draws the size and the options of a built-in target as the simulator does, and one of its workloads. If the simulator cannot
