@@ -72,7 +72,7 @@ fn show(progress: Progress<'_>) {
 }
 
 fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Failure> {
-    let Shrunk { before, after, trials, end, run, experiment } = shrunk;
+    let Shrunk { before, after, trials, end, run, experiment, origins } = shrunk;
     let (trials, smallest) = (many(*trials, "test"), RunDirectory::open(run)?);
     let mut lines = vec![match experiment.smallest {
         Some(_) => format!("shrunk      from {before} to {after} ({trials})"),
@@ -82,9 +82,9 @@ fn print(catalog: &Catalog, shrunk: &Shrunk, original: &Path) -> Result<(), Fail
         experiment.faults.iter().filter(|_| experiment.smallest.is_some())
     {
         lines.push(format!("            at {at_ms} ms for {for_ms} ms: {label}; fault {fault} of the run"));
-    }
-    if experiment.smallest.is_some() && !experiment.faults.is_empty() {
-        lines.push("            nodes have changed places if another one led in this test".to_owned());
+        if let Some(origin) = origins.get(fault).filter(|origin| *origin != label) {
+            lines.push(format!("            there it was: {origin}"));
+        }
     }
     let story = read_json::<Story>(&smallest.file(Story::FILE), "a finding").ok();
     lines.push(match story.filter(|story| story.checker == experiment.checker) {

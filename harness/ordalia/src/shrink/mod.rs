@@ -10,6 +10,7 @@ mod strategy;
 mod tests;
 mod trials;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -100,6 +101,8 @@ pub struct Shrunk {
     pub run: PathBuf,
     /// The repetitions, with the numbers that the faults have in the run that was shrunk.
     pub experiment: Experiment,
+    /// The labels of the faults in the run that was shrunk, by their numbers. A smaller test may have other nodes or fewer links.
+    pub origins: BTreeMap<u64, String>,
 }
 
 /// A failing real run that is to be shrunk.
@@ -217,7 +220,9 @@ impl<'a> Shrink<'a> {
         };
         let (run, experiment) = self.store(&strategy, directory.path())?;
         let (before, after) = ((&self.original.test).into(), (&strategy.test).into());
-        Ok(Shrunk { before, after, trials: trials.count(), end, run, experiment })
+        let faults = self.original.test.faults.iter();
+        let origins = faults.map(|fault| (fault.origin, fault.timed.label(None))).collect();
+        Ok(Shrunk { before, after, trials: trials.count(), end, run, experiment, origins })
     }
 
     /// Writes the experiment to the run and to the smallest one, and returns the latter's directory with the former's experiment.
