@@ -28,7 +28,7 @@ struct Call {
 /// The client threads.
 pub(super) struct Clients<'a> {
     pub(super) interpreter: Interpreter<'a>,
-    routing: Routing,
+    pub(super) routing: Routing,
     calls: Vec<Option<Call>>,
     pub(super) rng: Rng,
     /// The last number that was given to a request or a message.

@@ -37,7 +37,11 @@ impl World<'_> {
             if self.stop_reason.is_some() || !self.is_ready() {
                 return;
             }
+            // A follower may answer by itself, so only reads that go to the leader show its state.
+            let leader = self.leader();
+            self.clients.routing.prefer(leader);
             read(self);
+            self.clients.routing.prefer(None);
         }
     }
 

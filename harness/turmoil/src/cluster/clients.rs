@@ -16,7 +16,7 @@ pub(super) struct Clients<'a> {
     pub(super) interpreter: Interpreter<'a>,
     /// How long a client waits for an answer.
     pub(super) timeout: Duration,
-    routing: Routing,
+    pub(super) routing: Routing,
     pub(super) caller: Caller,
     open: BTreeMap<Thread, Open>,
 }

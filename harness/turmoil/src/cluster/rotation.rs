@@ -32,7 +32,11 @@ impl Cluster<'_> {
             if !self.is_ready() {
                 break;
             }
+            // A follower may answer by itself, so only reads that go to the leader show its state.
+            let leader = self.leader();
+            self.clients.routing.prefer(leader);
             read(self)?;
+            self.clients.routing.prefer(None);
         }
         Ok(())
     }

@@ -18,6 +18,9 @@ fn leaders_and_events(nodes: u16, leaders_in_turn: bool) -> (usize, usize) {
     let history = ordalia_checker::History::new(run.events.clone()).unwrap();
     let verdict = run.judge_history(&history, &settings, workload.as_ref(), &Budget::default());
     assert_eq!(verdict.valid, Verdict::Valid, "{verdict:?}");
+    let asked =
+        BTreeSet::from_iter(run.events.iter().rev().take(48).filter_map(|event| event.node.as_deref()));
+    assert_eq!(asked.len() == 1, leaders_in_turn, "a round asks only its leader: {asked:?}");
     (BTreeSet::from_iter(leaders.map(|sample| sample.node)).len(), run.events.len())
 }
 
