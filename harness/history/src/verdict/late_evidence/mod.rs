@@ -30,20 +30,23 @@ impl Access<'_> {
     }
 }
 
-/// Whether an access reads, writes or deletes.
+/// What an access does to its key.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Mode {
     Read,
     Write,
+    /// A compare-and-set. It can hide a write from the next read, but is no evidence that plain writes are stored.
+    Replace,
     Delete,
 }
 
-/// Visits the writes and deletes of a client's operation that may have taken effect, and its reads if it succeeded.
+/// Visits the updates of a client's operation that may have taken effect, and its reads if it succeeded.
 fn each_access<'a>(operation: &'a Operation, mut visit: impl FnMut(Mode, Access<'a>)) {
     match (operation.f.as_str(), &operation.key) {
         _ if operation.outcome == Outcome::Fail => {}
         ("txn", _) => each_access_of_transaction(operation, visit),
         ("write", Some(key)) => visit(Mode::Write, Access { operation, key, value: &operation.input }),
+        ("cas", Some(key)) => visit(Mode::Replace, Access { operation, key, value: &operation.input[1] }),
         ("delete", Some(key)) => visit(Mode::Delete, Access { operation, key, value: &Value::Null }),
         ("read", Some(key)) if operation.outcome == Outcome::Ok => {
             // Some reads return a version or a guarantee after the value.
@@ -83,6 +86,7 @@ fn is_read_only(one: &Operation) -> bool {
 struct Accesses<'a> {
     writes: Vec<Access<'a>>,
     reads: Vec<Access<'a>>,
+    replacements: Vec<Access<'a>>,
     /// For each key, the invocation of each delete, and when it and all earlier ones had ended.
     deletes: HashMap<&'a Value, Vec<(u64, u64)>>,
 }
@@ -94,6 +98,7 @@ impl<'a> Accesses<'a> {
             each_access(operation, |mode, access| match mode {
                 Mode::Read => all.reads.push(access),
                 Mode::Write => all.writes.push(access),
+                Mode::Replace => all.replacements.push(access),
                 Mode::Delete => {
                     let deletes = all.deletes.entry(access.key).or_default();
                     let earlier = deletes.last().map_or(0, |(_, end)| *end);
@@ -131,7 +136,7 @@ type Replica<'a> = (&'a Value, Option<&'a str>);
 /// What the reads say about the writes.
 struct Observations<'a> {
     seen: HashSet<(&'a Value, &'a Value)>,
-    /// For each key and node, the invocation of each read, and when the write or delete that it shows ended at the latest.
+    /// For each key and node, the invocation of each read, and when the update that it shows ended at the latest.
     reads: HashMap<Replica<'a>, Vec<(u64, u64)>>,
 }
 
@@ -139,7 +144,7 @@ impl<'a> Observations<'a> {
     /// Uses only the reads of the operations that `counts` accepts.
     fn of(accesses: &Accesses<'a>, counts: fn(&Operation) -> bool) -> Self {
         let mut ends = HashMap::default();
-        for write in &accesses.writes {
+        for write in accesses.writes.iter().chain(&accesses.replacements) {
             let end = ends.entry((write.key, write.value)).or_insert(0);
             *end = write.end().max(*end);
         }
@@ -327,11 +332,16 @@ mod tests {
     }
 
     #[test]
-    fn a_write_that_is_deleted_before_the_next_read_was_not_missed() {
+    fn a_write_that_is_deleted_or_replaced_before_the_next_read_was_not_missed() {
         let verdict = |round: [&str; 3]| {
             let first = [("write", json!(0)), ("read", json!(0))];
-            let later =
-                (1..30).flat_map(|number| round.map(|f| (f, json!((f == "write").then_some(number)))));
+            let value = |f, number: i64| match f {
+                "write" => json!(number),
+                "cas" => json!([number, -number]),
+                "read" if round.contains(&"cas") => json!(-number),
+                _ => Value::Null,
+            };
+            let later = (1..30).flat_map(|number| round.map(|f| (f, value(f, number))));
             let operation = |((f, value), at): ((&str, Value), u64)| Operation {
                 process: Process::Client(0),
                 f: f.into(),
@@ -351,6 +361,8 @@ mod tests {
         };
         assert_eq!(verdict(["write", "delete", "read"]), Verdict::Valid);
         assert_eq!(verdict(["delete", "write", "read"]), Verdict::Unknown);
+        assert_eq!(verdict(["write", "cas", "read"]), Verdict::Valid);
+        assert_eq!(verdict(["cas", "write", "read"]), Verdict::Unknown);
     }
 
     #[test]

@@ -83,7 +83,7 @@ impl LateEvidence {
         each_access(one, |mode, access| match mode {
             Mode::Read => self.read(&access),
             Mode::Write => self.write(&access),
-            Mode::Delete => {}
+            Mode::Replace | Mode::Delete => {}
         });
     }
 
