@@ -18,6 +18,12 @@ fn each_node_leads_and_the_history_has_the_cuts() {
     assert_same_verdict_again(&run);
 }
 
+#[test]
+fn final_transactions_that_only_read_are_repeated_too() {
+    let command = "run raft-kv -n 5 -w list-append --faults none -t 2s -r 50 --leaders-in-turn --seed 1";
+    expect_in(results().path(), command, 0, "answered under 5 of 5 nodes");
+}
+
 #[needs("python3")]
 #[test]
 fn a_run_whose_leader_is_never_replaced_is_unknown() {

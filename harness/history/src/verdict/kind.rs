@@ -18,6 +18,11 @@ pub fn operation_kind<'a>(f: &'a str, input: &Value) -> &'a str {
     }
 }
 
+/// Whether an operation is a read, or a transaction that only reads. Repeating it changes nothing.
+pub fn only_reads(f: &str, input: &Value) -> bool {
+    matches!(operation_kind(f, input), "read" | READ_ONLY_TXN)
+}
+
 /// Like [`objects_read`], for a final operation. With `are_all_reads`, each shows a state of its own, whatever its name is.
 pub fn objects_shown(f: &str, key: Option<&Value>, value: &Value, are_all_reads: bool) -> Option<Vec<Value>> {
     match are_all_reads {

@@ -3,20 +3,22 @@
 use std::collections::HashMap;
 
 use ordalia_generator::Op;
+use ordalia_history::verdict::only_reads;
 use ordalia_history::{EventType, Value};
 
 /// The completed operations of one round.
 #[derive(Debug, Default)]
 pub(crate) struct FinalReads {
-    /// For each key, whether a read of it has succeeded.
-    is_read: HashMap<Option<Value>, bool>,
+    /// For each key, whether a read of it has succeeded. The keys of a transaction are in its value, and count as one.
+    is_read: HashMap<Value, bool>,
     has_others: bool,
 }
 
 impl FinalReads {
     pub(crate) fn note(&mut self, op: &Op, outcome: EventType) {
-        self.has_others |= op.f != "read";
-        *self.is_read.entry(op.key.clone()).or_default() |= outcome == EventType::Ok;
+        self.has_others |= !only_reads(op.f, &op.value);
+        *self.is_read.entry(op.key.as_ref().unwrap_or(&op.value).clone()).or_default() |=
+            outcome == EventType::Ok;
     }
 
     /// Whether there were reads, and nothing else. Other operations, such as those that drain a queue, cannot be repeated.
@@ -46,6 +48,17 @@ mod tests {
         }
         assert_eq!((reads.unread(), reads.can_be_repeated()), (1, true));
         reads.note(&op("drain", "a"), EventType::Ok);
+        assert!(!reads.can_be_repeated());
+    }
+
+    #[test]
+    fn transactions_can_be_repeated_if_they_only_read() {
+        let txn = |verb, key: u64| Op { f: "txn", key: None, value: serde_json::json!([[verb, key, null]]) };
+        let mut reads = FinalReads::default();
+        reads.note(&txn("r", 1), EventType::Ok);
+        reads.note(&txn("r", 2), EventType::Fail);
+        assert_eq!((reads.unread(), reads.can_be_repeated()), (1, true));
+        reads.note(&txn("append", 1), EventType::Ok);
         assert!(!reads.can_be_repeated());
     }
 }

@@ -2,7 +2,7 @@
 
 use ordalia_generator::{Probe, SuspendedLoad, generators};
 use ordalia_history::nanos;
-use ordalia_history::verdict::{Message, MessageCounts, Probed, wording};
+use ordalia_history::verdict::{Message, MessageCounts, Probed, only_reads, wording};
 use ordalia_node::NodeId;
 use ordalia_store::record::{DiskTotals, Finding, HealInfo, LIVENESS, LinkTotals, Phase, RunInfo};
 
@@ -96,8 +96,8 @@ impl<'a> World<'a> {
         };
         run(self);
         // Other final operations, such as those that drain a queue, cannot be repeated.
-        let are_reads =
-            self.history.len() > before && self.history[before..].iter().all(|event| event.f == "read");
+        let finals = &self.history[before..];
+        let are_reads = !finals.is_empty() && finals.iter().all(|event| only_reads(&event.f, &event.value));
         if self.settings.leaders_in_turn && is_ready && are_reads {
             self.lead_in_turn(run);
         }

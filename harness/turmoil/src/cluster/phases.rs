@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia::generator::{AimedReads, Probe, SuspendedLoad, generators};
 use ordalia::history::nanos;
-use ordalia::history::verdict::Probed;
+use ordalia::history::verdict::{Probed, only_reads};
 use ordalia::node::NodeId;
 use ordalia_sim::SimRun;
 use ordalia_store::record::{HealInfo, Phase};
@@ -101,7 +101,7 @@ impl<'a> Cluster<'a> {
         run(self)?;
         // Other final operations, such as those that drain a queue, cannot be repeated.
         let finals = &self.log.run.events[before..];
-        let are_reads = !finals.is_empty() && finals.iter().all(|event| event.f == "read");
+        let are_reads = !finals.is_empty() && finals.iter().all(|event| only_reads(&event.f, &event.value));
         if self.settings.leaders_in_turn && has_recovered && are_reads {
             self.lead_in_turn(run)
         } else {
