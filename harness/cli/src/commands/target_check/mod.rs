@@ -1,6 +1,7 @@
 //! `ordalia target check`: tries the description of a system step by step, and says what is wrong or missing.
 
 mod diagnosis;
+mod triggers;
 
 use std::fmt::Display;
 use std::io::Write;
@@ -131,7 +132,21 @@ impl Check<'_> {
         let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else {
             return Ok(self.problems);
         };
-        self.try_samples(node, client.as_mut(), samples).await?;
+        triggers::watch_during(self.target, self.try_all(node, client.as_mut(), samples)).await?;
+        self.print_notes(samples);
+        self.live.end().await?;
+        let error = self.target.inspector().protocol_error().filter(|_| self.problems.is_empty());
+        error.map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
+    }
+
+    /// Tries the requests at a node, and then the faults.
+    async fn try_all(
+        &mut self,
+        node: NodeId,
+        client: &mut dyn Client,
+        samples: &Samples,
+    ) -> Result<(), RunError> {
+        self.try_samples(node, client, samples).await?;
         let (states, error) = self.live.states().await;
         for StateHash { node, index, hash } in states {
             line("", format!("{node} has the state {hash} at index {index}"));
@@ -144,16 +159,11 @@ impl Check<'_> {
                     "note",
                     "the system was already running, so no fault was tried; a short run tries its commands",
                 );
-            } else if self.pause(node, client.as_mut(), update).await?
-                && self.kill(node, client.as_mut(), update).await?
-            {
+            } else if self.pause(node, client, update).await? && self.kill(node, client, update).await? {
                 self.restart(node, samples.after_restart.as_ref()).await?;
             }
         }
-        self.print_notes(samples);
-        self.live.end().await?;
-        let error = self.target.inspector().protocol_error().filter(|_| self.problems.is_empty());
-        error.map_or(Ok(self.problems), |why| Err(RunError::Target(why)))
+        Ok(())
     }
 
     fn timeout(&self) -> Duration {

@@ -41,6 +41,14 @@ fn flaws_that_no_client_sees_are_found_in_the_status() {
 
 #[needs("python3")]
 #[test]
+fn a_check_says_which_triggers_fire() {
+    let said =
+        expect_in(senate(("", ""), "").path(), "target check senate.toml", 0, "trigger leads fired at n1");
+    assert!(said.contains("the trigger never did not fire"), "{said}");
+}
+
+#[needs("python3")]
+#[test]
 fn a_restart_may_lose_the_commit_index_but_not_an_old_term() {
     let directory =
         senate(("", ""), r#"{"id":0,"at_ms":4000,"for_ms":100,"kind":"kill","targets":{"nodes":["n2"]}}"#);
