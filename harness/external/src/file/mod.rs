@@ -154,7 +154,7 @@ pub(crate) struct Role {
 
 /// A question to a node, and what the answer must contain. Without a question, it is enough that a connection opens.
 #[derive(Clone, Debug, Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = r#"a probe such as { http = "/status" } or { log = "some text" }"#)]
 pub(crate) struct Probe {
     pub tcp: Option<String>,
     pub send: Option<String>,

@@ -82,11 +82,26 @@ fn merge<'i>(into: &mut DeTable<'i>, changes: &DeTable<'i>) {
     }
 }
 
+/// Whether a key is one of the whole file. Written after the header of a table, it becomes a key of that table.
+fn belongs_at_the_top(key: &str) -> bool {
+    let alone = format!("{key} = 0");
+    DeTable::parse(&alone).is_ok_and(|root| {
+        !Description::deserialize(Deserializer::from(root))
+            .is_err_and(|error| error.message().starts_with("unknown field"))
+    })
+}
+
 /// Serde writes ``unknown field `a`, expected one of `b`, `c` ``. This adds the most similar name.
 fn mistake(error: &toml::de::Error) -> Mistake {
     let message = error.message();
     let mut names = message.split('`').skip(1).step_by(2);
     let why = match (message.split(" `").next(), names.next()) {
+        (Some("unknown field"), Some(name)) if belongs_at_the_top(name) => {
+            format!(
+                "{}; or move it to the top of the file, before the first table",
+                unknown("key", name, names)
+            )
+        }
         (Some("unknown field"), Some(name)) => unknown("key", name, names),
         (Some("unknown variant"), Some(name)) => unknown("value", name, names),
         (Some("missing field"), Some(name)) => {

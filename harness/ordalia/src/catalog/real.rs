@@ -204,6 +204,12 @@ impl Catalog {
         match (system, target) {
             (Some(system), _) => Ok(Startable::System(Arc::clone(system))),
             (None, Some(target)) => target.run_node().map(|_| Startable::Own(*target)),
+            (None, None) if self.files.is_some() && Path::new(&format!("{name}.toml")).is_file() => {
+                Err(Failure::wrong(
+                    "target",
+                    format!("unknown target {name:?}; did you mean the file {name}.toml?"),
+                ))
+            }
             (None, None) => {
                 Err(unknown("target", "target", name, self.infos().map(|info| info.name.as_str())))
             }

@@ -30,8 +30,17 @@ fn refused((old, new): (&str, &str), status: i32, text: &str) {
 }
 
 #[test]
+fn a_file_that_is_named_without_its_extension_is_suggested() {
+    let directory = results();
+    fs::write(directory.path().join("kv.toml"), FILE).unwrap();
+    expect_in(directory.path(), "search kv", 254, "did you mean the file kv.toml?");
+}
+
+#[test]
 fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
     refused(("command", "comand"), 254, r#"kv.toml:3: unknown key "comand"; did you mean "command"?"#);
+    refused(("[client]", "election_timeout = '1s'\n[client]"), 254, "move it to the top of the file");
+    refused(("[client]", "[triggers]\nleads = 'elected'\n[client]"), 254, "expected a probe such as");
     refused(
         ("{listen}", "{lisen}"),
         254,
