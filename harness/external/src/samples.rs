@@ -94,6 +94,8 @@ fn of_store(supports: &[&str]) -> Samples {
 }
 
 fn of_others() -> Samples {
+    /// A system that runs already keeps this lease after the check, so it is far from those that a run grants.
+    const LEASE: u64 = 2_000_000_000;
     let requests = [
         json!({"type": "topology", "topology": {}}),
         json!({"type": "broadcast", "message": 1}),
@@ -101,9 +103,9 @@ fn of_others() -> Samples {
         json!({"type": "send", "key": "1", "msg": 1}),
         json!({"type": "generate"}),
         json!({"type": "acquire", "key": "k1", "owner": "c0"}),
-        json!({"type": "grant_lease", "lease": 1, "ttl_ms": 60_000}),
-        json!({"type": "keep_alive", "lease": 1}),
-        json!({"type": "read_lease", "lease": 1}),
+        json!({"type": "grant_lease", "lease": LEASE, "ttl_ms": 10_000}),
+        json!({"type": "keep_alive", "lease": LEASE}),
+        json!({"type": "read_lease", "lease": LEASE}),
         json!({"type": "echo", "echo": "hello"}),
         json!({"type": "read"}),
         json!({"type": "poll", "offsets": {"1": 0}}),
