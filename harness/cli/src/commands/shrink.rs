@@ -9,7 +9,7 @@ use ordalia::{Catalog, Failure};
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::{many, shorten};
 use ordalia_report::Story;
-use ordalia_store::plan::{Command, TestPlan};
+use ordalia_store::plan::{Command, TestPlan, span};
 use ordalia_store::record::{Control, RunDirectory, read_json};
 
 use crate::args::ShrinkArgs;
@@ -55,17 +55,19 @@ fn show(progress: Progress<'_>) {
         Progress::Resumed(count) => {
             note!("resuming after {}; if the system has changed, use --fresh", many(count, "test"))
         }
-        Progress::Tried { count, size, faults, fails, undecided } => {
+        Progress::Tried { count, size, faults, fault_time, tries, fails, undecided } => {
             let outcome = match undecided {
                 Some(why) => format!("undecided: {}", shorten(why, 200)),
                 None => (if fails { "FAILS" } else { "passes" }).to_owned(),
             };
             let numbers = Vec::from_iter(faults.iter().map(u64::to_string)).join(", ");
-            match faults.len() {
-                1 => note!("test {count}: {size} (from fault {numbers} of the run): {outcome}"),
-                2..=LISTED => note!("test {count}: {size} (from faults {numbers} of the run): {outcome}"),
-                _ => note!("test {count}: {size}: {outcome}"),
-            }
+            let origin = match faults.len() {
+                0 => String::new(),
+                1 => format!(" (fault {numbers} of the run, for {})", span::text(fault_time)),
+                2..=LISTED => format!(" (faults {numbers} of the run, for {})", span::text(fault_time)),
+                _ => format!(" (faults for {})", span::text(fault_time)),
+            };
+            note!("test {count}: {size}{origin}, try {tries}: {outcome}")
         }
         Progress::Blaming(size) => note!("repeating the smallest test, {size}, and then without each fault"),
     }

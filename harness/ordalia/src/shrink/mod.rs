@@ -65,6 +65,10 @@ pub enum Progress<'a> {
         size: Size,
         /// The numbers that its faults have in the run that is shrunk.
         faults: &'a [u64],
+        /// How long its faults last together.
+        fault_time: Duration,
+        /// How often this test has run now, from 1 on.
+        tries: usize,
         /// Whether it has the finding.
         fails: bool,
         /// Why it has neither failed nor passed, if so.

@@ -147,6 +147,10 @@ impl<'a> RealTrials<'a> {
                 count: self.count() + 1,
                 size: test.into(),
                 faults: &Vec::from_iter(test.faults.iter().map(|fault| fault.origin)),
+                fault_time: Duration::from_millis(
+                    test.faults.iter().map(|fault| fault.timed.for_ms).fold(0, u64::saturating_add),
+                ),
+                tries: 1 + self.known.range((key(test), 0)..=(key(test), u8::MAX)).count(),
                 fails,
                 undecided: why,
             });
