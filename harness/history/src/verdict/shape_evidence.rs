@@ -43,6 +43,8 @@ struct SinceCommit {
     shaped: Tally,
     others: Tally,
     has_committed: bool,
+    /// Whether the last of the other transactions was answered, so that the system was not down.
+    is_serving: bool,
 }
 
 /// What happened to the transactions of each shape.
@@ -58,6 +60,12 @@ impl ShapeEvidence {
         }
         for (since, (_, has_shape)) in self.0.iter_mut().zip(SHAPES) {
             let is_shaped = one.input.as_array().is_some_and(|steps| has_shape(steps));
+            if !is_shaped {
+                since.is_serving = one.is_answered();
+            } else if since.has_committed && !since.is_serving && !one.is_answered() {
+                // A load may end in an outage. That the final reads commit afterwards says nothing about the shape.
+                continue;
+            }
             let tally = if is_shaped { &mut since.shaped } else { &mut since.others };
             tally.invoked += 1;
             tally.committed += u64::from(one.outcome == Outcome::Ok);
@@ -69,7 +77,7 @@ impl ShapeEvidence {
 
     /// Makes the verdict unknown if all transactions of one shape failed, or all from some time on, while others committed.
     pub fn judge(&self, judgement: &mut Judgement) {
-        for (SinceCommit { shaped, others, has_committed }, (what, _)) in self.0.into_iter().zip(SHAPES) {
+        for (SinceCommit { shaped, others, has_committed, .. }, (what, _)) in self.0.into_iter().zip(SHAPES) {
             let expected = (shaped.invoked * others.committed).checked_div(others.invoked).unwrap_or(0);
             let (enough, last) = if has_committed {
                 (ENOUGH_EXPECTED_LATE_COMMITS, "last ")
@@ -97,11 +105,15 @@ mod tests {
 
     /// The reasons about rounds of four transactions, of which those commit whose position in the run `commits` accepts.
     fn reasons(rounds: u64, commits: fn(u64) -> bool) -> Vec<String> {
-        reasons_with(None, rounds, commits)
+        reasons_with(None, 0..4 * rounds, commits)
     }
 
-    /// The same, with this kind of error for those that fail.
-    fn reasons_with(error: Option<&str>, rounds: u64, commits: fn(u64) -> bool) -> Vec<String> {
+    /// The same for the transactions at these positions, with this kind of error for those that fail.
+    fn reasons_with(
+        error: Option<&str>,
+        positions: impl Iterator<Item = u64>,
+        commits: fn(u64) -> bool,
+    ) -> Vec<String> {
         let round = [
             json!([["r", 0, null], ["r", 1, null]]),
             json!([["w", 0, 1]]),
@@ -125,7 +137,7 @@ mod tests {
         };
         let mut judgement = Judgement::new(Verdict::Valid);
         let mut evidence = ShapeEvidence::default();
-        (0..4 * rounds).for_each(|at| evidence.add(&operation(at)));
+        positions.for_each(|at| evidence.add(&operation(at)));
         evidence.judge(&mut judgement);
         judgement.reasons()
     }
@@ -149,8 +161,17 @@ mod tests {
     #[test]
     fn a_cluster_that_is_down_when_the_load_ends_has_aborted_nothing() {
         let counts = ["conflict", "connection-refused"]
-            .map(|kind| reasons_with(Some(kind), 40, |at| at % 4 < 2 || at < 20).len());
+            .map(|kind| reasons_with(Some(kind), 0..160, |at| at % 4 < 2 || at < 20).len());
         assert_eq!(counts, [1, 0]);
+    }
+
+    #[test]
+    fn silence_counts_against_a_shape_only_while_others_are_answered() {
+        let final_reads = (400..1200).step_by(4);
+        let outage =
+            reasons_with(Some("timeout"), (0..400).chain(final_reads), |at| !(20..400).contains(&at));
+        assert_eq!(outage, [""; 0]);
+        assert_eq!(reasons_with(Some("timeout"), 0..160, |at| at % 4 < 2 || at < 20).len(), 1);
     }
 
     #[test]
