@@ -24,12 +24,12 @@ impl Absences {
         self.faults.retain(|_, (left, _)| !left.is_empty());
     }
 
-    /// The nodes that should not be members, of so many that can be. One always stays; earlier faults come first.
-    pub fn absent(&self, nodes: usize) -> BTreeSet<NodeId> {
+    /// The nodes that should not be members, but at most so many. Earlier faults come first.
+    pub fn absent(&self, most: usize) -> BTreeSet<NodeId> {
         let of_faults = self.faults.values();
         let mut absent = BTreeSet::new();
         for node in of_faults.flat_map(|(left, one_by_one)| if *one_by_one { &left[..1] } else { left }) {
-            if absent.len() + 1 < nodes {
+            if absent.len() < most {
                 absent.insert(*node);
             }
         }
@@ -46,7 +46,7 @@ mod tests {
     }
 
     fn absent(absences: &Absences) -> Vec<NodeId> {
-        absences.absent(3).into_iter().collect()
+        absences.absent(2).into_iter().collect()
     }
 
     #[test]
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_faults_add_up_but_leave_one_member() {
+    fn overlapping_faults_add_up_to_the_limit() {
         let mut absences = Absences::default();
         absences.begin(0, &nodes(&[2, 3]), false);
         absences.begin(1, &nodes(&[1, 2]), false);

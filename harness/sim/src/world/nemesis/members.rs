@@ -71,7 +71,7 @@ impl World<'_> {
     fn begin_reconfiguration(&mut self) {
         let administrator = &mut self.injectors.administrator;
         let mut all = NodeId::all(self.settings.nodes);
-        let absent = administrator.absences.absent(all.len());
+        let absent = administrator.absences.absent(all.len().saturating_sub(1));
         if absent == administrator.absent {
             return;
         }
