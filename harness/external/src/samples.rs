@@ -105,12 +105,13 @@ fn of_others() -> Samples {
         json!({"type": "acquire", "key": "k1", "owner": "c0"}),
         json!({"type": "grant_lease", "lease": LEASE, "ttl_ms": 10_000}),
         json!({"type": "keep_alive", "lease": LEASE}),
-        json!({"type": "read_lease", "lease": LEASE}),
         json!({"type": "echo", "echo": "hello"}),
         json!({"type": "read"}),
         json!({"type": "poll", "offsets": {"1": 0}}),
         json!({"type": "commit_offsets", "offsets": {"1": 0}}),
         json!({"type": "list_committed_offsets", "keys": ["1"]}),
     ];
-    Samples { in_order: requests.iter().map(succeeds).collect(), ..Samples::default() }
+    let exists = Ok(json!({"type": "read_lease_ok", "exists": true}));
+    let read_lease = sample(&json!({"type": "read_lease", "lease": LEASE}), exists, REQUEST);
+    Samples { in_order: requests.iter().map(succeeds).chain([read_lease]).collect(), ..Samples::default() }
 }

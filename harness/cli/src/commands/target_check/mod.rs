@@ -129,10 +129,7 @@ impl Check<'_> {
             let role = status.map_or_else(|why| why, |report| role_of(&report.status));
             line("", format!("{node} at {address}: {role}"));
         }
-        let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else {
-            return Ok(self.problems);
-        };
-        triggers::watch_during(self.target, self.try_all(node, client.as_mut(), samples)).await?;
+        triggers::watch_during(self.target, self.try_all(samples)).await?;
         self.print_notes(samples);
         self.live.end().await?;
         let error = self.target.inspector().protocol_error().filter(|_| self.problems.is_empty());
@@ -140,18 +137,11 @@ impl Check<'_> {
     }
 
     /// Tries the requests at a node, and then the faults.
-    async fn try_all(
-        &mut self,
-        node: NodeId,
-        client: &mut dyn Client,
-        samples: &Samples,
-    ) -> Result<(), RunError> {
+    async fn try_all(&mut self, samples: &Samples) -> Result<(), RunError> {
+        let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
+        let client = client.as_mut();
         self.try_samples(node, client, samples).await?;
-        let (states, error) = self.live.states().await;
-        for StateHash { node, index, hash } in states {
-            line("", format!("{node} has the state {hash} at index {index}"));
-        }
-        error.inspect(|error| line("note", error));
+        self.compare_states().await;
         if let Some(update) = samples.update.as_ref().filter(|_| self.problems.is_empty()) {
             self.try_others(node, update).await;
             if matches!(self.target.info().site, Site::Running(_)) {
@@ -164,6 +154,24 @@ impl Check<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Prints the states of the replicas. Those at the same index must have the same hash.
+    async fn compare_states(&mut self) {
+        const REMEDY: &str = "either `hash` in [state] selects something that each node has for itself, or the replicas differ";
+        let (states, error) = self.live.states().await;
+        for StateHash { node, index, hash } in &states {
+            line("", format!("{node} has the state {hash} at index {index}"));
+        }
+        error.inspect(|error| line("note", error));
+        let differs = |one: &&StateHash| {
+            states
+                .iter()
+                .any(|other| other.node != one.node && other.index == one.index && other.hash != one.hash)
+        };
+        if let Some(StateHash { index, .. }) = states.iter().find(differs) {
+            self.report(&format!("the states at index {index} differ"), REMEDY, None);
+        }
     }
 
     fn timeout(&self) -> Duration {

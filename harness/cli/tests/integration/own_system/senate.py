@@ -9,13 +9,13 @@ started.touch()
 echoes = 0
 
 def status():
-    # The flaws begin with the load, because the cluster must be healthy before it.
+    # These flaws begin with the load, because the cluster must be healthy before it.
     is_flawed = lambda name: flaw == name and me == "n2" and 5 < echoes
     return {
         "leads": me == "n1" or is_flawed("two-leaders") and echoes < 40,
         "term": 1 if flaw == "forgets-term" and is_restarted else 7,
         "commit": 0 if is_flawed("falls") and echoes > 30 else echoes,
-        "state": "applied=9 hash=" + ("beef" if is_flawed("diverges") else "cafe"),
+        "state": "applied=9 hash=" + ("beef" if flaw == "diverges" and me == "n2" else "cafe"),
     }
 
 class Handler(http.server.BaseHTTPRequestHandler):
