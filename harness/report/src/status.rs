@@ -40,7 +40,7 @@ impl Changes {
             && self.kept.len() <= MOST_CHANGES
         {
             let status = state(&sample).map(|(role, term)| Status { term, ..Status::of(role) });
-            self.kept.push((self.count, StatusSample { time: sample.time, node, status }));
+            self.kept.push((self.count, StatusSample { time: sample.time, node, status, pid: None }));
         }
         if sample.status.is_some() {
             self.last_answers.remove(&node);
@@ -74,7 +74,7 @@ mod tests {
         let mut changes = Changes::default();
         for (time, term) in (0..).zip(terms) {
             let status = term.map(|_| Status { term, ..Status::of("leader").with("commit_index", time) });
-            changes.add(StatusSample { time, node: NodeId::new(1), status });
+            changes.add(StatusSample { time, node: NodeId::new(1), status, pid: None });
         }
         let fields = |sample: StatusSample| (sample.time, sample.status.map(|status| status.fields.len()));
         let kept: Vec<_> = changes.finish().into_iter().map(fields).collect();

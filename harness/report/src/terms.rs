@@ -164,7 +164,7 @@ mod tests {
 
     fn sample(time: u64, node: u16, role: &str, term: u64) -> StatusSample {
         let status = Status { role: role.into(), term: Some(term), ..Status::default() };
-        StatusSample { time, node: NodeId::new(node), status: Some(status) }
+        StatusSample { time, node: NodeId::new(node), status: Some(status), pid: None }
     }
 
     fn record(time: u64, phase: FaultPhase, resolved: serde_json::Value) -> FaultRecord {
@@ -200,7 +200,7 @@ mod tests {
         let n1 = NodeId::new(1);
         let mut samples =
             vec![sample(0, 1, "follower", 1), sample(10, 1, "leader", 2), sample(20, 1, "leader", 2)];
-        samples.push(StatusSample { time: 30, node: n1, status: None });
+        samples.push(StatusSample { time: 30, node: n1, status: None, pid: None });
         samples.push(sample(50, 1, "follower", 3));
         let kill = json!({"kill": ["n1"]});
         let records = [

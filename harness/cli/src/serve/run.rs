@@ -104,7 +104,7 @@ fn nodes(run: &StoredRun) -> Markup {
         .into_iter()
         .map(|sample| (sample.node, sample))
         .collect();
-    let rows = newest.into_values().map(|StatusSample { time: at, node, status }| {
+    let rows = newest.into_values().map(|StatusSample { time: at, node, status, .. }| {
         html! {
             th scope="row" { (node) }
             td { (status.as_ref().map_or("no answer", |status| &status.role)) }

@@ -280,7 +280,7 @@ pub(super) fn failing(
         .map(|(fault, timed)| Traced { origin: fault.origin, timed })
         .collect();
     let (mut view, mut leaders) = (ClusterView::default(), Vec::new());
-    each_json_line(&run.status(), "the status of a node", |StatusSample { time, node, status }| {
+    each_json_line(&run.status(), "the status of a node", |StatusSample { time, node, status, .. }| {
         view.update(node, status);
         let leader =
             view.roles().leader.filter(|leader| leaders.last().is_none_or(|(_, last)| last != leader));

@@ -34,7 +34,7 @@ use crate::service::{Server, ServiceEvents};
 use crate::target::{Target, TargetInfo, Transport};
 use crate::test::observer::Observer;
 use crate::world::heal::heal;
-use crate::world::monitor::{SharedView, mark_logs, watch};
+use crate::world::monitor::{Monitor, SharedView, mark_logs};
 use crate::world::wires::has_router;
 use crate::world::{POLL_INTERVAL, World};
 use crate::{LiveCheck, Recorder, RunError, TestSettings};
@@ -255,16 +255,18 @@ impl Test<'_> {
             final_reads: None,
         };
         let path = self.directory.status().path().to_owned();
-        let watching = watch(world, &view, recorder, &path);
+        let mut monitor = Monitor::new(world, &view, recorder, &path).map_err(recording(&path))?;
         let (directory, workload) = (self.directory.clone(), self.workload);
         tokio::select! {
             Err(error) = mark_logs(world, recorder, &directory) => Err(recording(directory.root())(error)),
-            Err(error) = watching => Err(recording(&path)(error)),
+            Err(error) = monitor.watch() => Err(recording(&path)(error)),
             never = world.probe_stopped() => match never {},
             never = crate::faults::watchdog(world) => match never {},
             outcome = wait_for_mistake(world, workload) => outcome,
             outcome = self.phases(world, &mut load, &view) => outcome.and_then(|()| check_programs(world, workload)),
-        }
+        }?;
+        // A run can end between two polls, just after the last fault has brought a new leader.
+        monitor.poll().await.map_err(recording(&path))
     }
 
     async fn phases(

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{self, BufWriter, Write};
 use std::net::SocketAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -33,33 +33,57 @@ pub(crate) struct SharedView {
     pub all: Mutex<BTreeMap<NodeId, Option<Status>>>,
 }
 
-/// Polls all nodes until the future is dropped, keeps their status and writes it to `status.jsonl`. Returns only if
-/// the file cannot be written.
-pub(crate) async fn watch(
-    world: &World<'_>,
-    view: &SharedView,
-    recorder: &Arc<Recorder>,
-    path: &Path,
-) -> io::Result<std::convert::Infallible> {
-    let mut file = BufWriter::new(File::create(path)?);
-    let mut ticks = interval(PERIOD);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    loop {
-        ticks.tick().await;
-        for (node, report) in ask_all(world.target, &world.addresses, STATUS_TIMEOUT).await {
+/// Polls the nodes, keeps their status and writes it to `status.jsonl`.
+pub(crate) struct Monitor<'a> {
+    world: &'a World<'a>,
+    view: &'a SharedView,
+    recorder: &'a Recorder,
+    file: BufWriter<File>,
+}
+
+impl<'a> Monitor<'a> {
+    /// Creates the file.
+    pub(crate) fn new(
+        world: &'a World<'a>,
+        view: &'a SharedView,
+        recorder: &'a Recorder,
+        path: &Path,
+    ) -> io::Result<Self> {
+        Ok(Self { world, view, recorder, file: BufWriter::new(File::create(path)?) })
+    }
+
+    /// Polls until the future is dropped. Returns only if the file cannot be written.
+    pub(crate) async fn watch(&mut self) -> io::Result<std::convert::Infallible> {
+        let mut ticks = interval(PERIOD);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            ticks.tick().await;
+            self.poll().await?;
+        }
+    }
+
+    /// Polls each node once.
+    pub(crate) async fn poll(&mut self) -> io::Result<()> {
+        let world = self.world;
+        // The nodes of a system that was already running have 0 in place of an id.
+        let pid_of = |node| world.placement.pid(node).filter(|pid| *pid > 0);
+        let before = Vec::from_iter(world.addresses.keys().map(|node| pid_of(*node)));
+        let reports = ask_all(world.target, &world.addresses, STATUS_TIMEOUT).await;
+        for ((node, report), before) in reports.into_iter().zip(before) {
             if let Some(report) = &report {
                 world.disks.note(node, report);
             }
             let status = report.map(|report| report.status);
-            let sample = StatusSample { time: recorder.now_ns(), node, status: status.clone() };
-            serde_json::to_writer(&mut file, &sample)?;
-            file.write_all(b"\n")?;
-            lock(&view.all).insert(node, sample.status);
+            let pid = pid_of(node).filter(|pid| before == Some(*pid));
+            let sample = StatusSample { time: self.recorder.now_ns(), node, status: status.clone(), pid };
+            serde_json::to_writer(&mut self.file, &sample)?;
+            self.file.write_all(b"\n")?;
+            lock(&self.view.all).insert(node, sample.status);
             if world.electing.contains_key(&node) {
-                lock(&view.electing).update(node, status);
+                lock(&self.view.electing).update(node, status);
             }
         }
-        file.flush()?;
+        self.file.flush()
     }
 }
 

@@ -254,7 +254,7 @@ impl<'a> World<'a> {
     fn sample_status(&mut self) {
         let time = self.load_ns();
         for node in &self.nodes {
-            self.status.push(StatusSample { time, node: node.id, status: node.status() });
+            self.status.push(StatusSample { time, node: node.id, status: node.status(), pid: None });
         }
         self.queue.put(self.now_ns + 200_000_000, WorldEvent::SampleStatus);
     }

@@ -16,6 +16,9 @@ pub struct StatusSample {
     /// The status; absent if the node did not answer.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub status: Option<Status>,
+    /// The id of the node's process, if it is known and was the same before and after the request.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pid: Option<i32>,
 }
 
 /// Something that the nodes of a target report, and whose invariants they claim to keep.

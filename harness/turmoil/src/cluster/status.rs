@@ -121,6 +121,7 @@ impl Cluster<'_> {
                 time,
                 node: *node,
                 status: seen.status.clone().ok(),
+                pid: None,
             };
             self.log.run.status.extend(self.statuses.0.borrow().iter().map(sample));
         }

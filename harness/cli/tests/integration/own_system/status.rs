@@ -37,6 +37,12 @@ fn flaws_that_no_client_sees_are_found_in_the_status() {
     }
     assert_same_verdict_again(&directory.path().join("results/latest"));
     expect_in(directory.path(), "target check senate.toml", 0, "leader, term 7, commit index 0");
+    expect_in(
+        directory.path(),
+        "target check senate.toml --flaw diverges",
+        254,
+        "the states at index 9 differ",
+    );
 }
 
 #[needs("python3")]
@@ -56,6 +62,14 @@ fn a_restart_may_lose_the_commit_index_but_not_an_old_term() {
     let status = &json(&directory.path().join("results/latest/verdict.json"))["checkers"]["status"];
     assert_eq!((&status["terms_with_a_leader"], &status["states_compared"]), (&1.into(), &1.into()));
     expect_in(directory.path(), &format!("{RUN} -t 6s --flaw forgets-term"), 1, "The term of n2 fell from 7");
+}
+
+#[needs("python3")]
+#[test]
+fn a_term_must_survive_a_rolling_restart() {
+    let rolling = r#"{"id":0,"at_ms":100,"for_ms":8000,"kind":"upgrade","targets":{"nodes":["n1","n2"]}}"#;
+    let command = format!("{RUN} -t 9s --flaw forgets-term");
+    expect_in(senate(("", ""), rolling).path(), &command, 1, "fell from 7");
 }
 
 #[needs("python3")]

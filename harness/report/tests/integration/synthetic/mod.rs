@@ -388,7 +388,7 @@ fn status() -> Vec<StatusSample> {
             let dead = faults().iter().any(|(kind, label, from, to, ..)| {
                 *kind == "kill" && label.contains(&node.to_string()) && (*from..to + 80).contains(&at)
             });
-            samples.push(StatusSample { time: at * MS, node, status: (!dead).then_some(status) });
+            samples.push(StatusSample { time: at * MS, node, status: (!dead).then_some(status), pid: None });
         }
     }
     samples

@@ -67,8 +67,12 @@ struct Seen {
     answered: u64,
     /// The number of faults that had begun at the last sample.
     faults: usize,
-    /// The latest end of those that may have restarted it.
-    restarts_until: Option<u64>,
+    /// The process that gave its last answer.
+    pid: Option<i32>,
+    /// The latest end of those that may have ended its process.
+    ends_until: Option<u64>,
+    /// The latest end of those that may have changed its data.
+    changes_until: Option<u64>,
     /// The latest end of those that have paused it.
     paused_until: Option<u64>,
     may_have_lost_data: bool,
@@ -99,12 +103,12 @@ impl<'a> StatusJudge<'a> {
         }
     }
 
-    pub(super) fn add(&mut self, StatusSample { time, node, status }: StatusSample) {
+    pub(super) fn add(&mut self, StatusSample { time, node, status, pid }: StatusSample) {
         let mut seen = self.nodes.remove(&node).unwrap_or_default();
         self.note_faults(node, &mut seen, time);
         // Unless a pause explains its silence, somebody else may be restarting it.
         let is_absent = status.is_none() && seen.paused_until.is_none_or(|end| end < seen.sampled);
-        if is_absent || self.may_have_restarted(node, &seen, time) {
+        if is_absent || self.may_have_restarted(node, &seen, pid, time) {
             (seen.term, seen.commit_index) = (None, None);
             seen.forgotten_term = seen.may_have_lost_data.then_some(self.highest_term);
         }
@@ -128,7 +132,10 @@ impl<'a> StatusJudge<'a> {
             );
             seen.commit_index = Some(Since { value, time });
         }
-        (seen.answered, seen.sampled) = (if has_answered { seen.sampled } else { seen.answered }, time);
+        if has_answered {
+            (seen.answered, seen.pid) = (seen.sampled, pid);
+        }
+        seen.sampled = time;
         self.nodes.insert(node, seen);
     }
 
@@ -186,9 +193,11 @@ impl<'a> StatusJudge<'a> {
     }
 
     /// Whether a node may have a new process since its last answer. An exit is noted before the node is started again.
-    fn may_have_restarted(&self, node: NodeId, seen: &Seen, now_ns: u64) -> bool {
+    fn may_have_restarted(&self, node: NodeId, seen: &Seen, pid: Option<i32>, now_ns: u64) -> bool {
         let mut exits = self.info.deaths.iter().chain(&self.info.restarts);
-        seen.restarts_until.is_some_and(|end| end >= seen.answered)
+        // A rolling restart lasts long, and leaves each of its nodes alone for most of that time.
+        let ends_until = seen.ends_until.filter(|_| pid.is_none() || pid != seen.pid);
+        ends_until.max(seen.changes_until).is_some_and(|end| end >= seen.answered)
             || exits
                 .any(|exit| (seen.answered..=now_ns).contains(&exit.time) && exit.node == node.to_string())
     }
@@ -199,12 +208,12 @@ impl<'a> StatusJudge<'a> {
             seen.faults += 1;
             if hits(fault, node) {
                 let end = |effect| fault.has(effect).then(|| fault.end_ns.unwrap_or(u64::MAX));
-                seen.restarts_until = seen.restarts_until.max(end(FaultEffect::EndsProcess));
+                seen.ends_until = seen.ends_until.max(end(FaultEffect::EndsProcess));
                 seen.paused_until = seen.paused_until.max(end(FaultEffect::Pauses));
                 let loses_data_until = MAY_LOSE_DATA.into_iter().find_map(end);
                 // The nodes of a change of the members may be set up anew as late as the end of the run.
                 let changes_members = fault.has(FaultEffect::ChangesMembers).then_some(u64::MAX);
-                seen.restarts_until = seen.restarts_until.max(loses_data_until).max(changes_members);
+                seen.changes_until = seen.changes_until.max(loses_data_until).max(changes_members);
                 seen.may_have_lost_data |= loses_data_until.is_some();
             }
         }

@@ -20,12 +20,22 @@ fn fault(effect: FaultEffect, second: u64) -> FaultWindow {
 }
 
 fn judged(info: &RunInfo, faults: &[FaultWindow], lines: &[Line]) -> Judgement {
+    judged_with_pids(info, faults, lines, |_| None)
+}
+
+/// The same if the process of each second is known.
+fn judged_with_pids(
+    info: &RunInfo,
+    faults: &[FaultWindow],
+    lines: &[Line],
+    pid: fn(u64) -> Option<i32>,
+) -> Judgement {
     let mut judge = StatusJudge::new(info, faults.to_vec());
     for &(second, node, status) in lines {
         let status = status.map(|(role, term, index)| {
             Status { term: Some(term), ..Status::of(role) }.with(Status::COMMIT_INDEX, index)
         });
-        judge.add(StatusSample { time: second * SECOND, node: NodeId::new(node), status });
+        judge.add(StatusSample { time: second * SECOND, node: NodeId::new(node), status, pid: pid(second) });
     }
     judge.finish()
 }
@@ -74,6 +84,18 @@ fn a_restart_may_lose_the_commit_index_and_a_term_that_is_new() {
 }
 
 #[test]
+fn a_rolling_restart_excuses_only_the_change_of_the_process() {
+    let rolling = [FaultWindow { end_ns: Some(9 * SECOND), ..fault(FaultEffect::EndsProcess, 0) }];
+    let kinds = |numbers: [(u64, u64); 5]| {
+        let pid = |second| Some(if second < 5 { 100 } else { 101 });
+        judged_with_pids(&reporting(&[]), &rolling, &follower(&numbers), pid).kinds().join(" ")
+    };
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 5), (3, 5), (3, 0)]), "");
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 4), (3, 5), (3, 5)]), "commit-index-fell");
+    assert_eq!(kinds([(3, 5), (3, 5), (3, 5), (3, 5), (1, 0)]), "term-fell");
+}
+
+#[test]
 fn an_old_term_survives_a_restart_unless_the_data_may_be_gone() {
     let lines = follower(&[(3, 5), (3, 5), (3, 5), (3, 5), (0, 0), (1, 0)]);
     assert_eq!(kinds(&[fault(FaultEffect::EndsProcess, 4)], &lines[..5]), "");
@@ -98,7 +120,7 @@ fn a_leader_without_a_term_is_not_blamed() {
     let mut judge = StatusJudge::new(&info, Vec::new());
     for (node, term) in [(1, Some(1)), (2, None)] {
         let status = Some(Status { term, ..Status::of("leader") });
-        judge.add(StatusSample { time: SECOND, node: NodeId::new(node), status });
+        judge.add(StatusSample { time: SECOND, node: NodeId::new(node), status, pid: None });
     }
     assert_eq!(judge.finish().valid, Verdict::Unknown);
 }
