@@ -6,8 +6,8 @@
 //! Assumptions: each key is a lease. It has one `grant`, whose value is the time to live in milliseconds, and any number of
 //! `keep-alive`. A `read` is linearizable, and completes with whether the lease exists.
 //!
-//! - No read misses a lease before its time is over. That time is counted from the *invocation* of a successful grant or
-//!   keep-alive, because the holder knows no more. It is not checked while a fault moves a clock.
+//! - No read misses a lease before its time is over, and no keep-alive is told that it has ended. That time is counted from the
+//!   *invocation* of a successful grant or keep-alive, because the holder knows no more. It is not checked while a fault moves a clock.
 //! - No read shows a lease after another one has missed it.
 //! - No read shows a lease long after its time. A new leader may begin that time anew, so only time without faults counts.
 //!
@@ -17,7 +17,8 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{OfKey, at, by_key, of_key, wrong};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, View, message};
-use ordalia_history::{FaultEffect, FaultWindow, Operation, Outcome, Value, fault_windows, nanos};
+use ordalia_history::{FaultEffect, FaultWindow, OpError, Operation, Outcome, Value, fault_windows, nanos};
+use ordalia_node::ErrorCode;
 
 use crate::shared::operations::{begun, ended, quiet_until};
 
@@ -82,20 +83,34 @@ impl<'a> Granted<'a> {
         is_renewed && self.shown.is_some_and(|read| read.invoked_ns > first_end_ns)
     }
 
+    /// The first operation that found no lease. Data may outlast the refusal of a keep-alive, so only `early` asks for this.
+    fn first_without_lease(&self) -> Option<&'a Operation> {
+        let is_gone = |error: &OpError| error.kind == ErrorCode::KeyDoesNotExist.name();
+        let refused = self.renewals().filter(|one| one.error.as_ref().is_some_and(is_gone));
+        let after_grant = refused.filter(|one| one.invoked_ns > done_ns(self.grant));
+        after_grant.chain(self.missed).min_by_key(|one| done_ns(one))
+    }
+
     fn check_early(&self, faults: &[FaultWindow], findings: &mut Findings) {
-        let last = self.renewals().filter(|one| one.outcome == Outcome::Ok).max_by_key(|one| one.invoked_ns);
-        let Some((renewal, read)) = last.zip(self.missed) else { return };
-        let promised_ns = renewal.invoked_ns.saturating_add(self.ttl_ns() - self.ttl_ns() / DRIFT_DIVISOR);
-        let moves_clock = |fault: &FaultWindow| {
-            fault.has(FaultEffect::MovesClock) && fault.overlaps(renewal.invoked_ns, done_ns(read))
+        let Some(miss) = self.first_without_lease() else { return };
+        let promised_ns = self.ttl_ns() - self.ttl_ns() / DRIFT_DIVISOR;
+        let is_broken = |one: &&Operation| {
+            one.outcome == Outcome::Ok && done_ns(miss) < one.invoked_ns.saturating_add(promised_ns)
         };
-        if done_ns(read) < promised_ns && !faults.iter().any(moves_clock) {
+        // The last promise before the miss, or else the first one that was given for a lease that had ended.
+        let distance =
+            |one: &&Operation| (one.invoked_ns > done_ns(miss), one.invoked_ns.abs_diff(done_ns(miss)));
+        let Some(renewal) = self.renewals().filter(is_broken).min_by_key(distance) else { return };
+        let moves_clock = |fault: &FaultWindow| {
+            fault.has(FaultEffect::MovesClock) && fault.overlaps(renewal.invoked_ns, done_ns(miss))
+        };
+        if !faults.iter().any(moves_clock) {
             findings.broken("early", || {
                 let (f, ttl_ms) = (&renewal.f, self.ttl_ms);
                 let (of, what, when, promised) =
-                    (of_key(self.of.key), wrong(read), at(done_ns(read)), begun(renewal));
+                    (of_key(self.of.key), wrong(miss), at(done_ns(miss)), begun(renewal));
                 message!(
-                    "{}{} missed the lease at {}, although a {f} begun {} had promised it for {ttl_ms} ms",
+                    "{}{} missed the lease at {}, although a {f} begun {} promised it for {ttl_ms} ms",
                     of,
                     what,
                     when,

@@ -1,4 +1,4 @@
-//! Leases with a time to live: each client keeps one alive, lets others end, and reads whether they exist.
+//! Leases with a time to live: each client keeps one alive, lets others end, and reads whether they exist, also after their end.
 
 mod checker;
 
@@ -42,6 +42,8 @@ struct Client {
     kept: Option<u64>,
     /// The leases that it lets end and has not seen end, the oldest first.
     abandoned: VecDeque<u64>,
+    /// The last lease that it has seen end. Neither a fault nor a keep-alive may bring it back.
+    ended: Option<u64>,
 }
 
 impl Client {
@@ -55,6 +57,7 @@ impl Client {
             ("read", EventType::Ok) if last.value == false => {
                 self.kept.take_if(|kept| *kept == lease);
                 self.abandoned.retain(|other| *other != lease);
+                self.ended = Some(lease);
             }
             _ => {}
         }
@@ -77,7 +80,9 @@ impl ClientGenerator for Client {
                 Op { value: TTL_MS.into(), ..on("grant", lease) }
             }
             (8..50, Some(kept)) => on("keep-alive", kept),
-            (50..75, Some(kept)) => on("read", kept),
+            (50..68, Some(kept)) => on("read", kept),
+            (68..76, Some(kept)) => on("read", self.ended.unwrap_or(kept)),
+            (76..80, Some(kept)) => on("keep-alive", self.ended.unwrap_or(kept)),
             (_, Some(kept)) => on("read", self.abandoned.front().copied().unwrap_or(kept)),
         })
     }
@@ -96,6 +101,7 @@ impl Workload for Lease {
             step: settings.threads as u64,
             kept: None,
             abandoned: VecDeque::new(),
+            ended: None,
         }))
     }
 
