@@ -107,7 +107,11 @@ impl Cluster<'_> {
         let is_aimed = self.settings.aimed_reads && completion.kind == EventType::Ok;
         if let Some(read) = is_aimed.then(|| self.workload.read_back(&open.op)).flatten() {
             let leader = self.leader();
-            self.clients.interpreter.aimed_reads().into_iter().for_each(|aim| aim.note_write(thread, &read, leader));
+            self.clients
+                .interpreter
+                .aimed_reads()
+                .into_iter()
+                .for_each(|aim| aim.note_write(thread, &read, leader));
         }
         self.blame.inspect(open, &mut completion, now_ns);
         self.log.trace(|| {
