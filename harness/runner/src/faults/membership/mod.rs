@@ -177,7 +177,7 @@ impl<'a> Membership<'a> {
 /// How many of these nodes may be absent at once.
 ///
 /// A system with commands for its members keeps two, if it has more. If one of two is removed, and the other is killed before it
-/// learns that, it may wait for ever for the vote of a node that has left. etcd documents that, so it would be no finding.
+/// learns that, it may wait for ever for the vote of a node that has left. Systems document that, so it would be no finding.
 fn most_absent(nodes: usize, has_commands: bool) -> usize {
     nodes.saturating_sub(if has_commands && nodes > 2 { 2 } else { 1 })
 }
