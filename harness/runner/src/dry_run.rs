@@ -64,7 +64,13 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
     };
     let faults =
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
-    Ok(places.iter().map(of_node).chain([faults]).collect())
+    let mut sections = Vec::from_iter(places.iter().map(of_node));
+    let hazards = site.hazards();
+    if !hazards.is_empty() {
+        sections.push(Section { heading: "needs your consent".to_owned(), lines: hazards });
+    }
+    sections.push(faults);
+    Ok(sections)
 }
 
 /// The places of the nodes. Addresses that only a real run knows are from a block for documentation (RFC 5737).
@@ -136,9 +142,6 @@ fn in_container(project: &Project, node: NodeId, has_link_faults: bool) -> (Stri
     lines.extend(
         has_link_faults.then(|| "as root or with sudo, add nft tables in its network namespace".to_owned()),
     );
-    lines.extend(project.keeps_data.then(|| {
-        "its bind mounts and external volumes are yours, and services may write to them".to_owned()
-    }));
     lines.push("at the end: remove these new containers, their new volumes and the network".to_owned());
     (format!("{node} as the service {}", project.nodes[node.index()].service), lines)
 }

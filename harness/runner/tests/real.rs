@@ -224,7 +224,7 @@ fn settings(results: &std::path::Path) -> TestSettings {
         schedule,
         results: results.to_owned(),
         command: "test".to_owned(),
-        may_reset: false,
+        allows_hazards: false,
         has_drawn_kinds: false,
     }
 }

@@ -35,7 +35,7 @@ pub struct RunArgs {
     /// Repeat a stored run with its settings and its faults
     #[arg(long, value_name = "RUN", conflicts_with = "seed", help_heading = "Test")]
     pub repeat: Option<PathBuf>,
-    /// Do not ask before repeating a run that was not made here, or before resetting a system that is already running
+    /// Do not ask before repeating a run that was not made here, or before a test that can change your own data
     #[arg(long, help_heading = "Test")]
     pub yes: bool,
     /// Print what would be done where, and do nothing

@@ -35,7 +35,7 @@ pub struct ManyTestsArgs {
     /// Begin anew, and do not use the tests of an earlier call
     #[arg(long)]
     pub fresh: bool,
-    /// Do not ask before running the programs of a run that was not made here, or before resetting a running system
+    /// Do not ask before running the programs of a run that was not made here, or before a test that can change your own data
     #[arg(long)]
     pub yes: bool,
 }

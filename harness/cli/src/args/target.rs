@@ -30,7 +30,7 @@ pub enum TargetCommand {
         /// Number of nodes [default: depends on the target]
         #[arg(short, long, value_parser = clap::value_parser!(u16).range(1..=99))]
         nodes: Option<u16>,
-        /// Do not ask before resetting a system that is already running
+        /// Do not ask before a test that can change your own data
         #[arg(long)]
         yes: bool,
         #[command(flatten)]

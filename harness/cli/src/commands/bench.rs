@@ -140,7 +140,7 @@ fn measure_target(
     // Nobody repeats it: its directory is removed at the end.
     let (schedule, results, command) = (Schedule::empty(args.nodes), kept.clone(), String::new());
     let settings =
-        TestSettings { plan, schedule, results, command, may_reset: false, has_drawn_kinds: false };
+        TestSettings { plan, schedule, results, command, allows_hazards: false, has_drawn_kinds: false };
     let (_interrupted, interrupt) = watch::channel(false);
     let test = async || run_test(target, workload, &settings, &Silent, interrupt).await;
     let directory = block_on(target, test)??;

@@ -1,4 +1,4 @@
-//! Asks the user before starting the programs of a run that was made elsewhere, and before removing data that is not ours.
+//! Asks the user before starting the programs of a run that was made elsewhere, and before changing data that is not ours.
 
 use std::io::{self, BufRead, IsTerminal};
 use std::path::Path;
@@ -57,19 +57,21 @@ pub fn ask_before_judging(run: &RunDirectory, programs: &Programs, yes: bool) ->
     confirm(yes, "if you trust these commands")
 }
 
-/// Shows the commands that would reset a system that is already running, and asks the user. With `yes` it only shows them.
+/// Shows how a test could change the user's own data, and asks the user. With `yes` it only shows the hazards.
 ///
 /// # Errors
 /// Fails as wrong usage if the user declines, or if there is no terminal to ask at.
-pub fn ask_before_reset(test: &mut RealTest, yes: bool) -> Result<(), Failure> {
-    let site = test.target().info().site;
-    if site.resets().is_empty() {
+pub fn ask_about_hazards(test: &mut RealTest, yes: bool) -> Result<(), Failure> {
+    let hazards = test.target().info().site.hazards();
+    if hazards.is_empty() {
         return Ok(());
     }
-    note!("The system is already running. Before the test, this resets each of its nodes:");
-    site.resets().iter().for_each(|reset| note!("    {reset}"));
-    confirm(yes, "if its data may be removed")?;
-    test.allow_reset();
+    note!("This test can change your own data:");
+    for hazard in hazards {
+        note!("    {hazard}");
+    }
+    confirm(yes, "if that data may be changed or removed")?;
+    test.allow_hazards();
     Ok(())
 }
 

@@ -47,7 +47,7 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
     if args.dry_run {
         return print_dry_run(&first);
     }
-    consent::ask_before_reset(&mut first, args.yes)?;
+    consent::ask_about_hazards(&mut first, args.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the test")?;
     let mut verdict = run_one(catalog, args, &first, &interrupted)?;
@@ -59,8 +59,8 @@ pub fn run(catalog: &Catalog, args: &RunArgs) -> Outcome {
         let step = if args.repeat.is_some() { 0 } else { number };
         let plan = plan.with_seed(first.settings().seed().wrapping_add(step));
         let mut next = RealTest::new(catalog, &plan, &args.output.results)?;
-        if first.settings().may_reset {
-            next.allow_reset();
+        if first.settings().allows_hazards {
+            next.allow_hazards();
         }
         verdict = run_one(catalog, args, &next, &interrupted)?;
     }

@@ -23,7 +23,7 @@ const LISTED: usize = 3;
 pub fn search(catalog: &Catalog, args: &SearchArgs) -> Outcome {
     let (plan, time) = (args.plan(), args.many.time);
     let mut search = Search::new(catalog, &plan, &args.output.results, args.many.jobs(), args.many.fresh)?;
-    consent::ask_before_reset(&mut search.first, args.many.yes)?;
+    consent::ask_about_hazards(&mut search.first, args.many.yes)?;
     // Only now may there be a second thread: the target may have had to enter a user namespace.
     let interrupted = interrupt::flag("stopping the tests")?;
     note!(

@@ -29,7 +29,7 @@ pub fn shrink(catalog: &Catalog, args: &ShrinkArgs) -> Outcome {
     let plan = TestPlan { executable: args.executable.clone(), ..repeated(run.root())? };
     consent::ask_unless_made_here(catalog, run.root(), &plan, args.many.yes)?;
     let mut shrink = Shrink::new(catalog, &run, plan, args.many.jobs())?;
-    consent::ask_before_reset(&mut shrink.first, args.many.yes)?;
+    consent::ask_about_hazards(&mut shrink.first, args.many.yes)?;
     if args.many.fresh {
         shrink.forget()?;
     }

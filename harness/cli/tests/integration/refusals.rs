@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use crate::support::{json, latest, ordalia, ordalia_with, results, status, stderr_of};
+use crate::support::{expect_in, json, latest, ordalia, ordalia_with, results, status, stderr_of};
 
 /// Runs with these arguments, and expects this status and these words in the error message.
 fn refused(args: &[&str], expected: i32, words: &[&str]) {
@@ -266,5 +266,22 @@ fn a_simulated_run_of_an_unknown_version_is_an_error() {
             254,
             &["sim.json: expected version 1 or older", version],
         );
+    }
+}
+
+#[test]
+fn a_compose_file_that_can_change_the_users_data_needs_consent() {
+    let directory = results();
+    let compose = "
+services:
+  db: {image: db, volumes: ['./data:/data']}
+  init: {image: db, network_mode: host}
+x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
+";
+    fs::write(directory.path().join("compose.yaml"), compose).unwrap();
+    for (command, status) in [("run", 254), ("search", 254), ("target check", 254), ("run --dry-run", 0)] {
+        let command = format!("{command} compose.yaml");
+        let output = expect_in(directory.path(), &command, status, "init has `network_mode: host`");
+        assert!(output.contains("db can write to ./data"), "{output}");
     }
 }

@@ -45,7 +45,7 @@ pub struct Search<'a> {
     catalog: &'a Catalog,
     plan: TestPlan,
     results: &'a Path,
-    /// Its first test. If that [may reset](RealTest::allow_reset) a running system, all may.
+    /// Its first test. [Consent to its hazards](RealTest::allow_hazards) applies to all tests.
     pub first: RealTest,
     jobs: usize,
     journal: Journal,
@@ -183,8 +183,8 @@ impl<'a> Search<'a> {
             let mut test = RealTest::new(self.catalog, &self.plan.with_seed(*seed), self.results)?;
             *seed = seed.wrapping_add(1);
             self.profiles.extend(test.allowed_profiles());
-            if self.first.settings().may_reset {
-                test.allow_reset();
+            if self.first.settings().allows_hazards {
+                test.allow_hazards();
             }
             if rand::random::<f64>()
                 < journal::weight(&self.journal.tests, test.profile().unwrap_or_default())

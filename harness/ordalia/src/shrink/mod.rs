@@ -119,7 +119,7 @@ pub struct Shrink<'a> {
     /// The kind of the finding. Another violation of the same checker may have another cause.
     kind: String,
     original: Failing,
-    /// The test of the run itself. If it [may reset](RealTest::allow_reset) a running system, the smaller ones may too.
+    /// The test of the run itself. [Consent to its hazards](RealTest::allow_hazards) applies to the smaller tests too.
     pub first: RealTest,
     jobs: usize,
 }

@@ -251,8 +251,8 @@ fn run_one(
     interrupted: &watch::Receiver<bool>,
 ) -> Result<Option<(RunDirectory, TestVerdict)>, Failure> {
     let mut test = RealTest::new(shrink.catalog, plan, Path::new(RESULTS))?.stored_in(directory);
-    if shrink.first.settings().may_reset {
-        test.allow_reset();
+    if shrink.first.settings().allows_hazards {
+        test.allow_hazards();
     }
     let ran = test.run(&Silent, interrupted.clone());
     if !*interrupted.borrow() {

@@ -99,7 +99,7 @@ impl RealTest {
             schedule,
             results: results.to_owned(),
             command,
-            may_reset: false,
+            allows_hazards: false,
             has_drawn_kinds,
         };
         let workload = workload.with_programs(&target.info().programs, &settings.workload());
@@ -136,10 +136,10 @@ impl RealTest {
         Ok(self)
     }
 
-    /// Allows the [resets](ordalia_runner::placement::Site::resets) of a system that is already running. Otherwise such a
-    /// test fails before it does anything.
-    pub fn allow_reset(&mut self) {
-        self.settings.may_reset = true;
+    /// Records the user's consent to the [hazards](ordalia_runner::placement::Site::hazards) of this test. Without consent, a
+    /// test with a hazard fails before it does anything.
+    pub fn allow_hazards(&mut self) {
+        self.settings.allows_hazards = true;
     }
 
     /// The settings. Their `command` repeats the test.

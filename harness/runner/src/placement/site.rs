@@ -32,9 +32,18 @@ impl Site {
         matches!(self, Self::Here)
     }
 
-    /// The commands that the user must allow, because they remove data that is not ours.
-    pub fn resets(&self) -> &[String] {
-        if let Self::Running(plan) = self { &plan.resets } else { &[] }
+    /// The ways in which a test here could change or remove the user's own data, each as one line. A test with a hazard
+    /// starts only with the user's consent.
+    pub fn hazards(&self) -> Vec<String> {
+        match self {
+            Self::Here | Self::Hosts(_) => Vec::new(),
+            Self::Containers(project) => project.hazards.clone(),
+            Self::Running(plan) => {
+                let describe =
+                    |reset| format!("the system is already running, and `{reset}` resets each of its nodes");
+                plan.resets.iter().map(describe).collect()
+            }
+        }
     }
 
     /// The record of where the first nodes are. `None` for [`Site::Here`].

@@ -18,8 +18,8 @@ pub struct TestSettings {
     pub results: PathBuf,
     /// The command that repeats the test.
     pub command: String,
-    /// Whether the user has allowed the [resets](crate::placement::Site::resets) of a system that is already running.
-    pub may_reset: bool,
+    /// True if the user has consented to the [hazards](crate::placement::Site::hazards) of this test.
+    pub allows_hazards: bool,
     /// Whether the seed has chosen the kinds of fault. Then not each of them must have an effect.
     pub has_drawn_kinds: bool,
 }

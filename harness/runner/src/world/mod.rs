@@ -90,9 +90,11 @@ impl<'t> World<'t> {
         service_url: Option<&str>,
     ) -> Result<Self, RunError> {
         let nodes = NodeId::all(settings.schedule.nodes);
-        if let Some(reset) = target.info().site.resets().first().filter(|_| !settings.may_reset) {
+        let hazards = target.info().site.hazards();
+        if !hazards.is_empty() && !settings.allows_hazards {
             let why = format!(
-                "the system is already running, and `{reset}` would reset it; `run` does that with --yes"
+                "this test can change your own data, which only `run --yes` allows:\n    {}",
+                hazards.join("\n    ")
             );
             return Err(RunError::Settings(why));
         }

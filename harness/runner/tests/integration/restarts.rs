@@ -107,7 +107,7 @@ pub fn settings(results: &Path, schedule: Schedule) -> TestSettings {
         schedule,
         results: results.to_owned(),
         command: "test".to_owned(),
-        may_reset: false,
+        allows_hazards: false,
         has_drawn_kinds: false,
     }
 }

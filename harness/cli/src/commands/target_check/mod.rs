@@ -57,7 +57,7 @@ pub fn check(
     };
     let files = std::env::temp_dir().join(format!("ordalia-check-{:08x}", rand::random::<u32>()));
     let mut test = RealTest::new(catalog, &plan, &files)?;
-    consent::ask_before_reset(&mut test, yes)?;
+    consent::ask_about_hazards(&mut test, yes)?;
     let (target, directory) = (test.target(), RunDirectory::create(&files, &system.info().name, "check", 0)?);
     test.note().inspect(|note| line("note", note));
     target.info().site.record(test.settings().schedule.nodes).inspect(|placed| line("note", placed));

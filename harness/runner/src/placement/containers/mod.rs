@@ -9,6 +9,7 @@
 
 mod container;
 mod engine;
+mod hazards;
 mod project;
 
 use std::collections::BTreeMap;

@@ -13,6 +13,7 @@ use ordalia_store::plan::unknown;
 use serde_json::{Map, Value, json};
 
 use super::EngineChoice;
+use super::hazards::{self, is_external, writable_sources};
 
 /// A service that is a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -35,6 +36,8 @@ pub struct Project {
     pub engine: EngineChoice,
     /// Whether a service can write to a place that outlasts the run, so that it may start with the data of an earlier one.
     pub keeps_data: bool,
+    /// The ways in which the services could change the user's own data, each as one line with its remedy.
+    pub(crate) hazards: Vec<String>,
     /// The name of the project and of its network.
     pub(crate) name: String,
     pub(crate) subnet: Subnet,
@@ -78,10 +81,15 @@ impl Project {
         // Compose starts a service with profiles only if it is asked to.
         all.retain(|_, service| service.get("profiles").is_none());
         let (subnet, services) = attach(&all, document.get("networks"))?;
-        let keeps_data = all.values().any(|service| keeps_data(service, document.get("volumes")));
+        let mut keeps_data = false;
+        let mut hazards = Vec::new();
+        for (name, service) in &all {
+            keeps_data |= !writable_sources(service, document.get("volumes")).is_empty();
+            hazards.extend(hazards::hazards(name, service, document.get("volumes")));
+        }
         let (name, file) = (format!("ordalia-{:08x}", rand::random::<u32>()), file.to_owned());
         let mut project =
-            Self { file, nodes, engine, keeps_data, name, subnet, services, document: Value::Null };
+            Self { file, nodes, engine, keeps_data, hazards, name, subnet, services, document: Value::Null };
         for (name, service) in &mut all {
             project.isolate(
                 name,
@@ -210,23 +218,6 @@ fn attach(
         Ok((name.clone(), service.get("network_mode").is_none().then(|| attach(name, service)).transpose()?))
     });
     Ok((subnet, services.collect::<Result<_, String>>()?))
-}
-
-fn is_external(volume: &Value) -> bool {
-    volume.get("external").is_some_and(|external| *external != false)
-}
-
-fn keeps_data(service: &Value, declared: Option<&Value>) -> bool {
-    let outlasts = |source: &str| match declared.and_then(|volumes| volumes.get(source)) {
-        Some(volume) => is_external(volume) || volume.get("driver_opts").is_some(),
-        None => true,
-    };
-    service.get("volumes").and_then(Value::as_array).into_iter().flatten().any(|mount| match mount.as_str() {
-        Some(text) => {
-            text.split_once(':').is_some_and(|(source, rest)| outlasts(source) && !rest.ends_with(":ro"))
-        }
-        None => mount["source"].as_str().is_some_and(outlasts) && mount["read_only"] != true,
-    })
 }
 
 /// A range of IPv4 addresses.
