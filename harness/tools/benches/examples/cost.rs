@@ -1,9 +1,9 @@
 //! The cost of checking a strict serializable history, by its size. It prints a row of a table, or writes the history.
 //!
 //! ```sh
-//! cargo run --release -p ordalia-checker --example cost -- append|w TRANSACTIONS [FILE.jsonl]
-//! cargo run --release -p ordalia-checker --example cost -- plume OPERATIONS FILE.txt
-//! cargo run --release -p ordalia-checker --example cost -- check LEVEL FILE
+//! cargo run --release -p ordalia-benches --example cost -- append|w TRANSACTIONS [FILE.jsonl]
+//! cargo run --release -p ordalia-benches --example cost -- plume OPERATIONS FILE.txt
+//! cargo run --release -p ordalia-benches --example cost -- check LEVEL FILE
 //! ```
 //!
 //! `plume` writes a serial history in the format of Plume and AWDIT. `check` reads and checks a file as `ordalia check` does.

@@ -1,6 +1,6 @@
 //! Measures how fast a history is loaded.
 //!
-//! `cargo run --release -p ordalia-history --example loading -- make EVENTS FILE` writes the history of a
+//! `cargo run --release -p ordalia-benches --example loading -- make EVENTS FILE` writes the history of a
 //! cas-register with 10 keys and 10 clients. `… -- read FILE` reads and pairs it, and prints the time. For
 //! one core: `taskset -c 0`.
 
