@@ -12,6 +12,8 @@ mod commands;
 mod exit;
 mod http;
 mod interactive;
+#[cfg(feature = "png")]
+mod png;
 mod serve;
 mod storage;
 mod streams;

@@ -118,18 +118,17 @@ impl Reporter<'_> {
         Ok(index.path().to_owned())
     }
 
-    /// Writes the plots of a drawn report as PNG files too.
+    /// Renders all plots of a stored run, including those of the workload's sections. No file is written.
     ///
     /// # Errors
-    /// Fails if a file cannot be written, if a plot cannot be drawn, or if no font is installed.
-    #[cfg(feature = "png")]
-    pub fn draw_png(&self, run: &RunDirectory) -> Result<(), ReportError> {
+    /// Fails if a plot cannot be drawn.
+    pub fn plots(&self, run: &RunDirectory) -> Result<Vec<Plot>, ReportError> {
         let loaded = Loaded::read(run);
-        let (plots, sections) = (plots::all(&loaded)?, section::Shown::all(&loaded, self.sections)?);
-        plots::png::write(
-            plots.iter().chain(sections.iter().flat_map(|section| &section.drawn.plots)),
-            &run.report(),
-        )
+        let mut plots = plots::all(&loaded)?;
+        for section in section::Shown::all(&loaded, self.sections)? {
+            plots.extend(section.drawn.plots);
+        }
+        Ok(plots)
     }
 
     /// The finding of a run that is still going on, given a verdict on its history so far. `None` unless that is invalid.

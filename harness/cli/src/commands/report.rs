@@ -39,7 +39,8 @@ pub fn report(catalog: &Catalog, args: &ReportArgs) -> Outcome {
     show(catalog, &directory, &verdict, args.json)?;
     #[cfg(feature = "png")]
     if args.png {
-        catalog.reporter(&directory).draw_png(&directory)?;
+        let plots = catalog.reporter(&directory).plots(&directory)?;
+        crate::png::write(&plots, &directory.report())?;
     }
     Ok(Some(verdict.valid))
 }

@@ -7,8 +7,6 @@ pub(crate) mod frame;
 mod latency_over_time;
 mod leaders;
 mod plot;
-#[cfg(feature = "png")]
-pub(crate) mod png;
 mod raw_latency;
 mod throughput_over_time;
 

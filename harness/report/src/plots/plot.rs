@@ -8,12 +8,13 @@ use crate::palette;
 #[derive(Debug)]
 pub struct Plot {
     /// The name of the plot's file.
-    pub(crate) file: &'static str,
+    pub file: &'static str,
     /// The heading of the plot.
     pub(crate) title: &'static str,
     /// The caption of the plot, in one or two sentences.
     pub(crate) caption: String,
-    pub(crate) svg: String,
+    /// The plot as an `<svg>` element, in the light colours.
+    pub svg: String,
 }
 
 impl Plot {

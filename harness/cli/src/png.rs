@@ -2,21 +2,16 @@
 
 use std::io;
 
+use ordalia_report::{Plot, ReportError};
 use ordalia_store::record::ConfinedPath;
 use resvg::tiny_skia::{Pixmap, Transform};
 use resvg::usvg::{Options, Tree};
-
-use super::plot::Plot;
-use crate::ReportError;
 
 /// Common fonts, the best first.
 const FONTS: [&str; 4] = ["DejaVu Sans", "Liberation Sans", "Noto Sans", "Arial"];
 
 /// Writes each plot beside its SVG file.
-pub(crate) fn write<'a>(
-    plots: impl Iterator<Item = &'a Plot>,
-    directory: &ConfinedPath,
-) -> Result<(), ReportError> {
+pub(crate) fn write(plots: &[Plot], directory: &ConfinedPath) -> Result<(), ReportError> {
     let mut options = Options::default();
     let fonts = options.fontdb_mut();
     fonts.load_system_fonts();
