@@ -130,7 +130,7 @@ pub struct NodeDeath {
 pub struct RunInfo {
     /// The version of Ordalia that made the run.
     pub version: String,
-    /// The CRC-32 of the executable, in hexadecimal. It distinguishes builds of the same version.
+    /// The CRC-32 of the executable's build ID, in hexadecimal. It distinguishes builds of the same version.
     pub binary: String,
     /// The command that repeats the run.
     pub command: String,

@@ -30,6 +30,7 @@ mod confined;
 mod directory;
 mod error;
 mod evidence;
+mod executable;
 mod experiment;
 mod fault_records;
 mod fits;
@@ -59,6 +60,7 @@ pub use directory::{
 };
 pub use error::RecordError;
 pub use evidence::{NEVER_FIRED, judge_faults};
+pub use executable::binary_checksum;
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;
 pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
@@ -79,7 +81,7 @@ pub use reading::{
     each_json_line, each_line, last_lines, most_file_bytes, read_bytes, read_json, read_json_lines, read_text,
 };
 pub use samples::{DiskTotals, LinkTotals, LogMark, Reported, StateHash, StatusSample};
-pub use stamp::{binary_checksum, time_stamp, time_stamp_before, time_text};
+pub use stamp::{time_stamp, time_stamp_before, time_text};
 pub use stored_history::StoredHistory;
 pub use trace::{Happened, TraceEvent};
 pub use traffic::Traffic;

@@ -1,7 +1,5 @@
-//! The time and the build of a run.
+//! The timestamps of a run.
 
-use std::fs;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
@@ -12,17 +10,6 @@ const STAMP: &str = "%Y%m%dT%H%M%SZ";
 /// The current time in UTC, in a `strftime` format.
 fn now_text(form: &str) -> String {
     Timestamp::now().strftime(form).to_string()
-}
-
-/// The CRC-32 of the running executable, in hexadecimal; `unknown` where it cannot be read.
-pub fn binary_checksum() -> String {
-    // The executable has many megabytes, and each stored run asks for this.
-    static CHECKSUM: OnceLock<String> = OnceLock::new();
-    let read = || {
-        let program = std::env::current_exe().and_then(fs::read);
-        program.map_or_else(|_| "unknown".to_owned(), |bytes| format!("{:08x}", crc32fast::hash(&bytes)))
-    };
-    CHECKSUM.get_or_init(read).clone()
 }
 
 /// The current time in the format of `run.json`.

@@ -123,13 +123,25 @@ fn missing_damaged_and_foreign_shards_never_give_valid() {
     expect_in(here, "merge 1", 254, "2-of-2.foreign.jsonl cannot be merged");
 }
 
+fn program_with_another_build_id() -> Vec<u8> {
+    // The type and the owner of the ELF note, which the ID follows.
+    const NOTE: &[u8] = b"\x03\0\0\0GNU\0";
+    let mut program = fs::read(env!("CARGO_BIN_EXE_ordalia")).unwrap();
+    match program.windows(NOTE.len()).position(|window| window == NOTE) {
+        Some(start) => program[start + NOTE.len()] ^= 1,
+        // Without a build ID, the whole file identifies the build.
+        None => program.push(0),
+    }
+    program
+}
+
 #[test]
 fn another_build_is_refused() {
     let directory = campaign("", "target = \"raft-kv\"\nseeds = \"0..2\"\n[slurm]\nshards = 2");
     let here = directory.path();
+    fs::write(here.join("changed"), program_with_another_build_id()).unwrap();
     // `cp` writes the file, because an executable cannot be started while a child of another test has inherited its descriptor.
-    let copy = format!("cp '{}' ordalia && echo >>ordalia", env!("CARGO_BIN_EXE_ordalia"));
-    assert!(Command::new("sh").args(["-c", &copy]).current_dir(here).status().unwrap().success());
+    assert!(Command::new("cp").args(["changed", "ordalia"]).current_dir(here).status().unwrap().success());
     fs::set_permissions(here.join("ordalia"), fs::Permissions::from_mode(0o755)).unwrap();
     let other = |command: &str, expected: i32, text: &str| {
         let output =
