@@ -15,7 +15,7 @@ use ordalia_checker::linearizable::{ALGORITHMS, LinearizabilityChecker};
 use ordalia_checker::{Budget, Certificate, History, Verdict, initial_value, linearizability_checker};
 use ordalia_history::{Format, Value, read, read_auto};
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support;
 use crate::support::{ordalia_with, results, status, stderr_of};

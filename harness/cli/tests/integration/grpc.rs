@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::{Command, Stdio};
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{Background, eventually, ordalia, results, stderr_of};
 

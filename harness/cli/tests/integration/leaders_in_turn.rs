@@ -1,6 +1,6 @@
 //! `run --leaders-in-turn`: each real node leads in the final phase.
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{assert_same_verdict_again, expect_in, json, latest, results};
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::sync::{Mutex, PoisonError};
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 

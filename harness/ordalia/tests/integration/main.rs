@@ -119,7 +119,7 @@ fn a_node_runs_as_a_real_process() {
     assert_has_report(&message);
 }
 
-#[ordalia_needs::needs("python3")]
+#[ordalia_tiers::needs("python3")]
 #[test]
 fn a_target_file_runs() {
     let results = tempfile::tempdir().unwrap();

@@ -2,8 +2,8 @@
 
 use std::time::SystemTime;
 
-use ordalia_needs::needs;
 use ordalia_supervisor::{Disturbance, Skew};
+use ordalia_tiers::needs;
 
 use crate::machine::{Dialogue, Machine};
 

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use ordalia_needs::needs;
 use ordalia_supervisor::{Disturbance, Loss};
+use ordalia_tiers::needs;
 
 use crate::machine::Machine;
 

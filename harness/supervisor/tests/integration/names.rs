@@ -2,8 +2,8 @@
 
 use std::fs;
 
-use ordalia_needs::needs;
 use ordalia_supervisor::Loss;
+use ordalia_tiers::needs;
 
 use crate::machine::Machine;
 

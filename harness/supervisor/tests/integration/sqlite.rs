@@ -1,7 +1,7 @@
 //! SQLite keeps every commit under its safe settings, whatever a power loss takes.
 
-use ordalia_needs::needs;
 use ordalia_supervisor::Loss;
+use ordalia_tiers::needs;
 
 use crate::machine::Machine;
 

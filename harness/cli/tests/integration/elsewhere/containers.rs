@@ -1,6 +1,6 @@
 //! Nodes as the services of a Compose file.
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use super::{Lab, random_times};
 

@@ -2,8 +2,8 @@
 
 use std::time::Instant;
 
-use ordalia_needs::needs;
 use ordalia_runner::placement::LEASE;
+use ordalia_tiers::needs;
 
 use super::{Lab, random_times};
 use crate::support::{expect_in, results};

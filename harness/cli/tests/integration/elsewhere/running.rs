@@ -1,6 +1,6 @@
 //! A system that is already running: a primary of Redis on the host a, and its replica on b.
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use super::Lab;
 

@@ -9,7 +9,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{ROOT, expect_in, results};
 

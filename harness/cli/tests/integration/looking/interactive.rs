@@ -3,7 +3,7 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::looking::start;
 use crate::support::{Background, assert_same_verdict_again, expect_in, ordalia, processes_of, results};

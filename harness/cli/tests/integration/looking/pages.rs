@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::looking::documents::run_page;
 use crate::looking::start;

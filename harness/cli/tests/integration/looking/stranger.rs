@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::looking::{serve, start};
 use crate::support::{ROOT, command_in, expect_in, json, results, sources};

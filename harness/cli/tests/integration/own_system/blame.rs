@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{Background, assert_same_verdict_again, eventually, expect_in, ordalia, results};
 

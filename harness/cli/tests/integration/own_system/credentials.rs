@@ -5,7 +5,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{ordalia, results, status, stderr_of};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, results};

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{ROOT, expect_in, json, results};
 

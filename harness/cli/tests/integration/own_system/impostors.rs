@@ -5,7 +5,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::support::{expect_in, results};
 

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::own_system::expect;
 use crate::support::{expect_in, json, results};

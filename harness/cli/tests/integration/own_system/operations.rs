@@ -4,7 +4,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 use tempfile::TempDir;
 
 use crate::support::{expect_in, json, ordalia, results, status};

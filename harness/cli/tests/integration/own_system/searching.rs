@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 use tempfile::TempDir;
 
 use crate::support::{Background, ROOT, eventually, expect_in, json, ordalia, results};

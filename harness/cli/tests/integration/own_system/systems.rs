@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::own_system::expect;
 use crate::support::{Background, ROOT, eventually, results, status, stderr_of};

@@ -4,7 +4,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 
 use crate::own_system::expect;
 use crate::support::{ROOT, expect_in, results};

@@ -1,7 +1,7 @@
 use std::time::Duration;
 
 use ordalia_history::{Event, EventType, Process};
-use ordalia_needs::needs;
+use ordalia_tiers::needs;
 use serde_json::json;
 
 use super::*;

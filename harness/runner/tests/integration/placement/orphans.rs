@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use ordalia_needs::needs;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement};
+use ordalia_tiers::needs;
 
 use crate::placement::support::{Cluster, DEADLINE, eventually, numbers_in_log, one, runs, script};
 
