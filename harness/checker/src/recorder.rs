@@ -14,7 +14,7 @@ use crate::{Budget, Checker, History, Judgement, Linearizable, Verdict};
 ///
 /// A search keeps many states, so they should be small. If an operation may have several results in one state,
 /// implement [`Model`] instead.
-pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync {
+pub trait Sequential: Clone + Eq + Hash + Debug + Send + Sync + 'static {
     /// An operation with its arguments.
     type Op: Clone + Eq + Hash + Debug + Send + Sync;
     /// What an operation returns.

@@ -15,6 +15,7 @@ use super::online::{Online, WINDOW};
 use super::partition::{KeyTask, partition};
 use super::portfolio::Auto;
 use super::schedule::{Status, in_rounds};
+use super::searched::{Searched, SearchedKey};
 use super::tracker::BudgetTracker;
 use super::verify::verify;
 use super::{judgement, shrink, visualization};
@@ -82,9 +83,13 @@ impl<M: Model> Linearizable<M> {
         progress.expect(keys.iter().map(|key| key.task.completed() as u64).sum());
         let tracker = BudgetTracker::with_progress(budget, Arc::clone(progress));
         let (findings, deciders): (Vec<_>, Vec<_>) = self.decide(&keys, &tracker).into_iter().unzip();
-        judgement::conclude(model, operations, &keys, &findings, &mut judgement);
+        let mut searched: Vec<Box<dyn SearchedKey>> = Vec::new();
+        for (key, finding) in keys.iter().zip(&findings) {
+            searched.push(Box::new(Searched { model, key, finding }));
+        }
+        let failures = judgement::conclude(model.object(), operations, &searched, &mut judgement);
+        drop(searched);
         judgement.detail("decided_by", tally(&findings, &deciders));
-        let failures = judgement::failures(model, operations, &keys, &findings);
         let keys = keys.iter().zip(findings).zip(deciders).zip(failures);
         let keys = keys.map(|(((key, finding), algorithm), failure)| KeyExamination {
             failure,

@@ -5,8 +5,9 @@ use serde_json::json;
 
 use super::algorithm::peak_concurrency;
 use super::explain::FailureContext;
-use super::partition::{KeyTask, sorted_by};
-use super::{Call, Failure, Finding, Limit, Model, Reached};
+use super::partition::sorted_by;
+use super::searched::SearchedKey;
+use super::{Call, Failure, Limit, Reached};
 use crate::wording::{self, of_key};
 use crate::{Judgement, Message, message};
 
@@ -22,126 +23,113 @@ const MAX_PREFIX: usize = 200;
 /// The most concurrent operations that are listed.
 const MAX_CONCURRENT: usize = 8;
 
-/// Adds the verdict, its reasons and its details.
-pub(super) fn conclude<M: Model>(
-    model: &M,
+/// The keys of a history after their searches.
+type Keys<'a> = [Box<dyn SearchedKey + 'a>];
+
+/// Adds the verdict, its reasons and its details. `object` is the model's noun for a key in messages.
+///
+/// Returns one entry for each key, with the explanations of the first failures.
+pub(super) fn conclude(
+    object: &'static str,
     operations: Operations<'_>,
-    keys: &[KeyTask<M>],
-    findings: &[Finding<M::State>],
+    keys: &Keys<'_>,
     judgement: &mut Judgement,
-) {
-    let calls: usize = keys.iter().map(|key| key.task.calls.len()).sum();
-    let completed: usize = keys.iter().map(|key| key.task.completed()).sum();
-    let observed = keys.iter().filter(|key| key.is_observed(model)).count();
+) -> Vec<Option<Failure>> {
+    let calls: usize = keys.iter().map(|key| key.sources().len()).sum();
+    let completed: usize = keys.iter().map(|key| key.completed()).sum();
+    let observed = keys.iter().filter(|key| key.is_observed()).count();
     judgement.detail("keys_checked", keys.len());
     judgement.detail("keys_observed", observed);
     judgement.detail("operations", calls);
     judgement.detail("crashed", calls - completed);
     if observed == 0 {
-        let object = model.object();
         let reason = format!("nothing was observed: no completed operation shows the state of the {object}");
         judgement.unknown(NOTHING, reason);
     }
-    explain_first(model, operations, keys, findings, judgement);
-    unknowns(keys, findings, judgement);
+    let failing = failing(keys);
+    judgement.detail("failing_key_count", failing.len());
+    let mut failures = vec![None; keys.len()];
+    for &at in failing.iter().take(MAX_EXPLAINED) {
+        let key = &*keys[at];
+        let Some(diagnosis) = key.diagnose(operations) else { continue };
+        let context = FailureContext { object, key, operations, diagnosis };
+        if at == failing[0] {
+            let names = Vec::from_iter(failing.iter().map(|at| keys[*at].key()));
+            explain_first(&context, &names, judgement);
+        }
+        failures[at] = Some(context.failure());
+    }
+    unknowns(keys, judgement);
+    failures
 }
 
 /// The positions of the keys that fail, ordered by the time of their failure.
-fn failing<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>]) -> Vec<usize> {
-    let shows = |at: &usize| match &findings[*at] {
-        Finding::NotLinearizable(counterexample) => Some(keys[*at].task.calls[counterexample.stuck].complete),
-        _ => None,
-    };
-    let failing = (0..findings.len()).filter(|at| shows(at).is_some()).collect();
-    sorted_by(failing, &|at| shows(&at).flatten().unwrap_or(0))
+fn failing(keys: &Keys<'_>) -> Vec<usize> {
+    let failing = (0..keys.len()).filter(|at| keys[*at].stuck().is_some()).collect();
+    let failed_at = |at: usize| keys[at].interval(keys[at].stuck()?).complete;
+    sorted_by(failing, &|at| failed_at(at).unwrap_or(0))
 }
 
 /// The most failures that are explained.
 pub(super) const MAX_EXPLAINED: usize = 50;
 
-/// The explanations of the first failures, one entry for each key.
-pub(super) fn failures<M: Model>(
-    model: &M,
-    operations: Operations<'_>,
-    keys: &[KeyTask<M>],
-    findings: &[Finding<M::State>],
-) -> Vec<Option<Failure>> {
-    let mut failures = vec![None; keys.len()];
-    for at in failing(keys, findings).into_iter().take(MAX_EXPLAINED) {
-        if let Finding::NotLinearizable(counterexample) = &findings[at] {
-            failures[at] =
-                Some(FailureContext { model, key: &keys[at], operations, counterexample }.failure());
-        }
-    }
-    failures
-}
-
-/// Explains the first failure in time, and lists the other keys that fail.
-fn explain_first<M: Model>(
-    model: &M,
-    operations: Operations<'_>,
-    keys: &[KeyTask<M>],
-    findings: &[Finding<M::State>],
-    judgement: &mut Judgement,
-) {
-    let pair = |at: usize| match &findings[at] {
-        Finding::NotLinearizable(counterexample) => Some((&keys[at], counterexample)),
-        _ => None,
-    };
-    let failing: Vec<_> = failing(keys, findings).into_iter().filter_map(pair).collect();
-    judgement.detail("failing_key_count", failing.len());
-    let Some((key, counterexample)) = failing.first() else { return };
-    let context = FailureContext { model, key, operations, counterexample };
+/// Explains the first failure in time. `failing` lists its key, and then the other keys that fail.
+fn explain_first(context: &FailureContext<'_>, failing: &[&Option<Value>], judgement: &mut Judgement) {
     judgement.add(context.finding());
     if failing.len() > 1 {
-        judgement.broken(Failure::UNEXPLAINED, also_failing(failing[1..].iter().map(|(key, _)| &key.key)));
+        judgement.broken(Failure::UNEXPLAINED, also_failing(failing[1..].iter().copied()));
     }
-    let names: Vec<&Option<Value>> = failing.iter().take(MAX_KEYS).map(|(key, _)| &key.key).collect();
-    judgement.detail("failing_keys", names);
-    describe(&context, judgement);
+    judgement.detail("failing_keys", &failing[..failing.len().min(MAX_KEYS)]);
+    describe(context, judgement);
 }
 
 /// The details of one failure.
-fn describe<M: Model>(context: &FailureContext<'_, M>, judgement: &mut Judgement) {
+fn describe(context: &FailureContext<'_>, judgement: &mut Judgement) {
     let stuck = context.stuck();
     let operation = json!({
         "invoke_index": stuck.invoke_index, "complete_index": stuck.complete_index,
         "process": stuck.process, "f": stuck.f, "input": stuck.input, "output": stuck.output,
         "node": stuck.node, "invoked_ns": stuck.invoked_ns, "completed_ns": stuck.completed_ns,
     });
-    let prefix = &context.counterexample.prefix;
+    let prefix = context.diagnosis.prefix;
     let last = &prefix[prefix.len().saturating_sub(MAX_PREFIX)..];
-    let linearized: Vec<u64> = last.iter().map(|call| context.key.task.calls[*call].invoke).collect();
+    let linearized: Vec<u64> = last.iter().map(|call| context.key.interval(*call).invoke).collect();
     let (start_ns, end_ns) = context.window();
-    judgement.detail("key", &context.key.key);
+    judgement.detail("key", context.key.key());
     judgement.detail("operation", operation);
-    judgement.detail("shown", context.shown(context.counterexample.stuck));
-    judgement.detail("legal", context.legal());
-    judgement.detail("states", context.states());
+    judgement.detail("shown", context.key.show(context.diagnosis.stuck));
+    judgement.detail("legal", &context.diagnosis.legal);
+    judgement.detail("states", &context.diagnosis.states);
     judgement.detail("prefix_length", prefix.len());
     judgement.detail("linearized", linearized);
-    judgement.detail("key_operations", context.key.task.completed());
-    judgement.detail("since", context.setter().map(|call| context.mention(call)));
-    let concurrent: Vec<_> =
-        context.concurrent().take(MAX_CONCURRENT).map(|call| context.mention(call)).collect();
-    judgement.detail("concurrent", concurrent);
-    judgement.detail("concurrent_count", context.concurrent().count());
+    judgement.detail("key_operations", context.key.completed());
+    judgement.detail("since", context.diagnosis.setter.map(|call| context.mention(call)));
+    let concurrent = context.concurrent();
+    let listed = Vec::from_iter(concurrent.iter().take(MAX_CONCURRENT).map(|call| context.mention(*call)));
+    judgement.detail("concurrent", listed);
+    judgement.detail("concurrent_count", concurrent.len());
     judgement.detail("window", json!({"start_ns": start_ns, "end_ns": end_ns}));
 }
 
 /// Lists the keys whose check ran out of budget, and how far it came. Keys that were left because another one is invalid are
 /// only counted.
-fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judgement: &mut Judgement) {
+fn unknowns(keys: &Keys<'_>, judgement: &mut Judgement) {
     let mut names = Vec::new();
-    for (key, finding) in keys.iter().zip(findings).filter(|(_, finding)| !finding.is_unfinished()) {
-        let Finding::Exhausted { limit, placed, at } = finding else { continue };
-        names.push(&key.key);
+    let mut unfinished = 0;
+    for key in keys {
+        let Some((limit, placed, at)) = key.exhausted() else { continue };
+        if let Limit::Steps(_) = limit {
+            unfinished += 1;
+            continue;
+        }
+        names.push(key.key());
         if names.len() <= MAX_KEYS {
-            let (of, total) = (of_key(key.key.as_ref()), key.task.completed());
+            let of = of_key(key.key().as_ref());
+            let total = key.completed();
             let stood = at.map_or_else(Message::default, |Reached { event, configurations }| {
                 message!(", at {} with {configurations} configurations", wording::event(event))
             });
-            let advice = advice(*limit, key.task.calls.iter().map(|call| call.with(())).collect());
+            let advice = advice(limit, (0..key.sources().len()).map(|call| key.interval(call)).collect());
             let reason = message!(
                 "{}undecided, because {limit} after {placed} of {total} operations were placed{}{advice}",
                 of,
@@ -157,7 +145,6 @@ fn unknowns<M: Model>(keys: &[KeyTask<M>], findings: &[Finding<M::State>], judge
     judgement.detail("unknown_key_count", names.len());
     names.truncate(MAX_KEYS);
     judgement.detail("unknown_keys", names);
-    let unfinished = findings.iter().filter(|finding| finding.is_unfinished()).count();
     if unfinished > 0 {
         judgement.detail("unfinished_key_count", unfinished);
     }

@@ -16,9 +16,9 @@ use super::{
 /// JSON. Then it says how each operation changes the object. Its functions are pure.
 pub trait Model: Send + Sync {
     /// The state of the object. It should be small: a search keeps many states.
-    type State: Clone + Eq + Hash + Debug + Send + Sync;
+    type State: Clone + Eq + Hash + Debug + Send + Sync + 'static;
     /// An operation with its result.
-    type Op: Clone + Eq + Hash + Debug + Send + Sync;
+    type Op: Clone + Eq + Hash + Debug + Send + Sync + 'static;
 
     /// The model's name on the command line.
     fn name(&self) -> &'static str;

@@ -13,8 +13,11 @@
 //! share no value with any that stays (see [`Dependency`]). A proof may also ignore a completion, if the same
 //! process has no later operation in the proof: a client that releases a lock has certainly acquired it.
 
+mod erased;
+
 use std::collections::{HashMap, HashSet};
 
+use erased::{ErasedModel, Opaque};
 use ordalia_history::{Operation, Outcome, Process, Value};
 
 use super::{Dependency, Model, Parsed, ValueId, Values};
@@ -33,8 +36,8 @@ fn refuted<T>(reason: String) -> Result<T, Refusal> {
 }
 
 /// An operation of the certificate.
-struct Used<Op> {
-    op: Op,
+struct Used {
+    op: Opaque,
     invoke: u64,
     /// The index of the completion; `None` if the operation may take effect at any later time, or never.
     complete: Option<u64>,
@@ -43,6 +46,14 @@ struct Used<Op> {
 /// Verifies a certificate against the history and the model.
 pub(crate) fn verify<M: Model>(
     model: &M,
+    history: &History,
+    certificate: &Certificate,
+) -> Result<Proved, Refusal> {
+    verify_erased(model, history, certificate)
+}
+
+fn verify_erased(
+    model: &dyn ErasedModel,
     history: &History,
     certificate: &Certificate,
 ) -> Result<Proved, Refusal> {
@@ -64,7 +75,11 @@ pub(crate) fn verify<M: Model>(
     }
 }
 
-fn every_key<M: Model>(model: &M, history: &History, certificate: &Certificate) -> Result<Proved, Refusal> {
+fn every_key(
+    model: &dyn ErasedModel,
+    history: &History,
+    certificate: &Certificate,
+) -> Result<Proved, Refusal> {
     let mut objects: HashMap<Option<&Value>, Vec<&Operation>> = HashMap::new();
     for (_, operation) in clients(&history.operations) {
         objects.entry(operation.key.as_ref()).or_default().push(operation);
@@ -93,8 +108,8 @@ fn every_key<M: Model>(model: &M, history: &History, certificate: &Certificate) 
 
 /// Replays an order of the operations on one object. Returns whether a completed operation shows the state of
 /// the object.
-fn replayed<M: Model>(
-    model: &M,
+fn replayed(
+    model: &dyn ErasedModel,
     operations: &[&Operation],
     order: &[u64],
     object: &str,
@@ -102,26 +117,27 @@ fn replayed<M: Model>(
     let mut values = Values::default();
     let mut state = model.init(&mut values);
     let mut observed = false;
-    let mut left: HashMap<u64, Used<M::Op>> = HashMap::new();
+    let mut left: HashMap<u64, Used> = HashMap::new();
     for operation in operations {
         left.extend(used(model, operation, &mut values)?.map(|one| (one.invoke, one)));
     }
     let mut last_begun = 0;
     for (number, invoke) in order.iter().enumerate() {
-        let entry = format!("{object}, entry {number} of the order (event {invoke})");
+        let refute =
+            |why: &str| refuted(format!("{object}, entry {number} of the order (event {invoke}): {why}"));
         let Some(one) = left.remove(invoke) else {
-            return refuted(format!("{entry}: expected an operation that took effect and is not placed yet"));
+            return refute("expected an operation that took effect and is not placed yet");
         };
         if one.complete.is_some_and(|end| end < last_begun) {
-            return refuted(format!(
-                "{entry}: it completed before event {last_begun}, which comes earlier in the order"
+            return refute(&format!(
+                "it completed before event {last_begun}, which comes earlier in the order"
             ));
         }
         last_begun = last_begun.max(one.invoke);
         observed |= one.complete.is_some() && model.depends_on_state(&one.op);
         let Some(after) = model.step(&state, &one.op) else {
             let (op, held) = (model.show(&one.op, &values), model.show_state(&state, &values));
-            return refuted(format!("{entry}: {op} is not legal when the {} was {held}", model.object()));
+            return refute(&format!("{op} is not legal when the {} was {held}", model.object()));
         };
         state = after;
     }
@@ -132,7 +148,7 @@ fn replayed<M: Model>(
 }
 
 /// Checks that the missing operations can be left out, and that the others have no legal order.
-fn violated<M: Model>(model: &M, history: &History, violation: &Violation) -> Result<Proved, Refusal> {
+fn violated(model: &dyn ErasedModel, history: &History, violation: &Violation) -> Result<Proved, Refusal> {
     let until = violation.until.unwrap_or(u64::MAX);
     let (mut kept, mut open) = (distinct(&violation.operations)?, distinct(&violation.open)?);
     if unexplained(model, history, violation, until)? {
@@ -177,8 +193,8 @@ fn violated<M: Model>(model: &M, history: &History, violation: &Violation) -> Re
 
 /// Whether one of the given operations has a result that no order of the operations up to the last event
 /// explains. Then it proves the violation, no matter what is left out.
-fn unexplained<M: Model>(
-    model: &M,
+fn unexplained(
+    model: &dyn ErasedModel,
     history: &History,
     violation: &Violation,
     until: u64,
@@ -200,10 +216,9 @@ fn unexplained<M: Model>(
             !allowed
         });
     }
-    let ended = |one: &&Used<M::Op>| one.complete.is_some_and(|end| end <= until);
-    let kept = |one: &Used<M::Op>| {
-        violation.operations.contains(&one.invoke) && !violation.open.contains(&one.invoke)
-    };
+    let ended = |one: &&Used| one.complete.is_some_and(|end| end <= until);
+    let kept =
+        |one: &Used| violation.operations.contains(&one.invoke) && !violation.open.contains(&one.invoke);
     Ok(waiting.iter().filter(ended).any(kept))
 }
 
@@ -242,11 +257,11 @@ fn distinct(events: &[u64]) -> Result<HashSet<u64>, Refusal> {
 }
 
 /// Parses a recorded operation; `None` if the model ignores it.
-fn used<M: Model>(
-    model: &M,
+fn used(
+    model: &dyn ErasedModel,
     operation: &Operation,
     values: &mut Values,
-) -> Result<Option<Used<M::Op>>, Refusal> {
+) -> Result<Option<Used>, Refusal> {
     let invoke = operation.invoke_index;
     Ok(match model.parse(operation, values)? {
         Parsed::Required(op) => {
@@ -258,11 +273,7 @@ fn used<M: Model>(
 }
 
 /// Parses an operation as if its completion were unknown.
-fn forgotten<M: Model>(
-    model: &M,
-    operation: &Operation,
-    values: &mut Values,
-) -> Result<Used<M::Op>, Refusal> {
+fn forgotten(model: &dyn ErasedModel, operation: &Operation, values: &mut Values) -> Result<Used, Refusal> {
     let invoke = operation.invoke_index;
     let mut open =
         Operation { outcome: Outcome::Info, output: Value::Null, error: None, ..operation.clone() };
@@ -275,14 +286,14 @@ fn forgotten<M: Model>(
 
 /// Whether the operations have a legal order. At each completion, it tries every way in which that operation
 /// can have taken effect by then.
-fn orderable<M: Model>(model: &M, init: M::State, uses: &[Used<M::Op>]) -> Result<bool, Refusal> {
+fn orderable(model: &dyn ErasedModel, init: Opaque, uses: &[Used]) -> Result<bool, Refusal> {
     let invoked = uses.iter().enumerate().map(|(at, one)| (one.invoke, at, false));
     let completed = uses.iter().enumerate().filter_map(|(at, one)| Some((one.complete?, at, true)));
     let mut events: Vec<(u64, usize, bool)> = invoked.chain(completed).collect();
     events.sort_unstable();
     let (mut pending, mut steps): (Vec<usize>, u64) = (Vec::new(), 0);
     // Which pending operations have taken effect, in order of invocation, and the state.
-    let mut reached: HashSet<(Vec<usize>, M::State)> = HashSet::from([(Vec::new(), init)]);
+    let mut reached: HashSet<(Vec<usize>, Opaque)> = HashSet::from([(Vec::new(), init)]);
     for (event, at, completes) in events {
         if !completes {
             pending.push(at);
@@ -290,7 +301,7 @@ fn orderable<M: Model>(model: &M, init: M::State, uses: &[Used<M::Op>]) -> Resul
         }
         let mut seen = reached.clone();
         let mut bytes = 0;
-        let mut waiting: Vec<(Vec<usize>, M::State)> = reached.drain().collect();
+        let mut waiting: Vec<(Vec<usize>, Opaque)> = reached.drain().collect();
         while let Some((mut done, state)) = waiting.pop() {
             if let Ok(position) = done.binary_search(&at) {
                 done.remove(position);
@@ -319,15 +330,15 @@ fn orderable<M: Model>(model: &M, init: M::State, uses: &[Used<M::Op>]) -> Resul
 
 /// The successors by one more operation. A legal observation is always placed at once, because it prevents no
 /// other operation. Of identical crashed operations only the first is tried.
-fn ways<M: Model>(
-    model: &M,
-    uses: &[Used<M::Op>],
+fn ways(
+    model: &dyn ErasedModel,
+    uses: &[Used],
     pending: &[usize],
     done: &[usize],
-    state: &M::State,
-) -> Vec<(Vec<usize>, M::State)> {
+    state: &Opaque,
+) -> Vec<(Vec<usize>, Opaque)> {
     let mut ways = Vec::new();
-    let mut open: HashSet<&M::Op> = HashSet::new();
+    let mut open: HashSet<&Opaque> = HashSet::new();
     for next in pending.iter().filter(|next| !done.contains(next)) {
         let one = &uses[*next];
         if one.complete.is_none() && !open.insert(&one.op) {

@@ -1,0 +1,145 @@
+//! Asks the model for all that the explanation of a failure needs.
+//!
+//! This module is compiled for each model, so it only collects facts. `explain` turns them into words.
+
+use ordalia_history::verdict::Message;
+use ordalia_history::{Operation, Operations, Outcome, Value};
+
+use super::overwritten::{Overwritten, overwritten};
+use super::partition::KeyTask;
+use super::{Counterexample, Model, Parsed};
+
+/// The facts about a call that cannot be placed. Calls are named by their position in the task.
+pub(super) struct Diagnosis<'a> {
+    /// The call that cannot be placed.
+    pub stuck: usize,
+    /// A longest legal order of the calls before the stuck call.
+    pub prefix: &'a [usize],
+    /// The result of the stuck call as the end of a sentence: `returned 3`.
+    pub claim: String,
+    /// The state that the stuck call observed, if that state is a value of the history.
+    pub observed: Option<Value>,
+    /// The possible states before the stuck call, as text.
+    pub states: Vec<String>,
+    /// Those of the possible states that are values of the history.
+    pub state_values: Vec<Value>,
+    /// True if the states come from all legal orders, and not only from `prefix`.
+    pub has_all_states: bool,
+    /// The results that would have been legal.
+    pub legal: Vec<String>,
+    /// The call that produced the last state of `prefix`.
+    pub setter: Option<usize>,
+    pub cause: Cause<'a>,
+}
+
+/// The most specific reason why a call cannot be placed. `state` is the text of the state that the call observed.
+pub(super) enum Cause<'a> {
+    /// No call produces the state. `failed` is a failed operation that would have produced it.
+    NeverWritten { state: String, failed: Option<&'a Operation> },
+    /// The first call that produces the state began too late.
+    FutureRead { state: String, writer: usize },
+    /// The state had been overwritten. `by_write` is false if only a read of a newer state shows that.
+    StaleRead { state: String, proof: Overwritten, by_write: bool },
+    /// Any other failure, with the model's own reason if it gives one.
+    Other(Option<Box<Message>>),
+}
+
+impl<'a> Diagnosis<'a> {
+    pub(super) fn new<M: Model>(
+        model: &M,
+        key: &KeyTask<M>,
+        operations: Operations<'a>,
+        counterexample: &'a Counterexample<M::State>,
+    ) -> Self {
+        let stuck = counterexample.stuck;
+        let calls = &key.task.calls;
+        let op = &calls[stuck].op;
+        let mut states = Vec::new();
+        let mut state_values = Vec::new();
+        let mut legal = Vec::new();
+        for state in &counterexample.states {
+            states.push(model.show_state(state, &key.values));
+            state_values.extend(model.state_value(state, &key.values));
+            let result = model.legal(state, op, &key.values);
+            if !legal.contains(&result) {
+                legal.push(result);
+            }
+        }
+        let cause = match misread(model, key, operations, stuck) {
+            Some(cause) => cause,
+            None => Cause::Other(model.why(calls, stuck, &key.values).map(Box::new)),
+        };
+        Self {
+            stuck,
+            prefix: &counterexample.prefix,
+            claim: model.claim(op, &key.values),
+            observed: model.observes(op).and_then(|state| model.state_value(&state, &key.values)),
+            states,
+            state_values,
+            has_all_states: counterexample.has_all_states,
+            legal,
+            setter: setter(model, key, counterexample),
+            cause,
+        }
+    }
+}
+
+/// Returns the call that produced the last state of the legal order.
+fn setter<M: Model>(model: &M, key: &KeyTask<M>, counterexample: &Counterexample<M::State>) -> Option<usize> {
+    let state = counterexample.states.first()?;
+    let produces_state = |call: &usize| model.produces(&key.task.calls[*call].op).as_ref() == Some(state);
+    counterexample.prefix.iter().copied().rfind(produces_state)
+}
+
+/// Explains the state that the stuck call observed by the calls that wrote or overwrote that state.
+fn misread<'a, M: Model>(
+    model: &M,
+    key: &KeyTask<M>,
+    operations: Operations<'a>,
+    stuck: usize,
+) -> Option<Cause<'a>> {
+    let calls = &key.task.calls;
+    let observed = model.observes(&calls[stuck].op)?;
+    let mut first_writer = None;
+    for (position, call) in calls.iter().enumerate() {
+        match model.produces(&call.op) {
+            Some(produced) if first_writer.is_none() && produced == observed => first_writer = Some(position),
+            // This call may have produced any state.
+            None if !model.is_observation(&call.op) => return None,
+            _ => {}
+        }
+    }
+    let state = model.show_state(&observed, &key.values);
+    if observed != key.task.init {
+        let Some(writer) = first_writer else {
+            let failed = failed_writer(model, key, operations, &observed);
+            return Some(Cause::NeverWritten { state, failed });
+        };
+        if calls[stuck].complete.is_some_and(|complete| calls[writer].invoke >= complete) {
+            return Some(Cause::FutureRead { state, writer });
+        }
+    }
+    let proof = overwritten(model, &key.task, stuck, &observed)?;
+    let by_write = model.produces(&calls[proof.by].op).is_some();
+    Some(Cause::StaleRead { state, proof, by_write })
+}
+
+/// Returns a failed operation that would have produced the state.
+fn failed_writer<'a, M: Model>(
+    model: &M,
+    key: &KeyTask<M>,
+    operations: Operations<'a>,
+    state: &M::State,
+) -> Option<&'a Operation> {
+    let mut values = key.values.clone();
+    operations.find(&mut |_, operation| {
+        if operation.outcome != Outcome::Fail || operation.key != key.key {
+            return false;
+        }
+        let as_if_ok = Operation { outcome: Outcome::Ok, ..operation.clone() };
+        match model.parse(&as_if_ok, &mut values) {
+            Ok(Parsed::Required(op)) => model.produces(&op).as_ref() == Some(state),
+            _ => false,
+        }
+    })
+}

@@ -1,0 +1,86 @@
+//! A key after its search, without the type of its model. Verdicts and explanations are built from this view, so they are
+//! compiled only once.
+
+use ordalia_history::{Operations, Value};
+
+use super::diagnosis::Diagnosis;
+use super::partition::KeyTask;
+use super::{Call, Finding, Limit, Model, Reached};
+
+/// The history of one key with the result of its search. Calls are named by their position in the task.
+pub(super) trait SearchedKey {
+    /// The key; `None` if the test has a single object.
+    fn key(&self) -> &Option<Value>;
+
+    /// For each call, the position of its operation in the history.
+    fn sources(&self) -> &[usize];
+
+    /// The number of completed calls.
+    fn completed(&self) -> usize;
+
+    /// Returns true if a completed call shows the state of the object.
+    fn is_observed(&self) -> bool;
+
+    /// The invocation and the completion of a call.
+    fn interval(&self, call: usize) -> Call<()>;
+
+    /// A call as text: `write 5`.
+    fn show(&self, call: usize) -> String;
+
+    /// The call that cannot be placed, if the history is not linearizable.
+    fn stuck(&self) -> Option<usize>;
+
+    /// The fields of [`Finding::Exhausted`], if the budget ran out.
+    fn exhausted(&self) -> Option<(Limit, usize, Option<Reached>)>;
+
+    /// The facts about the failure, if the history is not linearizable. This takes a few passes over the calls.
+    fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>>;
+}
+
+/// The [`SearchedKey`] of a model.
+pub(super) struct Searched<'a, M: Model> {
+    pub model: &'a M,
+    pub key: &'a KeyTask<M>,
+    pub finding: &'a Finding<M::State>,
+}
+
+impl<M: Model> SearchedKey for Searched<'_, M> {
+    fn key(&self) -> &Option<Value> {
+        &self.key.key
+    }
+
+    fn sources(&self) -> &[usize] {
+        &self.key.sources
+    }
+
+    fn completed(&self) -> usize {
+        self.key.task.completed()
+    }
+
+    fn is_observed(&self) -> bool {
+        self.key.is_observed(self.model)
+    }
+
+    fn interval(&self, call: usize) -> Call<()> {
+        self.key.task.calls[call].with(())
+    }
+
+    fn show(&self, call: usize) -> String {
+        self.model.show(&self.key.task.calls[call].op, &self.key.values)
+    }
+
+    fn stuck(&self) -> Option<usize> {
+        let Finding::NotLinearizable(counterexample) = self.finding else { return None };
+        Some(counterexample.stuck)
+    }
+
+    fn exhausted(&self) -> Option<(Limit, usize, Option<Reached>)> {
+        let Finding::Exhausted { limit, placed, at } = *self.finding else { return None };
+        Some((limit, placed, at))
+    }
+
+    fn diagnose<'a>(&'a self, operations: Operations<'a>) -> Option<Diagnosis<'a>> {
+        let Finding::NotLinearizable(counterexample) = self.finding else { return None };
+        Some(Diagnosis::new(self.model, self.key, operations, counterexample))
+    }
+}

@@ -1,0 +1,131 @@
+//! A model without the types of its states and operations, so that the verifier is compiled only once.
+
+use std::any::Any;
+use std::hash::{Hash, Hasher};
+use std::rc::Rc;
+
+use ordalia_history::Operation;
+
+use crate::linearizable::{Dependency, Model, Parsed, Reachable, Unsupported, Values};
+
+/// A state or an operation of some model. Only the model that created the value can use it.
+#[derive(Clone)]
+pub(super) struct Opaque(Rc<dyn AnyValue>);
+
+trait AnyValue: Any {
+    fn equals(&self, other: &Opaque) -> bool;
+    fn hash_into(&self, hasher: &mut dyn Hasher);
+}
+
+impl<T: Any + Eq + Hash> AnyValue for T {
+    fn equals(&self, other: &Opaque) -> bool {
+        self == other.get::<T>()
+    }
+
+    fn hash_into(&self, mut hasher: &mut dyn Hasher) {
+        self.hash(&mut hasher);
+    }
+}
+
+impl Opaque {
+    fn new(value: impl AnyValue) -> Self {
+        Self(Rc::new(value))
+    }
+
+    fn get<T: Any>(&self) -> &T {
+        let any: &dyn Any = &*self.0;
+        any.downcast_ref().expect("a model gets only its own states and operations")
+    }
+}
+
+impl PartialEq for Opaque {
+    fn eq(&self, other: &Self) -> bool {
+        (*self.0).equals(other)
+    }
+}
+
+impl Eq for Opaque {}
+
+impl Hash for Opaque {
+    fn hash<H: Hasher>(&self, hasher: &mut H) {
+        (*self.0).hash_into(hasher);
+    }
+}
+
+/// The methods of [`Model`] that the verifier uses.
+pub(super) trait ErasedModel {
+    fn object(&self) -> &'static str;
+    fn init(&self, values: &mut Values) -> Opaque;
+    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Opaque>, Unsupported>;
+    fn step(&self, state: &Opaque, op: &Opaque) -> Option<Opaque>;
+    fn heap_bytes(&self, state: &Opaque) -> usize;
+    fn is_observation(&self, op: &Opaque) -> bool;
+    fn depends_on_state(&self, op: &Opaque) -> bool;
+    fn dependency(&self, op: &Opaque) -> Dependency;
+    fn reachable(&self, init: &Opaque) -> Option<Box<dyn Reachable<Opaque>>>;
+    fn show(&self, op: &Opaque, values: &Values) -> String;
+    fn show_state(&self, state: &Opaque, values: &Values) -> String;
+}
+
+impl<M: Model> ErasedModel for M {
+    fn object(&self) -> &'static str {
+        Model::object(self)
+    }
+
+    fn init(&self, values: &mut Values) -> Opaque {
+        Opaque::new(Model::init(self, values))
+    }
+
+    fn parse(&self, operation: &Operation, values: &mut Values) -> Result<Parsed<Opaque>, Unsupported> {
+        Ok(match Model::parse(self, operation, values)? {
+            Parsed::Required(op) => Parsed::Required(Opaque::new(op)),
+            Parsed::Optional(op) => Parsed::Optional(Opaque::new(op)),
+            Parsed::Ignored => Parsed::Ignored,
+        })
+    }
+
+    fn step(&self, state: &Opaque, op: &Opaque) -> Option<Opaque> {
+        Model::step(self, state.get(), op.get()).map(Opaque::new)
+    }
+
+    fn heap_bytes(&self, state: &Opaque) -> usize {
+        size_of::<M::State>() + Model::heap_bytes(self, state.get())
+    }
+
+    fn is_observation(&self, op: &Opaque) -> bool {
+        Model::is_observation(self, op.get())
+    }
+
+    fn depends_on_state(&self, op: &Opaque) -> bool {
+        Model::depends_on_state(self, op.get())
+    }
+
+    fn dependency(&self, op: &Opaque) -> Dependency {
+        Model::dependency(self, op.get())
+    }
+
+    fn reachable(&self, init: &Opaque) -> Option<Box<dyn Reachable<Opaque>>> {
+        let typed = Model::reachable(self, init.get())?;
+        Some(Box::new(ErasedReachable(typed)))
+    }
+
+    fn show(&self, op: &Opaque, values: &Values) -> String {
+        Model::show(self, op.get(), values)
+    }
+
+    fn show_state(&self, state: &Opaque, values: &Values) -> String {
+        Model::show_state(self, state.get(), values)
+    }
+}
+
+struct ErasedReachable<Op>(Box<dyn Reachable<Op>>);
+
+impl<Op: Any> Reachable<Opaque> for ErasedReachable<Op> {
+    fn allows(&self, op: &Opaque) -> bool {
+        self.0.allows(op.get())
+    }
+
+    fn note(&mut self, op: &Opaque) {
+        self.0.note(op.get());
+    }
+}
