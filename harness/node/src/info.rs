@@ -72,12 +72,21 @@ impl NodeInfo {
     /// # Errors
     /// Fails with the refusal for the client if the target does not support this type of request, or if it is malformed.
     pub fn read<R: DeserializeOwned>(&self, body: &Body) -> Result<R, Refusal> {
+        self.read_with(body, Body::read)
+    }
+
+    /// Like [`Self::read`], with the given parser.
+    pub(crate) fn read_with<R>(
+        &self,
+        body: &Body,
+        parse: fn(&Body) -> Result<R, crate::BodyError>,
+    ) -> Result<R, Refusal> {
         let kind = body.kind();
         if !Self::includes(self.supports, kind) {
             let text = format!("{} supports no requests of type {kind:?}", self.name);
             return Err(Refusal::new(ErrorCode::NotSupported, text));
         }
-        body.read().map_err(|error| Refusal::new(ErrorCode::MalformedRequest, format!("{kind}: {error}")))
+        parse(body).map_err(|error| Refusal::new(ErrorCode::MalformedRequest, format!("{kind}: {error}")))
     }
 }
 

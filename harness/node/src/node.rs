@@ -9,8 +9,8 @@ use thiserror::Error;
 
 use crate::byzantine::Behaviour;
 use crate::{
-    Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Inspection, Invariant, NodeId,
-    NodeInfo, Purpose, Status, Theory,
+    Body, BodyError, Claim, Effects, Env, ExternalService, FaultModel, Group, HttpCallError, Inspection,
+    Invariant, NodeId, NodeInfo, Purpose, Status, Theory,
 };
 
 /// A program under test, as a state machine.
@@ -70,10 +70,25 @@ pub trait Node: Sized + Debug + 'static {
     /// Handles one input, and writes the resulting effects to `out`. It must not block or do any I/O.
     fn step(&mut self, input: Input<Self>, env: &mut Env, out: &mut Effects<Self>);
 
+    /// Parses a client's request. If the type of requests has `#[serde(try_from = "Body")]`, override this method to save
+    /// a copy of each body.
+    ///
+    /// # Errors
+    /// Fails if the body does not have the form of a request.
+    fn parse_request(body: &Body) -> Result<Self::Request, BodyError> {
+        body.read()
+    }
+
     /// The role, term and leader that the node reports. Faults that aim at the leader need them. It is read several times
     /// per second, so it should be small. By default the role is `node`, and there is no leader.
     fn status(&self) -> Status {
         Status::of("node")
+    }
+
+    /// The role, term and leader of [`status`](Self::status). The simulator reads them hundreds of times per second, so
+    /// override this method if the other fields of the status are expensive.
+    fn brief_status(&self) -> Status {
+        self.status()
     }
 
     /// Returns the state machine and the length of the log, for `GET /status` of `ordalia up --http`. Tests never ask for

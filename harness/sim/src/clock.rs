@@ -21,7 +21,7 @@ impl Clock {
     /// The reading of this clock at a simulated time.
     pub(crate) fn read(&self, now_ns: u64) -> Time {
         let passed = i128::from(now_ns.saturating_sub(self.since_ns));
-        let own = passed * (MILLION + i128::from(self.drift_ppm)) / MILLION;
+        let own = divide(passed * (MILLION + i128::from(self.drift_ppm)), MILLION);
         Time::from_nanos(self.shown_ns.saturating_add(u64::try_from(own).unwrap_or(0)))
     }
 
@@ -29,7 +29,7 @@ impl Clock {
     pub(crate) fn when(&self, reading: Time) -> u64 {
         let own = i128::from(reading.as_nanos().saturating_sub(self.shown_ns));
         let rate = (MILLION + i128::from(self.drift_ppm)).max(1);
-        let passed = (own * MILLION + rate - 1) / rate;
+        let passed = divide(own * MILLION + rate - 1, rate);
         self.since_ns.saturating_add(u64::try_from(passed).unwrap_or(u64::MAX))
     }
 
@@ -46,6 +46,14 @@ impl Clock {
 }
 
 const MILLION: i128 = 1_000_000;
+
+/// Divides with 64 bits where they suffice, which is several times faster. A clock is read at each step of its node.
+fn divide(dividend: i128, divisor: i128) -> i128 {
+    match (u64::try_from(dividend), u64::try_from(divisor)) {
+        (Ok(dividend), Ok(divisor)) => i128::from(dividend / divisor),
+        _ => dividend / divisor,
+    }
+}
 
 #[cfg(test)]
 mod tests {

@@ -166,6 +166,13 @@ impl Node for Coordination {
         }
     }
 
+    fn brief_status(&self) -> Status {
+        match &self.part {
+            Part::Member(member) => member.brief_status(),
+            Part::Agent(agent) => agent.status(),
+        }
+    }
+
     /// Large enough for agents in addition to the default ensemble.
     fn sizes() -> &'static [u16] {
         &[5, 5, 5, 6, 6, 7, 7, 9]

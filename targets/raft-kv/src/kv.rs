@@ -1,5 +1,6 @@
 //! The state machine: a key-value store, Maelstrom's `lin-kv` with a delete.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use ordalia_node::{ErrorCode, Key, Refusal, Value};
@@ -113,7 +114,11 @@ impl StateMachine for Kv {
     fn apply(&mut self, command: &Command) -> Response {
         match command {
             Command::Write(key, value) => {
-                self.values.insert(key.clone(), value.clone());
+                if let Some(stored) = self.values.get_mut(key) {
+                    stored.clone_from(value);
+                } else {
+                    self.values.insert(key.clone(), value.clone());
+                }
                 Response::Written
             }
             Command::Cas(key, from, to, create) => self.cas(key, from, to, *create),
@@ -129,8 +134,8 @@ impl StateMachine for Kv {
         self.values.get(key).map_or(Response::Absent, |value| Response::Value(value.clone()))
     }
 
-    fn snapshot(&self) -> Self::Snapshot {
-        self.values.clone()
+    fn snapshot(&self) -> Cow<'_, Self::Snapshot> {
+        Cow::Borrowed(&self.values)
     }
 
     fn restore(values: Self::Snapshot) -> Self {
@@ -198,6 +203,6 @@ mod tests {
     fn a_snapshot_restores_the_state() {
         let mut kv = Kv::default();
         kv.apply(&Command::Write(x(), json!({"a": [1, "two"]})));
-        assert_eq!(Kv::restore(kv.snapshot()), kv);
+        assert_eq!(Kv::restore(kv.snapshot().into_owned()), kv);
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::convert::identity;
 
 use ordalia_node::{
-    Claim, Effects, Env, ErrorCode, FaultModel, Input, Inspection, Invariant, Node, NodeConfig, NodeInfo,
-    Purpose, Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
+    Body, BodyError, Claim, Effects, Env, ErrorCode, FaultModel, Input, Inspection, Invariant, Node,
+    NodeConfig, NodeInfo, Purpose, Recovered, Refusal, StartError, Status, Theory, Ticket, joined,
 };
 use ordalia_raft::message::{Message, Op, Outcome};
 use ordalia_raft::{Cx, Event, MAX_COMMAND_BYTES, Raft, Record, StateMachine, Timer, bugs, options};
@@ -135,8 +135,16 @@ impl Node for RaftKv {
         ]
     }
 
+    fn parse_request(body: &Body) -> Result<Request, BodyError> {
+        Request::try_from(body)
+    }
+
     fn status(&self) -> Status {
         self.raft.status()
+    }
+
+    fn brief_status(&self) -> Status {
+        self.raft.brief_status()
     }
 
     fn inspect(&self) -> Option<Inspection> {

@@ -49,6 +49,14 @@ impl TryFrom<Body> for Request {
     type Error = BodyError;
 
     fn try_from(body: Body) -> Result<Self, BodyError> {
+        Self::try_from(&body)
+    }
+}
+
+impl TryFrom<&Body> for Request {
+    type Error = BodyError;
+
+    fn try_from(body: &Body) -> Result<Self, BodyError> {
         match LeaderRequest::TYPES.contains(&body.kind()) {
             true => body.read().map(Self::Leader),
             false if Txn::TYPES.contains(&body.kind()) => body.read().map(Self::Txn),

@@ -12,6 +12,7 @@
 //! | `read-uncommitted` | it aborts | the snapshot | also sees the last writes that its node has proposed |
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 
 use ordalia_node::{Key, NodeConfig, OptionInfo, Value};
 use ordalia_vocabulary::txn::{self, MicroOp, Verb};
@@ -124,6 +125,10 @@ impl Proposal {
         {
             return Response::Aborted;
         }
+        // With full validation the transaction sees the current state, so it needs no private copy of its keys.
+        if self.validation == Validation::Full && self.dirty.is_empty() {
+            return self.apply_in_place(state);
+        }
         let is_stale = matches!(self.validation, Validation::OfWrites | Validation::None);
         let (mut seen, mut steps) =
             (if is_stale { self.snapshot.clone() } else { current(&self.steps, state) }, self.steps.clone());
@@ -145,6 +150,17 @@ impl Proposal {
             }
             step.apply(value);
             state.extend((step.writes() && !is_lost).then(|| (key, value.clone())));
+        }
+        Response::Committed(steps)
+    }
+
+    fn apply_in_place(&self, state: &mut Values) -> Response {
+        let mut steps = self.steps.clone();
+        for step in &mut steps {
+            match state.entry(step.key()) {
+                Entry::Vacant(_) if !step.writes() => step.apply(&mut Value::Null),
+                entry => step.apply(entry.or_default()),
+            }
         }
         Response::Committed(steps)
     }

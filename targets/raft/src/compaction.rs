@@ -13,7 +13,7 @@ use crate::bugs::Bug;
 use crate::log::Log;
 use crate::message::{AppendResponse, AppendResult, InstallResponse, InstallSnapshot, Message, Outcome};
 use crate::progress::Mode;
-use crate::record::{Record, Snapshot, State, parse_state};
+use crate::record::{Record, RestoredState, Snapshot, State, parse_state};
 use crate::role::Role;
 use crate::session::Sessions;
 use crate::{Cx, Raft, StateMachine};
@@ -41,8 +41,8 @@ impl<S: StateMachine> Raft<S> {
         let index = applied + u64::from(is_off_by_one);
         let term = self.log.term(index).unwrap_or(self.log.last_term());
         let sessions = match self.settings.bugs.has(Bug::LostSession) {
-            true => Sessions::default(),
-            false => self.sessions.clone(),
+            true => &Sessions::default(),
+            false => &self.sessions,
         };
         let configuration = self.log.configuration_at(index).cloned();
         let state = State { index, term, machine: self.machine.snapshot(), sessions, configuration };
@@ -178,7 +178,7 @@ impl<S: StateMachine> Raft<S> {
     }
 
     /// Installs a leader's snapshot. Later entries stay in the log if the log matches the snapshot's last entry (§7).
-    fn install(&mut self, state: State<S::Snapshot, S::Response>, text: String, cx: &mut Cx<'_, S>) {
+    fn install(&mut self, state: RestoredState<S>, text: String, cx: &mut Cx<'_, S>) {
         let (index, term) = (state.index, state.term);
         cx.out.trace("install-snapshot", format!("{index}"));
         let fits = self.log.term(index) == Some(term);

@@ -348,6 +348,11 @@ impl<S: StateMachine> Raft<S> {
         let members = is_partial.then(|| ("members", Value::from(configuration::names(&self.voters()))));
         let fields =
             fields.into_iter().chain(members).map(|(name, value)| (name.to_owned(), value)).collect();
-        Status { role: self.role_name().to_owned(), term: Some(self.term), leader: self.leader, fields }
+        Status { fields, ..self.brief_status() }
+    }
+
+    /// The role, term and leader of this member.
+    pub fn brief_status(&self) -> Status {
+        Status { term: Some(self.term), leader: self.leader, ..Status::of(self.role_name()) }
     }
 }

@@ -1,5 +1,6 @@
 //! The state machine that Raft replicates.
 
+use std::borrow::Cow;
 use std::fmt::Debug;
 
 use serde::Serialize;
@@ -15,7 +16,7 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
     /// The response to a command or a query.
     type Response: Clone + Debug + PartialEq + Send + Sync + Serialize + DeserializeOwned + 'static;
     /// The whole state, as it is stored in a snapshot.
-    type Snapshot: Serialize + DeserializeOwned;
+    type Snapshot: Clone + Serialize + DeserializeOwned;
 
     /// Whether the leader reports the reads that it served, with [`Raft::take_served`](crate::Raft::take_served).
     const REPORTS_READS: bool = false;
@@ -31,8 +32,8 @@ pub trait StateMachine: Clone + Debug + Default + PartialEq + 'static {
         false
     }
 
-    /// Takes a snapshot.
-    fn snapshot(&self) -> Self::Snapshot;
+    /// Takes a snapshot. It is serialized at once, so it can borrow the state.
+    fn snapshot(&self) -> Cow<'_, Self::Snapshot>;
 
     /// Restores a snapshot.
     fn restore(snapshot: Self::Snapshot) -> Self;

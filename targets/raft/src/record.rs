@@ -45,9 +45,9 @@ pub enum Record<C> {
     },
 }
 
-/// A snapshot's content, stored and sent as JSON.
+/// A snapshot's content, stored and sent as JSON. For writing, the machine and the sessions are borrowed.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct State<M, R> {
+pub(crate) struct State<M, S> {
     /// The index of the last entry that the snapshot covers.
     pub index: u64,
     /// The term of the last entry that the snapshot covers.
@@ -55,12 +55,16 @@ pub(crate) struct State<M, R> {
     /// The state machine.
     pub machine: M,
     /// The client sessions, without which a retried command would be applied again.
-    #[serde(default = "Sessions::default")]
-    pub sessions: Sessions<R>,
+    #[serde(default)]
+    pub sessions: S,
     /// The latest configuration that the snapshot covers, if there is one (thesis §5.1).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub configuration: Option<Configuration>,
 }
+
+/// The content of a snapshot that was parsed.
+pub(crate) type RestoredState<S> =
+    State<<S as StateMachine>::Snapshot, Sessions<<S as StateMachine>::Response>>;
 
 /// The last snapshot, kept as text so that it can be sent to followers.
 #[derive(Clone, Debug)]
@@ -81,7 +85,7 @@ pub(crate) struct Stored<S: StateMachine> {
 }
 
 /// Parses a snapshot.
-pub(crate) fn parse_state<S: StateMachine>(text: &str) -> Result<State<S::Snapshot, S::Response>, String> {
+pub(crate) fn parse_state<S: StateMachine>(text: &str) -> Result<RestoredState<S>, String> {
     serde_json::from_str(text).map_err(|error| format!("snapshot: {error}"))
 }
 

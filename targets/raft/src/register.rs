@@ -1,5 +1,7 @@
 //! A minimal state machine for the tests of the core: one number with compare-and-set.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 
 use crate::StateMachine;
@@ -37,8 +39,8 @@ impl StateMachine for Register {
         Response::Is(self.0)
     }
 
-    fn snapshot(&self) -> u64 {
-        self.0
+    fn snapshot(&self) -> Cow<'_, u64> {
+        Cow::Borrowed(&self.0)
     }
 
     fn restore(number: u64) -> Self {

@@ -130,6 +130,13 @@ impl Node for SensorBarrier {
         }
     }
 
+    fn brief_status(&self) -> Status {
+        match &self.part {
+            Part::Member(member) => member.brief_status(),
+            Part::Sensor(sensor) => sensor.status(),
+        }
+    }
+
     fn invariants() -> Vec<Invariant<Self>> {
         ordalia_coordination::invariants(Self::member, Self::received)
     }

@@ -41,10 +41,16 @@ impl Children {
         self.slots.get(child).is_none_or(Option::is_none)
     }
 
+    /// Returns false for the invocations of other children. Any completion may belong to this child.
+    pub(crate) fn may_own(&self, child: usize, event: &Event) -> bool {
+        event.kind != EventType::Invoke || self.last == Some(child)
+    }
+
     /// Passes an event to a child, if it may be its own.
     pub(crate) fn update(&mut self, child: usize, context: &Context<'_>, event: &Event) {
-        let own = event.kind != EventType::Invoke || self.last == Some(child);
-        if let Some(Some(generator)) = self.slots.get_mut(child).filter(|_| own) {
+        if self.may_own(child, event)
+            && let Some(Some(generator)) = self.slots.get_mut(child)
+        {
             generator.update(context, event);
         }
     }

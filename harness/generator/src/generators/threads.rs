@@ -2,6 +2,8 @@
 //!
 //! A child sees its threads with numbers from 0 without gaps, so these generators can be nested.
 
+use std::borrow::Cow;
+
 use ordalia_history::Event;
 
 use super::choose::{Children, Waiting};
@@ -11,9 +13,19 @@ use crate::{Context, Generator, Next, Thread};
 pub(crate) type Members = Vec<Thread>;
 
 /// The free threads, as indices into the members.
-fn positions(context: &Context<'_>, members: &[Thread]) -> Vec<Thread> {
-    let free = members.iter().enumerate().filter(|(_, thread)| context.free.binary_search(thread).is_ok());
-    free.map(|(position, _)| position).collect()
+fn positions(context: &Context<'_>, members: &[Thread]) -> Cow<'static, [Thread]> {
+    let is_free = |thread: &Thread| context.free.binary_search(thread).is_ok();
+    // `each_thread` calls this for every thread at every event, so a single member gets no allocation.
+    if let [only] = members {
+        return Cow::Borrowed(if is_free(only) { &[0] } else { &[] });
+    }
+    let mut positions = Vec::with_capacity(members.len());
+    for (position, thread) in members.iter().enumerate() {
+        if is_free(thread) {
+            positions.push(position);
+        }
+    }
+    Cow::Owned(positions)
 }
 
 /// Calls `next` of a child, for which its members are all threads.
@@ -70,7 +82,9 @@ impl Divided {
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {
         for (child, members) in self.members.iter().enumerate() {
-            update_within(context, members, |within| self.children.update(child, within, event));
+            if self.children.may_own(child, event) {
+                update_within(context, members, |within| self.children.update(child, within, event));
+            }
         }
     }
 }

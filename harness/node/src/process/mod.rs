@@ -84,6 +84,9 @@ pub trait Process: Any {
     /// The role, term and leader that the process reports.
     fn status(&self) -> Status;
 
+    /// The status, possibly without its fields; see [`Node::brief_status`](crate::Node::brief_status).
+    fn brief_status(&self) -> Status;
+
     /// The state machine and the length of the log, if the process shows them; see [`Node::inspect`](crate::Node::inspect).
     fn inspect(&self) -> Option<Inspection>;
 

@@ -48,7 +48,7 @@ impl<N: Node> Program for NodeProgram<N> {
     }
 
     fn read_request(&self, body: &Body) -> Result<Request, Refusal> {
-        Ok(Box::new(N::INFO.read::<N::Request>(body)?))
+        Ok(Box::new(N::INFO.read_with(body, N::parse_request)?))
     }
 
     fn read_message(&self, json: &str) -> serde_json::Result<Payload> {
@@ -134,6 +134,10 @@ impl<N: Node> Process for Shell<N> {
 
     fn status(&self) -> Status {
         self.node.status()
+    }
+
+    fn brief_status(&self) -> Status {
+        self.node.brief_status()
     }
 
     fn inspect(&self) -> Option<Inspection> {

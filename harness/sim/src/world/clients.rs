@@ -171,7 +171,7 @@ impl<'a> World<'a> {
                 WorldEvent::Request { node: id, incarnation: node.incarnation, thread, call: number };
             self.queue.put(self.now_ns + latency_ns, request);
             let at_ns = self.now_ns + nanos(self.clients.timeout);
-            self.queue.put(at_ns, WorldEvent::ClientTimeout { thread, call: number });
+            self.queue.put_timeout(at_ns, WorldEvent::ClientTimeout { thread, call: number });
         } else {
             let refused = OpError::with_text("connection-refused", "the node is down");
             let reply = Box::new(Reply::NotSent(refused));

@@ -19,7 +19,7 @@ use ordalia_generator::{Reply, Thread, Workload};
 use ordalia_history::Event;
 use ordalia_history::verdict::MessageCounts;
 use ordalia_nemesis::ClusterView;
-use ordalia_node::process::{Effect, Input, Payload, Program, Request};
+use ordalia_node::process::{Effect, Input, Payload, Process, Program, Request};
 use ordalia_node::{
     Assertions, Group, HttpCallError, NodeConfig, NodeId, Refusal, Ticket, Topology, Trigger,
 };
@@ -72,6 +72,9 @@ const MAX_EVENTS_PER_MS: u64 = 2_000_000;
 /// The most events of a test, a hundred times those of a usual one. A test that needs more ends early, and its verdict
 /// is unknown.
 const MAX_EVENTS: u64 = 20_000_000;
+
+/// The events of a usual history fit into this capacity, so they are never moved. Memory that stays unused costs nothing.
+const HISTORY_CAPACITY: usize = 1 << 15;
 
 /// A simulated cluster with its clients and faults.
 pub(crate) struct World<'a> {
@@ -157,7 +160,7 @@ impl<'a> World<'a> {
             invariants: Invariants::new(program, settings),
             assertions: Assertions::declared(program.points()),
             electing: Group::electing(&groups),
-            history: Vec::new(),
+            history: Vec::with_capacity(HISTORY_CAPACITY),
             faults: Vec::new(),
             status: Vec::new(),
             deaths: Vec::new(),
@@ -246,7 +249,10 @@ impl<'a> World<'a> {
         let mut view = ClusterView::default();
         let electing = self.electing.iter().filter_map(|id| self.nodes.get(id.index()));
         let usable = electing.filter(|node| !node.disk.is_damaged());
-        usable.for_each(|node| view.update(node.id, node.status()));
+        for node in usable {
+            // Only triggers depend on the fields of a status, and the simulator sees those in the trace.
+            view.update(node.id, node.responsive_process().map(Process::brief_status));
+        }
         view
     }
 

@@ -160,7 +160,7 @@ impl<'a> World<'a> {
 
     /// Whether the nodes that elect agree on a leader, and all other nodes run.
     pub(super) fn is_ready(&self) -> bool {
-        let runs = |node: &SimNode| node.disk.is_damaged() || node.status().is_some();
+        let runs = |node: &SimNode| node.disk.is_damaged() || node.responsive_process().is_some();
         self.cluster_view().settled()
             && self.nodes.iter().filter(|node| !self.electing.contains(&node.id)).all(runs)
     }

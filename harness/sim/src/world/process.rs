@@ -139,8 +139,13 @@ impl SimNode {
 
     /// The status that it reports, unless it is down or paused.
     pub(super) fn status(&self) -> Option<Status> {
+        self.responsive_process().map(Process::status)
+    }
+
+    /// The process of this node, unless the node is down or paused.
+    pub(super) fn responsive_process(&self) -> Option<&dyn Process> {
         match &self.state {
-            State::Up(running) if !self.is_paused() => Some(running.process.status()),
+            State::Up(running) if !self.is_paused() => Some(&*running.process),
             _ => None,
         }
     }

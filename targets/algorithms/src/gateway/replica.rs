@@ -1,5 +1,6 @@
 //! A replica: Raft, and what the gateways ask of it.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 use std::convert::identity;
 
@@ -32,8 +33,8 @@ impl StateMachine for Store {
         Some(self.0.read(key))
     }
 
-    fn snapshot(&self) -> Machine {
-        self.0.clone()
+    fn snapshot(&self) -> Cow<'_, Machine> {
+        Cow::Borrowed(&self.0)
     }
 
     fn restore(machine: Machine) -> Self {

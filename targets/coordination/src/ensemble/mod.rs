@@ -155,6 +155,11 @@ impl Ensemble {
         self.tracker.audit(self.tree(), self.raft.is_leader())
     }
 
+    /// The role, term and leader of this member.
+    pub fn brief_status(&self) -> Status {
+        self.raft.brief_status()
+    }
+
     /// The status of this member.
     pub fn status(&self) -> Status {
         let mut status = self.raft.status();

@@ -17,6 +17,7 @@ mod tests;
 mod watches;
 mod weight;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use command::{Action, Command, Query, Reply, View, Writer};
@@ -454,8 +455,8 @@ impl StateMachine for Tree {
         }
     }
 
-    fn snapshot(&self) -> Snapshot {
-        snapshot::take(self)
+    fn snapshot(&self) -> Cow<'_, Snapshot> {
+        Cow::Owned(snapshot::take(self))
     }
 
     fn restore(snapshot: Snapshot) -> Self {

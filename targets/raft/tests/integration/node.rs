@@ -1,5 +1,6 @@
 //! A node around the core with its own timer, message and command.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::convert::identity;
 
@@ -37,8 +38,8 @@ impl StateMachine for Counts {
         key.0 == "leader"
     }
 
-    fn snapshot(&self) -> BTreeMap<Key, u64> {
-        self.0.clone()
+    fn snapshot(&self) -> Cow<'_, BTreeMap<Key, u64>> {
+        Cow::Borrowed(&self.0)
     }
 
     fn restore(counts: BTreeMap<Key, u64>) -> Self {

@@ -209,7 +209,7 @@ fn a_repeated_write_gets_the_stored_answer() {
     let first = apply(&mut tree, queue(4));
     assert_eq!(apply(&mut tree, queue(4)), first);
     assert_eq!(code(apply(&mut tree, queue(3))), ErrorCode::MalformedRequest);
-    let mut tree = Tree::restore(tree.snapshot());
+    let mut tree = Tree::restore(tree.snapshot().into_owned());
     assert_eq!(apply(&mut tree, queue(4)), first, "also after a snapshot");
     apply(&mut tree, queue(5)).unwrap();
     assert_eq!(names(&tree, "/").len(), 2);
