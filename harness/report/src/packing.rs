@@ -11,7 +11,8 @@ use serde::Serialize;
 /// Packs data. The result needs no escaping in HTML.
 pub(crate) fn packed(data: &impl Serialize) -> String {
     let json = serde_json::to_vec(data).unwrap_or_default();
-    let mut packer = GzEncoder::new(Vec::new(), Compression::best());
+    // On columns of numbers, the higher levels take several times as long and save little.
+    let mut packer = GzEncoder::new(Vec::new(), Compression::new(2));
     // Serializing numbers and texts and writing to memory cannot fail. If they did, the page would report that it has
     // no data.
     let packed = packer.write_all(&json).and_then(|()| packer.finish());

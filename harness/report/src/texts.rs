@@ -1,6 +1,6 @@
 //! The texts of a page. Each is stored once, and long texts are cut so that the page stays small.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 
 /// The most bytes of all texts of a page, uncompressed.
 const MAX_BYTES: usize = 3_000_000;
