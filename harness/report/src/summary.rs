@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
-use ordalia_store::record::{ConfinedPath, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS};
+use ordalia_store::record::{
+    ConfinedPath, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS, UNOPTIMISED_NOTE,
+};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -34,6 +36,9 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     lines.extend(loaded.verdict.as_ref().and_then(commits));
     latency(loaded, Basis::Invocation, "latency     ", &mut lines);
     latency(loaded, Basis::Intended, "  intended  ", &mut lines);
+    if loaded.info.as_ref().is_some_and(|info| info.unoptimised) {
+        lines.push(format!("            {UNOPTIMISED_NOTE}"));
+    }
     lines.extend(recovery(loaded));
     lines.extend(messages(loaded));
     for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {

@@ -66,6 +66,7 @@ pub fn bench(catalog: &Catalog, args: &BenchArgs) -> Outcome {
     if args.sim && args.rounds == 0 {
         return Err(Failure::usage("expected at least one round"));
     }
+    super::note_if_unoptimised();
     if args.sim {
         return simulator::bench(catalog, args);
     }

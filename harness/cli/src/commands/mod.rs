@@ -35,11 +35,11 @@ mod verify;
 use ordalia::Catalog;
 use ordalia_runner::network::filter;
 use ordalia_runner::placement::serve_agent;
-use ordalia_store::record::history_file;
+use ordalia_store::record::{UNOPTIMISED_NOTE, history_file, is_optimised};
 
 use crate::args::{Command, NewCommand, TargetCommand};
 use crate::exit::Outcome;
-use crate::streams::raw_stdout;
+use crate::streams::{note, raw_stdout};
 use crate::view::waiting;
 
 /// Executes a command.
@@ -87,5 +87,12 @@ pub fn execute(catalog: &Catalog, command: Command) -> Outcome {
         Command::Node(args) => node::node(catalog, args),
         Command::Agent { directory } => Ok(serve_agent(&directory, raw_stdout()?).map(|()| None)?),
         Command::Filter => Ok(filter::serve(raw_stdout()?).map(|()| None)?),
+    }
+}
+
+/// Tells the user that the speed which a command reports is not that of an installed program.
+fn note_if_unoptimised() {
+    if !is_optimised() {
+        note!("note: {UNOPTIMISED_NOTE}");
     }
 }

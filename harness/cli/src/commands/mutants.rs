@@ -39,6 +39,7 @@ pub fn mutants(catalog: &Catalog, args: &MutantsArgs) -> Outcome {
     }
     drop(view);
     print(&rows, args.display.json)?;
+    super::note_if_unoptimised();
     let missed = rows.iter().any(|row| row.rounds.iter().any(Option::is_none));
     Ok(Some(if missed { Verdict::Invalid } else { Verdict::Valid }))
 }

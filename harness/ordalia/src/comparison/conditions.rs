@@ -3,6 +3,7 @@
 use ordalia_nemesis::{Profile, ProfileError, Schedule, Scope, ScopeError, Subject};
 use ordalia_node::Group;
 use ordalia_store::plan::{Mode, TestPlan, span};
+use ordalia_store::record::{UNOPTIMISED_NOTE, is_optimised};
 
 use super::side::Side;
 use crate::Catalog;
@@ -49,6 +50,9 @@ impl Conditions {
         let others: Vec<Subject> =
             sides[1..].iter().map(|side| side.subject(groups.clone(), plan.mode)).collect();
         subject.triggers.retain(|trigger| others.iter().all(|other| other.triggers.contains(trigger)));
+        if plan.mode == Mode::Real && !is_optimised() {
+            notes.push(format!("Latency and throughput were {UNOPTIMISED_NOTE}."));
+        }
         Ok(Self { plan, notes, profile, subject, scope: common_scope(sides), given })
     }
 

@@ -16,6 +16,7 @@ mod violation;
 pub use history::HistoryReport;
 use maud::{Markup, PreEscaped, html};
 use ordalia_checker::transactions::Isolation;
+use ordalia_store::record::UNOPTIMISED_NOTE;
 
 use crate::finding::{self, Explanation};
 use crate::load::Loaded;
@@ -51,6 +52,9 @@ pub(crate) fn render(
         @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
         @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
+        @if loaded.info.as_ref().is_some_and(|info| info.unoptimised) {
+            p.absent { "Latency and throughput were " (UNOPTIMISED_NOTE) "." }
+        }
         @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
         (violation::section(loaded))
         @for section in sections { (section.markup()) }

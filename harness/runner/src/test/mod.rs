@@ -19,7 +19,7 @@ use ordalia_nemesis::{FaultKind, Schedule, TimedFault};
 use ordalia_store::plan::{Concurrency, TestPlan, span, unknown};
 use ordalia_store::record::{
     HealInfo, NodeEventsInfo, NodeLog, Phase, PlacementKind, RunDirectory, RunInfo, TargetSettings,
-    binary_checksum, merge_node_events, read_assertions, time_stamp, time_text, write_json,
+    binary_checksum, is_optimised, merge_node_events, read_assertions, time_stamp, time_text, write_json,
 };
 use tokio::sync::watch;
 
@@ -487,6 +487,7 @@ fn describe(target: &dyn Target, settings: &TestSettings) -> RunInfo {
     let mut info = RunInfo {
         version: env!("CARGO_PKG_VERSION").to_owned(),
         binary: binary_checksum(),
+        unoptimised: !is_optimised(),
         command: settings.command.clone(),
         started: time_text(),
         target: target.info().settings,

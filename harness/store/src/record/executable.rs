@@ -8,6 +8,15 @@ use elf::ElfStream;
 use elf::endian::NativeEndian;
 use elf::note::Note;
 
+/// The note that accompanies each measurement of speed by a program that is not [optimised](is_optimised).
+pub const UNOPTIMISED_NOTE: &str =
+    "measured with an unoptimised build; to measure speed, build with --release";
+
+/// Returns true if the running executable was built with full optimisation, as by `cargo install` or with `--release`.
+pub fn is_optimised() -> bool {
+    !matches!(env!("OPT_LEVEL"), "0" | "1")
+}
+
 /// Returns eight hexadecimal digits that differ between builds of the running executable, or `unknown` if the executable
 /// cannot be read.
 pub fn binary_checksum() -> String {

@@ -132,6 +132,9 @@ pub struct RunInfo {
     pub version: String,
     /// The CRC-32 of the executable's build ID, in hexadecimal. It distinguishes builds of the same version.
     pub binary: String,
+    /// True if an unoptimised program made this real run, so that its latencies are too high. Always false in the simulator.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unoptimised: bool,
     /// The command that repeats the run.
     pub command: String,
     /// When the run started, as RFC 3339 in UTC.

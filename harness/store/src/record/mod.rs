@@ -60,7 +60,7 @@ pub use directory::{
 };
 pub use error::RecordError;
 pub use evidence::{NEVER_FIRED, judge_faults};
-pub use executable::binary_checksum;
+pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;
 pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};

@@ -3,13 +3,16 @@
 use std::fs;
 
 use ordalia::sweep::processors;
+use ordalia_store::record::is_optimised;
 
 /// The number and model of the processors, and eight digits that identify this machine.
 pub fn machine() -> String {
     let text = |path: &str| fs::read_to_string(path).unwrap_or_default();
     let model = model(&text("/proc/cpuinfo")).unwrap_or("processors").to_owned();
     let itself = [text("/etc/machine-id"), text("/proc/sys/kernel/hostname")].concat();
-    format!("{} x {model} ({:08x})", processors(), crc32fast::hash(itself.as_bytes()))
+    // An unoptimised program is so much slower that its metrics are like those of another machine.
+    let build = if is_optimised() { "" } else { ", unoptimised build" };
+    format!("{} x {model} ({:08x}){build}", processors(), crc32fast::hash(itself.as_bytes()))
 }
 
 /// The model of the first processor.

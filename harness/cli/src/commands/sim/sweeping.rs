@@ -179,6 +179,7 @@ fn print(tests: &SimTests, swept: &Swept, json: bool) -> anyhow::Result<()> {
         per_minute(*ran, *wall_s),
         count((*messages as f64 / wall_s) as u64)
     )?;
+    crate::commands::note_if_unoptimised();
     swept.gaps.iter().try_for_each(|gap| writeln!(out, "incomplete: {gap}"))?;
     if swept.interrupted && swept.gaps.is_empty() {
         match swept.seeds[1].saturating_sub(swept.seeds[0]) - ran {

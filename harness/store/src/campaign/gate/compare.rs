@@ -164,7 +164,7 @@ pub fn compare(
     }
     if !same_machine {
         report.notes.push(format!(
-            "metrics of real runs were not compared: the baseline was measured on another machine, {}",
+            "metrics of real runs were not compared: the baseline was measured with another kind of build or on another machine, {}",
             baseline.machine
         ));
     }
