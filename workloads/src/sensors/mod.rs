@@ -6,38 +6,37 @@
 
 pub mod checkers;
 mod plan;
+mod polling;
 pub(crate) mod rounds;
 
 use std::time::Duration;
 
 use ordalia_checker::{Checker, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
-use ordalia_history::Value;
+use ordalia_history::nanos;
 use ordalia_node::{Body, ErrorCode};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
 use plan::Plan;
+use polling::UntilCounterGrows;
 
 use crate::shared::settings::{key_text, retried, with_general};
 
 /// The minimum mean time between operations, whatever the rate: the sensors need time to apply the configuration.
 const LEAST_GAP_NS: u64 = 1_000_000_000;
 
-/// How long the sensors run with a short period before the counter is read.
-const CALM_NS: u64 = 11_000_000_000;
+/// How long the sensors run in the final phase before the counter is first read. With the reads and [`ARRIVAL`], this gives
+/// `sessions-kept` the three session timeouts without a fault that it needs for a verdict.
+const RECOVERY: Duration = Duration::from_millis(500);
 
 /// How soon a configured value must be in force without faults. The next heartbeat to a member of the ensemble comes
-/// much earlier. It is shorter than `CALM_NS`, so that some value is checked even if faults are frequent.
+/// much earlier.
 const ARRIVAL: Duration = Duration::from_secs(4);
 
-/// How soon a round must end without faults: the longest period, an expired session and an election. It is shorter than
-/// `CALM_NS` too.
+/// How soon a round must end without faults: the longest period, an expired session and an election.
 const ROUND: Duration = Duration::from_secs(10);
 
 /// The minimum number of rounds for a verdict. It is low because frequent faults leave time for few rounds.
 const LEAST_ROUNDS: usize = 3;
-
-/// How often the counter is read at the end.
-const READS: usize = 3;
 
 /// Separates the random numbers of the pace from those of the operations.
 const PACE_SEED: u64 = 0x7061_6365;
@@ -65,19 +64,20 @@ impl Workload for Sensors {
         Box::new(generators::stagger(self.gap_ns(), seed ^ PACE_SEED, client))
     }
 
+    /// The phase lasts only as long as the checkers need: about seven seconds if the sensors work. If the sensors stop, it
+    /// continues until `progress` can report that.
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
-        let read = || Op { f: "counter_read", key: None, value: Value::Null };
-        let reads = (0..READS).map(move |_| retried(read()));
-        let pause = || Box::new(generators::sleep(CALM_NS / 2));
-        // Sensors that lost their session in a late fault are back before the second value. So in every run some value
-        // is checked at all sensors.
-        let mut parts: Vec<Box<dyn Generator>> = vec![
+        let timeout_ns = nanos(ROUND + Duration::from_secs(1));
+        let parts: Vec<Box<dyn Generator>> = vec![
+            // Sensors that lost their session in a late fault come back while the first rounds pass.
             Box::new(retried(plan::short_period())),
-            pause(),
+            Box::new(generators::sleep(nanos(RECOVERY))),
+            Box::new(UntilCounterGrows::new(LEAST_ROUNDS, timeout_ns)),
+            // `configuration` checks this value at each sensor that is still active after the value was due.
             Box::new(retried(plan::second_short_period())),
-            pause(),
+            Box::new(generators::sleep(nanos(ARRIVAL))),
+            Box::new(UntilCounterGrows::new(2, timeout_ns)),
         ];
-        parts.extend(reads.map(|one| Box::new(one) as Box<dyn Generator>));
         Box::new(generators::on_threads(|thread| thread == 0, generators::phases(parts)))
     }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use ordalia_generator::generators::ClientGenerator;
-use ordalia_history::{Event, EventType, OpError, Process};
+use ordalia_generator::{Context, Next};
+use ordalia_history::{Event, EventType, OpError, Process, Value};
 use ordalia_node::Refusal;
 use ordalia_vocabulary::coordination::Stat;
 use serde_json::json;
@@ -116,4 +117,37 @@ fn each_operation_has_its_request_and_each_reply_its_outcome() {
     assert_eq!(outcome(&read, absent).1, json!(0));
     let lost = Reply::Lost(OpError::new("timeout"));
     assert_eq!(outcome(&read, lost).0, EventType::Fail);
+}
+
+/// Plays the final phase against a counter whose value is a function of the time. Returns the time of the last operation.
+fn final_phase_length(counter: impl Fn(Duration) -> u128) -> Duration {
+    let mut generator = sensors().final_phase(0);
+    let mut context = Context { time: 0, free: &[0], threads: 1 };
+    let mut last = Duration::ZERO;
+    loop {
+        match generator.next(&context) {
+            Next::Op { op, .. } => {
+                last = Duration::from_nanos(context.time);
+                generator.update(&context, &ended(&op, EventType::Invoke, Value::Null));
+                generator.update(&context, &ended(&op, EventType::Ok, json!(counter(last))));
+            }
+            Next::Pending { until } => context.time = until.unwrap(),
+            Next::Done => return last,
+        }
+    }
+}
+
+#[test]
+fn the_final_phase_of_working_sensors_is_just_long_enough_to_judge_their_sessions() {
+    let needed = 3 * checkers::SessionsKept::default().timeout;
+    let length = final_phase_length(|time| time.as_millis());
+    assert!(length > needed && length < needed + Duration::from_secs(1), "{length:?}");
+}
+
+#[test]
+fn the_final_phase_outlasts_the_time_limit_of_a_round_if_the_sensors_stop() {
+    for stop in [0, 1, 5, 6].map(Duration::from_secs) {
+        let length = final_phase_length(|time| time.min(stop).as_millis());
+        assert!(length > stop + ROUND, "{stop:?}: {length:?}");
+    }
 }
