@@ -28,10 +28,11 @@ fn main() -> ExitCode {
     {
         return run_node(listen.parse().unwrap(), data);
     }
-    ends_when_standard_input_ends();
-    ends_cleanly_on_sigterm();
-    ends_with_a_status_when_storage_is_damaged();
-    ExitCode::SUCCESS
+    ordalia_tiers::run_tests(&[
+        ("ends_when_standard_input_ends", ends_when_standard_input_ends),
+        ("ends_cleanly_on_sigterm", ends_cleanly_on_sigterm),
+        ("ends_with_a_status_when_storage_is_damaged", ends_with_a_status_when_storage_is_damaged),
+    ])
 }
 
 fn run_node(listen: SocketAddr, data: &str) -> ExitCode {

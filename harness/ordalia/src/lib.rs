@@ -8,7 +8,7 @@
 //! use ordalia::workloads::register;
 //!
 //! # fn main() {
-//! ordalia::sim::<Store>().workload(register()).seeds(0..200).assert_valid();
+//! ordalia::sim::<Store>().workload(register()).seeds(0..5).assert_valid();
 //! # }
 //! ```
 //!

@@ -168,10 +168,14 @@ fn main() -> ExitCode {
         ["node", ..] => return be_node::<Sensor>(&arguments),
         _ => {}
     }
-    node_events_are_merged_into_the_history();
-    a_panic_at_the_start_is_reported_and_the_run_is_kept();
-    mute::a_cluster_that_answers_no_client_is_found();
-    ExitCode::SUCCESS
+    ordalia_tiers::run_tests(&[
+        ("node_events_are_merged_into_the_history", node_events_are_merged_into_the_history),
+        (
+            "a_panic_at_the_start_is_reported_and_the_run_is_kept",
+            a_panic_at_the_start_is_reported_and_the_run_is_kept,
+        ),
+        ("mute::a_cluster_that_answers_no_client_is_found", mute::a_cluster_that_answers_no_client_is_found),
+    ])
 }
 
 /// What `ordalia node` does with these arguments.

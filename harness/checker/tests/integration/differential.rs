@@ -16,6 +16,7 @@ use ordalia_checker::models::{
     Counter, FifoQueue, Kv, Leader, MultiRegister, Register, Set, Stack, UnorderedQueue, VersionedRegister,
 };
 use ordalia_history::{OpError, Operation, Outcome};
+use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Map, Value, json};
@@ -273,6 +274,7 @@ fn exhaust<M: Model>(model: &M, alphabet: &[Operation], count: usize) {
     assert!(tried.legal > 50 && tried.illegal > 50, "{}: {tried:?}", model.name());
 }
 
+#[second_tier]
 #[test]
 fn all_small_histories_of_keys() {
     let alphabet = [
@@ -308,6 +310,7 @@ fn all_small_histories_of_leaders() {
     exhaust(&Leader, &[leads(1, 1), leads(1, 2), leads(2, 1), leads(2, 2)], 3);
 }
 
+#[second_tier]
 #[test]
 fn all_small_histories_of_the_other_models() {
     let (null, read) = (|| json!(null), |value| letter("read", json!(null), Ok(value)));

@@ -11,12 +11,14 @@ use ordalia_checker::linearizable::{
     Values, Wgl,
 };
 use ordalia_checker::models::{Fence, FencedLock, FencedLockOp, Mutex, MutexOp, ValueToken};
+use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
 use crate::support::{compare, compare_all, replay, search, shapes};
 
+#[second_tier]
 #[test]
 fn all_histories_of_four_calls_of_a_mutex() {
     let alphabet = [MutexOp::Acquire, MutexOp::Release, MutexOp::Refused];
@@ -104,6 +106,7 @@ fn check_core(calls: &[Call<FencedLockOp>], core: &[usize]) {
     }
 }
 
+#[second_tier]
 #[test]
 fn all_histories_of_three_calls_of_a_fenced_lock() {
     use FencedLockOp::{Acquire, CrashedAcquire, Held, NotHeld, Release};

@@ -1,5 +1,7 @@
 //! `run --aimed-reads`: a real node that may have missed a write is asked for it.
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{expect_in, json, latest, results};
 
 /// The clients of the leader that is cut off wait for their writes.
@@ -8,6 +10,7 @@ const LIGHT_LOAD: &str = "run raft-kv -n 3 --rules off --schedule cut.json -t 6s
 const CUT: &str = r#"{"version":1,"nodes":3,"faults":[
     {"id":0,"at_ms":500,"for_ms":5000,"kind":"partition","shape":"leader"}]}"#;
 
+#[second_tier]
 #[test]
 fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
     let results = results();
@@ -19,6 +22,7 @@ fn a_deposed_leader_is_asked_for_what_its_successor_has_written() {
     assert_eq!(json(&latest(results.path()).join("run.json"))["aimed_reads"], true);
 }
 
+#[second_tier]
 #[test]
 fn a_run_without_such_a_read_says_so() {
     let command = "run raft-kv -w set --faults none -t 1s -r 50 --aimed-reads --results .";

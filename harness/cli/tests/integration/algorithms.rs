@@ -5,6 +5,8 @@
 use std::fs;
 use std::path::Path;
 
+use ordalia_tiers::{nightly, second_tier};
+
 use crate::support::{ROOT, expect_in, json, results};
 
 /// Each target with one of its planted bugs.
@@ -36,6 +38,7 @@ fn run(command: &str, expected: i32) -> String {
     run_in(results().path(), command, expected)
 }
 
+#[nightly]
 #[test]
 fn each_target_is_valid_and_a_planted_bug_is_found() {
     for (target, bug) in TARGETS {
@@ -44,6 +47,7 @@ fn each_target_is_valid_and_a_planted_bug_is_found() {
     }
 }
 
+#[second_tier]
 #[test]
 fn the_failures_in_the_documents_happen() {
     let directories = ["targets", "targets/algorithms/src"]
@@ -78,6 +82,7 @@ fn every_deadlock_is_ended_before_a_request_times_out() {
     assert!(output.contains("\"txn-conflict\"") && !output.contains("\"abort\""), "{output}");
 }
 
+#[second_tier]
 #[test]
 fn the_page_of_findings_is_made_from_the_stored_results() {
     let page = fs::read_to_string(Path::new(ROOT).join("harness/docs/findings.md")).unwrap();

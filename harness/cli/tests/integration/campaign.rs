@@ -7,6 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Output, Stdio};
 use std::time::Duration;
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{assert_same_verdict_again, json, ordalia, ordalia_with, results, status, stderr_of};
 
 /// Writes the file of a campaign.
@@ -89,6 +91,7 @@ seeds = [5]
     assert!(summary["runs"][4]["metrics"]["ok"].as_u64().unwrap() > 0);
 }
 
+#[second_tier]
 #[test]
 fn a_killed_campaign_is_resumed() {
     let directory = results();
@@ -125,6 +128,7 @@ fn a_killed_campaign_is_resumed() {
     assert!(!stderr_of(&output).contains("resuming"), "{}", stderr_of(&output));
 }
 
+#[second_tier]
 #[test]
 fn a_real_run_of_a_killed_campaign_is_marked_and_repeated() {
     let directory = results();
@@ -183,6 +187,7 @@ fn a_journal_cannot_name_a_directory_outside_of_the_results() {
 }
 
 /// It checks all tests of the file, but no run begins after the budget.
+#[second_tier]
 #[test]
 fn the_campaign_of_planted_bugs_is_possible() {
     let directory = results();

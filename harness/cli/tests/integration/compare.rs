@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use ordalia_tiers::second_tier;
 use serde_json::{Value, json};
 
 use crate::support::{json as read, ordalia_with, results, status, stderr_of};
@@ -143,6 +144,7 @@ fn shape(value: &Value, path: &str, into: &mut BTreeSet<String>) {
     }
 }
 
+#[second_tier]
 #[test]
 fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let results = results();
@@ -196,6 +198,7 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     assert_eq!(found, golden, "the shape of compare.json:\n{found}");
 }
 
+#[second_tier]
 #[test]
 fn real_processes_are_compared_with_one_recorded_schedule() {
     let results = results();

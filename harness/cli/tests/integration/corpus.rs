@@ -15,7 +15,7 @@ use ordalia_checker::linearizable::{ALGORITHMS, LinearizabilityChecker};
 use ordalia_checker::{Budget, Certificate, History, Verdict, initial_value, linearizability_checker};
 use ordalia_history::{Format, Value, read, read_auto};
 
-use ordalia_tiers::needs;
+use ordalia_tiers::needs_variable;
 
 use crate::support;
 use crate::support::{ordalia_with, results, status, stderr_of};
@@ -105,7 +105,7 @@ fn for_each_row(mut judge: impl FnMut(&Path, &Row<'_>)) {
     }
 }
 
-#[needs("$ORDALIA_CORPUS")]
+#[needs_variable("ORDALIA_CORPUS")]
 #[test]
 fn the_format_of_recorded_histories_is_detected() {
     for_each_row(|path, row| {
@@ -117,7 +117,7 @@ fn the_format_of_recorded_histories_is_detected() {
     });
 }
 
-#[needs("$ORDALIA_CORPUS")]
+#[needs_variable("ORDALIA_CORPUS")]
 #[test]
 fn recorded_histories_have_the_expected_verdicts() {
     let mut checked = Vec::new();
@@ -148,7 +148,7 @@ fn recorded_histories_have_the_expected_verdicts() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-#[needs("$ORDALIA_CORPUS")]
+#[needs_variable("ORDALIA_CORPUS")]
 #[test]
 fn the_certificates_of_recorded_histories_are_correct() {
     let mut summary = String::new();
@@ -229,7 +229,7 @@ const WILD: &[(&str, &[&str], i32, &str)] = &[
     ("19_", &["--model", "register"], 2, "nothing was observed"),
 ];
 
-#[needs("$ORDALIA_CORPUS")]
+#[needs_variable("ORDALIA_CORPUS")]
 #[test]
 fn histories_of_bug_reports_have_the_expected_verdicts() {
     let directory = corpus().join("wild");
@@ -244,7 +244,7 @@ fn histories_of_bug_reports_have_the_expected_verdicts() {
     }
 }
 
-#[needs("$ORDALIA_CORPUS")]
+#[needs_variable("ORDALIA_CORPUS")]
 #[test]
 fn the_histories_of_elle_get_a_full_answer() {
     let expect = |command, status, text| support::expect_in(&corpus().join("elle"), command, status, text);

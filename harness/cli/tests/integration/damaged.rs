@@ -1,5 +1,5 @@
 //! Stored files can be damaged. Every value in them is replaced by impossible ones, one at a time. The result must be an
-//! error, or a run that ends; never a panic.
+//! error, or a run that ends; never a panic. The second tier tries a sample of the replacements, and `.ci/nightly` tries all.
 
 #[path = "../../src/catalog.rs"]
 mod catalog;
@@ -14,6 +14,7 @@ use ordalia::generator::WorkloadSettings;
 use ordalia::test::{SimTest, info_of};
 use ordalia_store::metrics::metrics_of;
 use ordalia_store::record::{RunDirectory, judge_directory};
+use ordalia_tiers::{nightly, second_tier};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -120,8 +121,30 @@ fn panics(run: impl FnOnce()) -> bool {
     catch_unwind(AssertUnwindSafe(run)).is_err()
 }
 
+/// The sample has one in this many replacements. The number is prime, so each impossible value has its turn.
+const SAMPLE_STEP: usize = 23;
+
+#[second_tier]
 #[test]
 fn a_damaged_simulated_test_is_refused_or_ends() {
+    damage_simulated_test(SAMPLE_STEP);
+}
+
+#[second_tier]
+#[test]
+fn damaged_files_of_a_run_are_errors_or_are_reported() {
+    damage_files_of_run(SAMPLE_STEP);
+}
+
+#[nightly]
+#[test]
+fn no_damaged_value_causes_a_panic() {
+    damage_simulated_test(1);
+    damage_files_of_run(1);
+}
+
+/// Tries one in `step` replacements in `sim.json`.
+fn damage_simulated_test(step: usize) {
     let (_results, directory) = run();
     let (catalog, file) = (
         catalog::systems().into_iter().fold(catalog::catalog(), ordalia::Catalog::system),
@@ -141,7 +164,7 @@ fn a_damaged_simulated_test_is_refused_or_ends() {
         json!({}),
     ];
     let (mut refused, mut panicked) = (0, Vec::new());
-    for (pointer, damaged) in damaged(&json(&file), usize::MAX, &hostile) {
+    for (pointer, damaged) in damaged(&json(&file), usize::MAX, &hostile).into_iter().step_by(step) {
         fs::write(&file, damaged.to_string()).unwrap();
         let run = || match SimTest::read(&catalog, &file) {
             Ok(test) => drop(test.check(&Budget::default()).unwrap()),
@@ -152,11 +175,11 @@ fn a_damaged_simulated_test_is_refused_or_ends() {
         }
     }
     assert!(panicked.is_empty(), "{panicked:#?}");
-    assert!(refused > 1_000, "{refused}");
+    assert!(refused > 1_000 / step, "{refused}");
 }
 
-#[test]
-fn damaged_files_of_a_run_are_errors_or_are_reported() {
+/// Tries one in `step` replacements in the other files of a run.
+fn damage_files_of_run(step: usize) {
     let (_results, directory) = run();
     read(&directory).unwrap();
     let hostile = [json!(null), json!(-1), json!(u64::MAX), json!(""), json!([])];
@@ -181,7 +204,7 @@ fn damaged_files_of_a_run_are_errors_or_are_reported() {
                 damaged.map(|(pointer, value)| (pointer, value.to_string())).collect()
             }
         };
-        for (pointer, text) in all {
+        for (pointer, text) in all.into_iter().step_by(step) {
             fs::write(&path, text).unwrap();
             if panics(|| drop(read(&directory))) {
                 panicked.push(format!("{name}: {pointer}"));

@@ -2,8 +2,11 @@
 
 use std::fs;
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{ordalia_with, results, status, stderr_of};
 
+#[second_tier]
 #[test]
 fn a_fault_without_effect_is_named_in_simulated_and_real_runs() {
     let results = results();

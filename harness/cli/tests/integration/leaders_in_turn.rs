@@ -1,9 +1,10 @@
 //! `run --leaders-in-turn`: each real node leads in the final phase.
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::support::{assert_same_verdict_again, expect_in, json, latest, results};
 
+#[second_tier]
 #[test]
 fn each_node_leads_and_the_history_has_the_cuts() {
     let results = results();
@@ -18,6 +19,7 @@ fn each_node_leads_and_the_history_has_the_cuts() {
     assert_same_verdict_again(&run);
 }
 
+#[second_tier]
 #[test]
 fn final_transactions_that_only_read_are_repeated_too() {
     let command = "run raft-kv -n 5 -w list-append --faults none -t 2s -r 50 --leaders-in-turn --seed 1";
@@ -39,6 +41,7 @@ fn a_run_whose_leader_is_never_replaced_is_unknown() {
     expect_in(results.path(), command, 2, "n1 stayed the leader, so no other node has shown its state");
 }
 
+#[second_tier]
 #[test]
 fn clusters_that_cannot_replace_a_leader_are_refused() {
     for (target, expected) in [

@@ -5,6 +5,8 @@ use std::fs::{self, File};
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{latest, ordalia, ordalia_with, results, sources, status, stderr_of};
 
 /// An invalid history: a read returns an old value.
@@ -35,6 +37,7 @@ fn statuses(args: &[&str]) -> [i32; 2] {
     })
 }
 
+#[second_tier]
 #[test]
 fn a_verdict_keeps_its_status_if_it_cannot_be_printed() {
     let directory = results();
@@ -80,6 +83,7 @@ fn without_threads(args: &[&str]) -> Output {
     ordalia().args(args).env("RUST_MIN_STACK", (1_u64 << 60).to_string()).output().unwrap()
 }
 
+#[second_tier]
 #[test]
 fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
     let directory = results();
@@ -108,6 +112,7 @@ fn threads_that_cannot_be_started_are_an_error_or_not_needed() {
     }
 }
 
+#[second_tier]
 #[test]
 fn too_few_files_are_no_wrong_usage() {
     let directory = results();

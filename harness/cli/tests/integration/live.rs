@@ -12,9 +12,11 @@ use ordalia::test::{SimTest, SimTests};
 use ordalia_history::verdict::{Budget, Checker, EvidenceFile, History, MINIMAL, Verdict};
 use ordalia_history::{Operation, Paired, Pairing, Process};
 use ordalia_store::plan::TestPlan;
+use ordalia_tiers::second_tier;
 
 use crate::support::{assert_same_verdict_again, expect_in, json, latest, processes_of, results};
 
+#[second_tier]
 #[test]
 fn the_first_stale_read_ends_a_long_run() {
     let results = results();

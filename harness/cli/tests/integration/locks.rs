@@ -6,6 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::thread::sleep;
 use std::time::Duration;
 
+use ordalia_tiers::second_tier;
 use serde_json::Value;
 
 use crate::support::{json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of};
@@ -30,6 +31,7 @@ fn history(run: &Path) -> Vec<Value> {
     text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
+#[second_tier]
 #[test]
 fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     let results = results();
@@ -52,6 +54,7 @@ fn a_run_under_way_is_neither_judged_nor_removed_and_keeps_its_history() {
     assert!(json(&run.join("node-events.json"))["merged"]["events"].as_u64() > Some(0));
 }
 
+#[second_tier]
 #[test]
 fn many_reports_of_a_killed_run_agree() {
     let results = results();

@@ -12,6 +12,7 @@ mod corpus;
 mod damaged;
 mod effects;
 mod elsewhere;
+mod end_to_end;
 mod gate;
 mod grpc;
 mod impostors;

@@ -6,6 +6,8 @@
 use std::fs;
 use std::path::Path;
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{ordalia_with, sources};
 
 const HARNESS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
@@ -85,6 +87,7 @@ fn spaced(name: &str) -> String {
     format!(" {} ", name.replace('-', " "))
 }
 
+#[second_tier]
 #[test]
 fn the_harness_names_no_target_and_no_term_of_a_workload() {
     let harness = Path::new(HARNESS).canonicalize().unwrap();

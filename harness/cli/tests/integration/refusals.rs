@@ -5,6 +5,8 @@ use std::fs;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{expect_in, json, latest, ordalia, ordalia_with, results, status, stderr_of};
 
 /// Runs with these arguments, and expects this status and these words in the error message.
@@ -225,6 +227,7 @@ fn results_that_cannot_be_written_give_status_255() {
     refused(&["run", "-t", "1s", "--results", file.to_str().unwrap()], 255, &["occupied"]);
 }
 
+#[second_tier]
 #[test]
 fn the_error_for_a_node_that_does_not_start_has_the_end_of_its_log() {
     let results = results();

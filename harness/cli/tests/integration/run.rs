@@ -6,10 +6,12 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use ordalia_tiers::second_tier;
 use serde_json::Value;
 
 use crate::support::{
-    assert_same_verdict_again, json, latest, ordalia, ordalia_with, processes_of, results, status, stderr_of,
+    assert_same_verdict_again, eventually, json, latest, ordalia, ordalia_with, processes_of, results,
+    status, stderr_of,
 };
 
 /// The operations of the load in order: kind, key and value of each invocation.
@@ -21,6 +23,7 @@ fn operations(run: &Path) -> Vec<(Value, Value, Value)> {
     load.map(|event| (event["f"].clone(), event["key"].clone(), event["value"].clone())).collect()
 }
 
+#[second_tier]
 #[test]
 fn a_run_stores_all_its_files_and_its_verdict() {
     let results = results();
@@ -56,6 +59,7 @@ fn a_run_stores_all_its_files_and_its_verdict() {
     assert_eq!(status(&checked), 0, "{}", String::from_utf8_lossy(&checked.stdout));
 }
 
+#[second_tier]
 #[test]
 fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
     let (first, second) = (results(), results());
@@ -79,6 +83,7 @@ fn parallel_runs_of_one_seed_have_the_same_schedule_and_operations() {
     assert_eq!(one[..common], other[..common]);
 }
 
+#[second_tier]
 #[test]
 fn stale_local_reads_are_found_and_explained() {
     let results = results();
@@ -101,6 +106,7 @@ fn stale_local_reads_are_found_and_explained() {
     assert_eq!(status(&checked), 1, "{}", stderr_of(&checked));
 }
 
+#[second_tier]
 #[test]
 fn nodes_end_with_a_killed_controller_and_its_files_are_kept() {
     let results = results();
@@ -117,17 +123,14 @@ fn nodes_end_with_a_killed_controller_and_its_files_are_kept() {
     assert_eq!(processes_of(results.path()).len(), 3);
     controller.kill().unwrap();
     controller.wait().unwrap();
-    let killed = Instant::now();
-    while !processes_of(results.path()).is_empty() {
-        assert!(killed.elapsed() < Duration::from_secs(2), "nodes are left two seconds after the kill");
-        sleep(Duration::from_millis(10));
-    }
+    eventually("the end of the nodes", || processes_of(results.path()).is_empty().then_some(()));
     assert!(recorded() >= 20_000);
     let report = ordalia_with(&["report", latest(results.path()).to_str().unwrap()]);
     assert_eq!(status(&report), 2, "an incomplete run must be unknown: {}", stderr_of(&report));
     assert_same_verdict_again(&latest(results.path()));
 }
 
+#[second_tier]
 #[test]
 fn an_interrupted_run_stops_cleanly_and_is_unknown() {
     let results = results();
@@ -151,6 +154,7 @@ fn an_interrupted_run_stops_cleanly_and_is_unknown() {
     assert_same_verdict_again(&latest(results.path()));
 }
 
+#[second_tier]
 #[test]
 fn a_seed_draws_the_options_of_the_simulator_and_the_same_test_again() {
     const SETTINGS: [&str; 8] =
@@ -174,6 +178,7 @@ fn a_seed_draws_the_options_of_the_simulator_and_the_same_test_again() {
     assert_eq!(run(&words), (drawn, faults, command.clone()));
 }
 
+#[second_tier]
 #[test]
 fn a_stored_run_is_repeated_with_the_same_settings_and_faults() {
     let results = results();

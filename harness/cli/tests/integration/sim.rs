@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use ordalia_tiers::second_tier;
+
 use crate::support::{assert_same_verdict_again, json, latest, ordalia_with, results, status, stderr_of};
 
 /// Runs `ordalia sim` with these arguments and a directory for results.
@@ -22,6 +24,7 @@ fn stored(results: &Path) -> PathBuf {
     fs::canonicalize(latest(results)).unwrap()
 }
 
+#[second_tier]
 #[test]
 fn the_same_seed_gives_the_same_run() {
     let (first, second, third) = (results(), results(), results());
@@ -56,6 +59,7 @@ fn the_same_seed_gives_the_same_run() {
     }
 }
 
+#[second_tier]
 #[test]
 fn checking_a_stored_run_again_does_not_change_its_verdict() {
     // The first reply after the faults takes longer than 1 ms.
@@ -132,6 +136,7 @@ fn a_sweep_can_end_after_some_time() {
     assert_eq!(summary["seeds"][1], summary["ran"]);
 }
 
+#[second_tier]
 #[test]
 fn a_failing_test_is_repeated_with_real_processes() {
     let directory = results();
@@ -144,6 +149,7 @@ fn a_failing_test_is_repeated_with_real_processes() {
     assert!(stderr_of(&output).contains("of 2 runs"), "{}", stderr_of(&output));
 }
 
+#[second_tier]
 #[test]
 fn a_sweep_without_a_bug_is_valid_and_deterministic() {
     let directory = results();

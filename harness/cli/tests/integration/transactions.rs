@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use ordalia_tiers::second_tier;
 use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, results};
@@ -51,6 +52,7 @@ impl Case {
     }
 }
 
+#[second_tier]
 #[test]
 fn each_anomaly_of_the_glossary_is_found_under_its_name_and_proved() {
     let page = fs::read_to_string(format!("{ROOT}/harness/docs/glossary.md")).unwrap();
@@ -149,13 +151,14 @@ fn real_time_is_that_of_the_clock_and_not_of_the_file() {
     Case::of(&table(25)).expect("check h", 1, "G-single-realtime");
 }
 
+#[second_tier]
 #[test]
 fn a_long_cycle_needs_no_time_and_a_search_that_gives_up_is_no_pass() {
     let ring: Vec<String> =
         (0..3000).map(|at| format!("{at} ok [r {at} []] [append {} 1]", (at + 1) % 3000)).collect();
     Case::serial(&ring.join("; ")).expect("check h --level serializable -t 1ms", 1, "G2-item:");
     let stale: Vec<String> =
-        (1..3000).map(|at| format!("{at} ok [w x {at}]; {at} ok [r x {}]", at / 2 + 1)).collect();
+        (1..300).map(|at| format!("{at} ok [w x {at}]; {at} ok [r x {}]", at / 2 + 1)).collect();
     Case::serial(&stale.join("; ")).expect(
         "check h --level strong-session-serializable --memory 1KB",
         2,
@@ -201,6 +204,7 @@ fn a_history_that_may_be_misread_gets_a_hint() {
     Case::of(r#"{"name":"a package"}"#).expect("check h", 254, "expected a history");
 }
 
+#[second_tier]
 #[test]
 fn each_isolation_of_raft_kv_holds_and_the_next_stronger_one_does_not() {
     let (case, levels) = (

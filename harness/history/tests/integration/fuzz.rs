@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 
 use ordalia_history::edn::Keys;
 use ordalia_history::{Event, Format, Sink, edn, jsonl, pair, read, read_auto, read_with};
+use ordalia_tiers::second_tier;
 
 const SAMPLES: [&str; 4] = [
     r##"; a register
@@ -212,6 +213,7 @@ fn trials(mut enough: impl FnMut(u64) -> bool) -> (u64, u64) {
     (done, held)
 }
 
+#[second_tier]
 #[test]
 fn damaged_files_are_errors_or_read_consistently() {
     let (done, held) = trials(|done| done == 4000);

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use ordalia::catalog::{MakeWorkload, WorkloadEntry};
 use ordalia::workloads::register;
+use ordalia_tiers::second_tier;
 use store::Store;
 
 /// The message with which a test fails.
@@ -107,6 +108,7 @@ fn a_target_that_was_not_built_names_its_feature() {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_node_runs_as_a_real_process() {
     let test =

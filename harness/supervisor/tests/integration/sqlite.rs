@@ -1,7 +1,7 @@
 //! SQLite keeps every commit under its safe settings, whatever a power loss takes.
 
 use ordalia_supervisor::Loss;
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::machine::Machine;
 
@@ -46,8 +46,8 @@ fn commits_are_lost_only_without_syncs() {
     assert_eq!(losses("WAL", "OFF", 1), 1);
 }
 
+#[nightly]
 #[test]
-#[ignore = "it takes a minute; .ci/nightly runs it"]
 fn soak() {
     assert_eq!([losses("WAL", "EXTRA", 300), losses("DELETE", "EXTRA", 300)], [0, 0]);
 }

@@ -1,59 +1,81 @@
-//! An attribute for tests that need programs which may not be installed.
+//! Attributes that put a test into the second tier, or into the nightly run.
 //!
-//! A test cannot tell `cargo test` at run time that it was skipped: it can only pass or fail. So this is decided when the test
-//! is compiled.
+//! | attribute | tier | run by |
+//! |---|---|---|
+//! | none | first | `cargo test` |
+//! | [`second_tier`] or [`needs`] | second | `.ci/second-tier`; `cargo test` reports the test as ignored |
+//! | [`nightly`] | nightly | `.ci/nightly tests` |
+//! | `#[ignore = "…"]` | none | the command in the reason; soak tests need a release build |
 
 use std::env;
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, ExitCode};
 
-use proc_macro::TokenStream;
+use libtest_mimic::{Arguments, Trial};
+pub use ordalia_tiers_macros::{needs, needs_variable, nightly, second_tier};
 
-/// With this variable nothing is ignored, so a test fails if its program is missing. CI sets it.
-const DEMAND: &str = "ORDALIA_DEMAND_REAL";
+/// Runs named tests of the first tier in a test program that has `harness = false`, such as a program that is also its own
+/// node. The program gets the command line of an ordinary test program, which nextest needs to list the tests.
+pub fn run_tests(tests: &[(&str, fn())]) -> ExitCode {
+    let mut trials = Vec::new();
+    for &(name, test) in tests {
+        trials.push(Trial::test(name, move || {
+            test();
+            Ok(())
+        }));
+    }
+    let arguments = Arguments { test_threads: Some(1), ..Arguments::from_args() };
+    libtest_mimic::run(&arguments, trials).exit_code()
+}
 
-/// Marks a test as ignored unless the machine has all that the test needs: `#[needs("python3 curl")]`.
+/// Checks that this machine meets the requirements of a test, which are separated by spaces.
 ///
-/// | word | what must exist |
+/// | requirement | what must exist |
 /// |---|---|
-/// | `python3` | a program in `PATH`, or in an `sbin` beside it |
+/// | `python3` | a program in `PATH`, or in an `sbin` beside a directory of `PATH` |
 /// | `/usr/share/java/server.jar` | a file |
-/// | `$NAME` | an environment variable; this is never demanded |
 /// | `root` | the user root, or `sudo` without a password |
 /// | `namespaces` | the permission to create user, network and PID namespaces |
 ///
-/// Cargo does not notice that a program was installed later. `ORDALIA_DEMAND_REAL=1 cargo test` compiles and runs all tests.
-#[proc_macro_attribute]
-pub fn needs(words: TokenStream, test: TokenStream) -> TokenStream {
-    let words = words.to_string();
-    let words = words.trim_matches('"').split_whitespace();
-    let is_demanded = |word: &str| env::var_os(DEMAND).is_some() && !word.starts_with('$');
-    let missing = Vec::from_iter(words.clone().filter(|word| !is_demanded(word) && !exists(word)));
-    // Cargo compiles a crate again if a variable that it reads has changed.
-    let variables = words.filter_map(|word| word.strip_prefix('$')).chain([DEMAND]);
-    let mut code: String =
-        variables.map(|name| format!("const _: Option<&str> = option_env!({name:?});")).collect();
-    if !missing.is_empty() {
-        code += &format!("#[ignore = {:?}]", format!("needs {}", missing.join(", ")));
+/// # Panics
+/// Panics if a requirement is not met. The message names each such requirement and its remedy.
+#[track_caller]
+pub fn require(requirements: &str) {
+    let mut problems = Vec::new();
+    for requirement in requirements.split_whitespace() {
+        if !is_met(requirement) {
+            problems.push(format!("this test needs {requirement}; {}", remedy(requirement)));
+        }
     }
-    code.parse::<TokenStream>().into_iter().chain([test]).collect()
+    assert!(problems.is_empty(), "{}", problems.join("\n"));
 }
 
-fn exists(word: &str) -> bool {
-    match word {
-        "namespaces" => {
-            let output = Command::new("unshare").args(["-Urnpf", "--mount-proc", "true"]).output();
-            output.is_ok_and(|output| output.status.success())
-        }
-        "root" => {
-            let output = Command::new("sh").args(["-c", r#"[ "$(id -u)" = 0 ] || sudo -n true"#]).output();
-            output.is_ok_and(|output| output.status.success())
-        }
-        _ if word.starts_with('$') => env::var_os(&word[1..]).is_some(),
-        _ if word.starts_with('/') => Path::new(word).exists(),
-        _ => env::split_paths(&env::var_os("PATH").unwrap_or_default())
-            .any(|bin| bin.join(word).is_file() || bin.with_file_name("sbin").join(word).is_file()),
+fn is_met(requirement: &str) -> bool {
+    match requirement {
+        "namespaces" => succeeds("unshare -Urnpf --mount-proc true"),
+        "root" => succeeds(r#"[ "$(id -u)" = 0 ] || sudo -n true"#),
+        file if file.starts_with('/') => Path::new(file).exists(),
+        program => is_installed(program),
     }
+}
+
+fn remedy(requirement: &str) -> &'static str {
+    match requirement {
+        "namespaces" => "run the test where `unshare -Urn true` succeeds, such as in a privileged container",
+        "root" => "run the test as root, or as a user with `sudo` without a password",
+        _ => "install it with the command `.ci/install`",
+    }
+}
+
+fn succeeds(script: &str) -> bool {
+    let output = Command::new("/bin/sh").args(["-c", script]).output();
+    output.is_ok_and(|output| output.status.success())
+}
+
+fn is_installed(program: &str) -> bool {
+    let path = env::var_os("PATH").unwrap_or_default();
+    env::split_paths(&path)
+        .any(|bin| bin.join(program).is_file() || bin.with_file_name("sbin").join(program).is_file())
 }
 
 #[cfg(test)]
@@ -61,8 +83,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn programs_files_and_variables_are_looked_for() {
-        assert_eq!(["sh", "/proc", "$PATH"].map(exists), [true; 3]);
-        assert_eq!(["no-such-program", "/no/such/file", "$NO_SUCH_VARIABLE"].map(exists), [false; 3]);
+    fn installed_programs_and_existing_files_are_accepted() {
+        require("sh /proc");
+    }
+
+    #[test]
+    #[should_panic(expected = "needs no-such-program; install it with the command `.ci/install`")]
+    fn a_missing_program_is_named_with_the_command_that_installs_it() {
+        require("sh no-such-program");
+    }
+
+    #[test]
+    #[should_panic(expected = "needs /no/such/file")]
+    fn a_missing_file_is_named() {
+        require("/no/such/file");
     }
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use ordalia_coordination::{Answer, Request};
 use ordalia_node::{Body, ErrorCode, Key, NodeId, Refusal, Ticket, Time, Value};
+use ordalia_tiers::second_tier;
 use ordalia_vocabulary::recipes::{RecipeAnswer, RecipeRequest as Ask};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -265,6 +266,7 @@ fn trial(seed: u64) -> Outcomes {
     trial.outcomes
 }
 
+#[second_tier]
 #[test]
 fn guarantees_hold_under_faults() {
     let mut oks: BTreeMap<String, usize> = BTreeMap::new();
@@ -389,6 +391,7 @@ fn isolated_after(
 
 /// An isolated agent notices that by a time-out or by the suspension of its session. In both cases the write may have
 /// been executed, so the error must be indefinite.
+#[second_tier]
 #[test]
 fn writes_of_an_isolated_agent_have_an_unknown_outcome() {
     let owner = || "a".to_owned();

@@ -6,6 +6,7 @@ use ordalia_coordination::Coordination;
 use ordalia_generator::WorkloadInfo;
 use ordalia_sim::testing::regression;
 use ordalia_sim::{SimSettings, Watch, simulate};
+use ordalia_tiers::second_tier;
 use serde_json::Value;
 
 /// A stored test.
@@ -55,11 +56,13 @@ fn a_quiet_owner_keeps_its_session_while_others_keep_the_agent_busy() {
     assert_valid("quiet-owner");
 }
 
+#[second_tier]
 #[test]
 fn the_probe_waits_for_a_node_that_is_slow_because_its_peer_stays_down() {
     assert_valid("slow-probe");
 }
 
+#[second_tier]
 #[test]
 fn a_relayed_write_that_arrives_again_after_a_restart_is_not_executed_again() {
     let faults = r#"{"version":1,"nodes":5,"faults":[

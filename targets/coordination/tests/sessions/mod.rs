@@ -12,6 +12,7 @@ use ordalia_coordination::tree::command::{Query, View};
 use ordalia_coordination::{Message, Request};
 use ordalia_node::{NodeId, Refusal, Ticket, Time, Value};
 use ordalia_raft::StateMachine;
+use ordalia_tiers::second_tier;
 use ordalia_vocabulary::coordination::{
     Change, CoordinationAnswer, CoordinationRequest as Ask, Event, SessionNumber, WatchMode,
 };
@@ -225,6 +226,7 @@ fn trial(seed: u64, options: &[(&str, &str)], bugs: &[&str]) -> (Option<String>,
     (trial.violation(), events, ended)
 }
 
+#[second_tier]
 #[test]
 fn guarantees_hold_under_faults() {
     for options in [&[][..], &[("reads", "lease")], &[("reads", "local")]] {

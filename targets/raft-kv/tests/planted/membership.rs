@@ -9,6 +9,7 @@ use ordalia_nemesis::{
 use ordalia_node::{FaultModel, Node, NodeId};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_tiers::second_tier;
 
 /// What is checked, in addition to the history.
 #[derive(Clone, Copy, PartialEq)]
@@ -65,6 +66,7 @@ fn first_violated(bug: &str, checked: Checked) -> String {
     first.map_or("nothing".to_owned(), |finding| finding.property)
 }
 
+#[second_tier]
 #[test]
 fn nodes_without_a_bug_are_valid_while_the_members_change() {
     for faults in ["membership,kill,partition,loss,duplicate,reorder,triggers", "split-change"] {

@@ -12,6 +12,7 @@ use ordalia_nemesis::{Profile, Subject, generate_for};
 use ordalia_node::{FaultModel, Node};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
+use ordalia_tiers::second_tier;
 
 /// Runs the test with this seed. Some of its faults happen during elections.
 fn run(
@@ -75,6 +76,7 @@ fn a_node_reports_the_rule_that_it_breaks() {
     }
 }
 
+#[second_tier]
 #[test]
 fn nodes_without_a_bug_violate_no_invariant() {
     for reads in ["read-index", "lease"] {
@@ -82,6 +84,7 @@ fn nodes_without_a_bug_violate_no_invariant() {
     }
 }
 
+#[second_tier]
 #[test]
 fn reads_are_linearizable_while_the_leadership_is_transferred() {
     for (seed, reads) in (0..20).zip(["read-index", "lease"].into_iter().cycle()) {

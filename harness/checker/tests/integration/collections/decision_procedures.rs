@@ -10,6 +10,7 @@ use ordalia_checker::linearizable::{
 use ordalia_checker::models::{
     Buffer, BufferOp, Counter, CounterOp, Discipline, FifoQueue, Set, Stack, UnorderedQueue,
 };
+use ordalia_tiers::second_tier;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
@@ -288,6 +289,7 @@ fn scattered<D: Discipline>() {
     assert!(tally.abstained == 0 && tally.legal > 150 && tally.illegal > 150, "{tally:?}");
 }
 
+#[second_tier]
 #[test]
 fn scattered_histories_of_buffers() {
     scattered::<ordalia_checker::models::Fifo>();

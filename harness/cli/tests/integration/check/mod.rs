@@ -14,6 +14,7 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use ordalia_checker::linearizable::MODELS;
+use ordalia_tiers::second_tier;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -110,6 +111,7 @@ fn only_the_checker_for_linearizability_writes_proofs() {
     assert!(status == 1 && stdout.matches("--html FILE writes a page").count() == 1, "{stdout}");
 }
 
+#[second_tier]
 #[test]
 fn the_list_of_checkers_says_which_ones_check_accepts() {
     let listed = String::from_utf8(ordalia_with(&["list", "checkers"]).stdout).unwrap();
@@ -128,6 +130,7 @@ fn the_list_of_checkers_says_which_ones_check_accepts() {
     assert!(!listed.contains("former"), "{listed}");
 }
 
+#[second_tier]
 #[test]
 fn an_interrupted_check_is_unknown() {
     // Forty concurrent appends, and a read that no order of them explains.

@@ -1,6 +1,6 @@
 //! Nodes as the services of a Compose file.
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use super::{Lab, random_times};
 
@@ -66,8 +66,8 @@ fn a_compose_file_without_a_description_leads_to_a_finding_or_a_clear_error() {
 }
 
 #[needs("root podman podman-compose runc nft java redis-server /usr/share/java/zookeeper.jar")]
+#[nightly]
 #[test]
-#[ignore = "for .ci/nightly: it takes a minute"]
 fn the_sensor_barrier_runs_on_zookeeper_and_redis_in_containers() {
     let mut lab = example("sensors", "/usr/lib/jvm/default-java /usr/share/java /usr/bin/redis-server");
     let run = "ordalia run sensor-barrier --ensemble compose.yaml --sink redis -t 15s --faults kill,pause,partition --seed 1";
@@ -77,8 +77,8 @@ fn the_sensor_barrier_runs_on_zookeeper_and_redis_in_containers() {
 }
 
 #[needs("root podman podman-compose runc nft etcd")]
+#[nightly]
 #[test]
-#[ignore = "for .ci/nightly: it takes five minutes"]
 fn nothing_is_left_after_30_kills_at_random_moments() {
     let mut lab = example("etcd", "/usr/bin/etcd");
     for seconds in random_times(30, 12.0) {

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use ordalia_runner::placement::LEASE;
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use super::{Lab, random_times};
 use crate::support::{expect_in, results};
@@ -13,14 +13,15 @@ const ENDLESS: &str =
     "raft-kv --hosts a,b,c -t 10m -r 50 --faults partition,delay,pause,kill --fault-interval 300ms";
 
 #[needs("root sshd ssh nft etcd etcdctl")]
+#[nightly]
 #[test]
 fn etcd_on_hosts_is_valid_unless_its_reads_are_serializable() {
     Lab::with("hosts").check_etcd("etcd --hosts a,b,c");
 }
 
 #[needs("root sshd ssh nft etcd etcdctl iptables-nft")]
+#[nightly]
 #[test]
-#[ignore = "for .ci/nightly: the other tests of etcd have these faults too"]
 fn so_it_is_here_under_the_same_schedule() {
     Lab::with("hosts").check_etcd("etcd");
 }
@@ -158,8 +159,8 @@ fn nothing_is_left_when_the_controller_or_an_agent_is_killed_or_the_link_is_cut(
 }
 
 #[needs("root sshd ssh nft")]
+#[nightly]
 #[test]
-#[ignore = "for .ci/nightly: it takes five minutes"]
 fn nor_after_30_kills_and_10_cuts_at_random_moments() {
     let mut lab = Lab::with("hosts");
     for (round, seconds) in random_times(40, 8.0).enumerate() {

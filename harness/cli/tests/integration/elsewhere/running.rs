@@ -97,9 +97,10 @@ fn a_cut_counts_only_if_its_test_fails_and_shows_the_stale_reads_of_a_replica() 
     let firewall = "table inet firewall { set cut { type ipv4_addr; }; chain in { type filter hook input priority 0; ip saddr @cut drop; }; }";
     lab.run(&format!("sh start 2; for host in a b; do ip netns exec $host nft '{firewall}'; done"));
     lab.wait_until("redis-cli -h 10.88.0.12 get k0 | grep mine");
-    let cut = r#"{"id":0,"at_ms":200,"for_ms":1000,"kind":"partition","shape":"one","links":[["n1","n2"],["n2","n1"]]}"#;
+    let cut = r#"{"id":0,"at_ms":200,"for_ms":7000,"kind":"partition","shape":"one","links":[["n1","n2"],["n2","n1"]]}"#;
     lab.write("cut.json", &format!(r#"{{"version":1,"nodes":2,"faults":[{cut}]}}"#));
-    run(&mut lab, BOTH, "-t 3s --schedule cut.json", 1, "INVALID");
+    // The cut takes several logins with ssh, and the load must outlast them.
+    run(&mut lab, BOTH, "-t 8s --schedule cut.json", 1, "INVALID");
     assert_eq!(lab.effective_faults(), 1);
     lab.expect("ip netns exec a nft list ruleset | grep elements", 1, "");
     lab.write("live.toml", &format!("{FILE}{}", BOTH.replace("ssh {host} nft", "true")));

@@ -29,6 +29,7 @@ use ordalia_node::{Group, Node, NodeInfo, Topology};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sensor_barrier::SensorBarrier;
 use ordalia_sim::{Latency, SimSettings, Simulate, Watch, simulate};
+use ordalia_tiers::second_tier;
 
 /// The pairs in which the impostor is a correct system.
 const CORRECT: [(&str, &[Defect]); 4] = [
@@ -122,41 +123,49 @@ fn assert_is_caught(defect: Defect) {
 }
 
 /// Otherwise the other tests would pass for the wrong reason.
+#[second_tier]
 #[test]
 fn without_a_defect_every_workload_is_valid() {
     assert_is_caught(Defect::None);
 }
 
+#[second_tier]
 #[test]
 fn a_system_that_stores_nothing_is_not_valid() {
     assert_is_caught(Defect::StoresNothing);
 }
 
+#[second_tier]
 #[test]
 fn a_system_that_refuses_all_writes_is_not_valid() {
     assert_is_caught(Defect::RefusesWrites);
 }
 
+#[second_tier]
 #[test]
 fn a_system_with_constant_answers_is_not_valid() {
     assert_is_caught(Defect::Constant);
 }
 
+#[second_tier]
 #[test]
 fn a_system_that_echoes_its_requests_is_not_valid() {
     assert_is_caught(Defect::Echoes);
 }
 
+#[second_tier]
 #[test]
 fn a_node_that_is_read_only_after_its_restart_is_not_valid() {
     assert_is_caught(Defect::ReadOnlyAfterRestart);
 }
 
+#[second_tier]
 #[test]
 fn a_node_that_hangs_is_not_valid() {
     assert_is_caught(Defect::Hangs);
 }
 
+#[second_tier]
 #[test]
 fn a_node_that_hangs_after_its_restart_is_named() {
     let verdict = verdict(ordalia_workloads::find("register").unwrap(), Defect::HangsAfterRestart);

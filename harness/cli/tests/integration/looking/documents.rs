@@ -9,7 +9,7 @@ use std::process::Command;
 
 use tempfile::TempDir;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::support::{ROOT, expect_in, results};
 
@@ -88,6 +88,7 @@ fn so_do_those_of_the_readme_and_the_other_introductions() {
 }
 
 /// The other pages have measurements that take hours, and files of the reader.
+#[second_tier]
 #[test]
 fn the_flags_on_all_other_pages_exist() {
     let entries =
@@ -105,6 +106,7 @@ fn the_flags_on_all_other_pages_exist() {
     }
 }
 
+#[second_tier]
 #[test]
 fn the_reference_is_that_of_the_program() {
     let reference = expect_in(Path::new(ROOT), "man --markdown", 0, "");

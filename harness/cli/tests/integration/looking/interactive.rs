@@ -3,11 +3,12 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::looking::start;
 use crate::support::{Background, assert_same_verdict_again, expect_in, ordalia, processes_of, results};
 
+#[second_tier]
 #[test]
 fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
     let directory = results();
@@ -33,6 +34,7 @@ fn what_is_not_possible_is_explained_and_the_cluster_goes_on() {
     assert_same_verdict_again(&directory.path().join("results/latest"));
 }
 
+#[second_tier]
 #[test]
 fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
     let directory = results();
@@ -50,6 +52,7 @@ fn the_http_endpoints_answer_only_under_a_name_of_this_machine() {
     }
 }
 
+#[second_tier]
 #[test]
 fn the_http_status_shows_the_state_machine_and_the_log_length_of_the_node() {
     let directory = results();
@@ -87,6 +90,7 @@ fn a_store_of_texts_is_not_blamed_for_what_a_text_cannot_say() {
     }
 }
 
+#[second_tier]
 #[test]
 fn of_many_faults_the_one_that_still_lasts_is_named_first() {
     let directory = results();

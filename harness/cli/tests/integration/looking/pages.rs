@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::looking::documents::run_page;
 use crate::looking::start;
@@ -13,7 +13,21 @@ const HOSTILE: &str = "</script></pre><script>window.hacked=1</script><img src=x
 
 #[needs("chromium node redis-server")]
 #[test]
+fn each_kind_of_page_works_in_a_browser() {
+    check_pages(
+        "raft-kv.register|interactive|sensor-barrier.*index|list-append.*index|comparisons/[^/]+/index|campaigns",
+    );
+}
+
+#[needs("chromium node redis-server")]
+#[nightly]
+#[test]
 fn the_pages_work_in_a_browser() {
+    check_pages(".");
+}
+
+/// Checks the pages of the server, and the stored pages whose paths match a regular expression.
+fn check_pages(pattern: &str) {
     let directory = run_page("harness/docs/gallery/README.md");
     let expect = |command: &str, status| expect_in(directory.path(), command, status, "");
     let (mut up, _) = start(directory.path(), "up raft-kv -n 3 --reads local");
@@ -34,6 +48,7 @@ fn the_pages_work_in_a_browser() {
     expect("campaign c.toml", 0);
     let (_server, url) = start(directory.path(), "serve --port 0");
     let checks = format!("{ROOT}/harness/cli/tests/integration/looking/browser/pages.mjs");
-    let output = Command::new("node").args([&checks, &url]).current_dir(&directory).output().unwrap();
+    let output =
+        Command::new("node").args([&checks, &url, pattern]).current_dir(&directory).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&[output.stdout, output.stderr].concat()));
 }

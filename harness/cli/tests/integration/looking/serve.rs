@@ -5,6 +5,8 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::os::unix::fs::symlink;
 
+use ordalia_tiers::second_tier;
+
 use crate::looking::start;
 use crate::support::{expect_in, results};
 
@@ -25,6 +27,7 @@ pub fn expect(url: &str, path: &str, header: &str, status: u16, text: &str) {
     );
 }
 
+#[second_tier]
 #[test]
 fn only_files_of_the_results_are_served_whatever_is_asked() {
     let directory = results();
@@ -75,6 +78,7 @@ fn only_files_of_the_results_are_served_whatever_is_asked() {
     expect(&url, "/run?name=latest", "", 200, "follows the run");
 }
 
+#[second_tier]
 #[test]
 fn beyond_loopback_a_token_is_needed() {
     let directory = results();

@@ -5,7 +5,7 @@ use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::looking::{serve, start};
 use crate::support::{ROOT, command_in, expect_in, json, results, sources};
@@ -85,6 +85,7 @@ impl Scene {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     let scene = Scene::new();
@@ -125,6 +126,7 @@ fn a_report_replaces_what_it_writes_and_leaves_out_what_it_cannot_trust() {
     }
 }
 
+#[second_tier]
 #[test]
 fn what_a_command_needs_must_be_a_regular_file() {
     let scene = Scene::new();
@@ -161,6 +163,7 @@ fn what_a_command_needs_must_be_a_regular_file() {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
     let directory = results();
@@ -182,6 +185,7 @@ fn a_run_that_was_not_made_here_is_repeated_only_with_consent() {
     assert!(directory.path().join("built").exists());
 }
 
+#[second_tier]
 #[test]
 fn a_run_of_an_older_version_is_named_as_such() {
     let scene = Scene::new();
@@ -215,6 +219,7 @@ fn a_flooded_log_keeps_its_start_and_its_end() {
     assert!(log[..mark["bytes"].as_u64().unwrap() as usize].contains("Ready to accept connections"));
 }
 
+#[second_tier]
 #[test]
 fn the_readers_of_stored_results_open_files_only_through_confined_paths() {
     let mut all = Vec::new();

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 
 use nix::pty::openpty;
 use nix::sys::termios::{LocalFlags, tcgetattr};
+use ordalia_tiers::second_tier;
 use tempfile::TempDir;
 
 use crate::support::{Background, eventually, expect_in, json, results};
@@ -90,6 +91,7 @@ impl Terminal {
     }
 }
 
+#[second_tier]
 #[test]
 fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
     let mut terminal = Terminal::run("run raft-kv -n 3 -r 200 -t 10m --faults none", "C.UTF-8", "");
@@ -118,6 +120,7 @@ fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
     );
 }
 
+#[second_tier]
 #[test]
 fn a_sweep_needs_no_colours_and_no_utf_8_and_ends_at_ctrl_c() {
     let mut terminal = Terminal::run(
@@ -132,6 +135,7 @@ fn a_sweep_needs_no_colours_and_no_utf_8_and_ends_at_ctrl_c() {
     assert_eq!(terminal.ended(), 1);
 }
 
+#[second_tier]
 #[test]
 fn a_terminated_program_restores_the_terminal() {
     let mut terminal = Terminal::run("run echo -t 10m -r 10 --faults none", "C", "");

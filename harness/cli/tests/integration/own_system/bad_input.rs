@@ -3,7 +3,7 @@
 use std::fs;
 use std::net::TcpListener;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::support::{ROOT, expect_in, results};
 
@@ -56,6 +56,7 @@ fn a_mistake_is_shown_with_its_line_and_a_suggestion() {
     refused(("", "options.seed.default = '1'"), 254, "--seed");
 }
 
+#[second_tier]
 #[test]
 fn a_node_that_does_not_come_up_is_explained() {
     refused(("python3", "./absent"), 254, "absent: No such file");

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{ROOT, expect_in, results};
@@ -153,6 +153,7 @@ fn data_that_could_be_more_than_the_data_of_the_node_is_refused() {
 }
 
 /// The schedule has each kind that a host or a supervisor carries out.
+#[second_tier]
 #[test]
 fn one_schedule_runs_in_the_simulator_and_on_built_in_nodes() {
     let faults = [
@@ -180,6 +181,7 @@ fn one_schedule_runs_in_the_simulator_and_on_built_in_nodes() {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_crash_stays_explained_if_another_fault_keeps_its_node_down_beyond_it() {
     let (directory, n2) = (results(), r#""targets":{"nodes":["n2"]}"#);

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::own_system::expect;
 use crate::support::{ROOT, expect_in, json, results};
@@ -74,6 +74,7 @@ fn the_cas_of_the_javascript_server_is_not_atomic_and_that_of_its_twin_is() {
 }
 
 #[needs("python3 node go cargo")]
+#[nightly]
 #[test]
 fn the_clients_in_all_languages_pass_the_check() {
     for language in ["python", "javascript", "go", "rust"] {

@@ -5,7 +5,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::support::{expect_in, results};
 
@@ -120,6 +120,7 @@ fn a_target_may_declare_nodes_that_do_not_serve() {
     );
 }
 
+#[second_tier]
 #[test]
 fn a_history_in_which_every_write_failed_is_unknown() {
     let history = |writes: u64| {

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::own_system::expect;
 use crate::support::{expect_in, json, results};
@@ -60,6 +60,7 @@ fn tests_are_repeated_until_one_is_not_valid() {
     assert!(!said.contains("seed 8;"), "{said}");
 }
 
+#[second_tier]
 #[test]
 fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
     for (flag, rate) in [("-r 400", 400.0), ("-r max", 50.0)] {
@@ -74,6 +75,7 @@ fn a_run_has_the_given_rate_and_records_the_one_that_it_had() {
     }
 }
 
+#[second_tier]
 #[test]
 fn our_own_node_is_such_a_program() {
     let directory = results();
@@ -83,6 +85,7 @@ fn our_own_node_is_such_a_program() {
     assert!(directory.path().join("results/latest/report/space-time.html").is_file());
 }
 
+#[second_tier]
 #[test]
 fn the_same_requests_can_go_over_tcp() {
     let directory = results();

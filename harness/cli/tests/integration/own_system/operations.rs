@@ -4,7 +4,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{expect_in, json, ordalia, results, status};
@@ -194,6 +194,7 @@ fn packets_that_never_reach_the_queue_prove_nothing() {
     assert_eq!([run_with("/bin/true"), run_with("/bin/false")], [2, 254]);
 }
 
+#[second_tier]
 #[test]
 fn built_in_nodes_are_upgraded_from_another_executable() {
     let directory = results();

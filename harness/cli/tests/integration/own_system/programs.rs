@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly, second_tier};
 
 use crate::support::{ROOT, expect_in, results};
 
@@ -36,8 +36,8 @@ fn the_tests_of_the_package_pass() {
     pytest("tests");
 }
 
+#[nightly]
 #[test]
-#[ignore = "for .ci/nightly, which installs PostgreSQL, psycopg and MinIO: it takes two minutes"]
 fn each_example_finds_its_bug_and_passes_its_twin() {
     pytest("examples");
 }
@@ -60,6 +60,7 @@ fn the_model_in_go_judges_like_the_built_in_one() {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_workload_needs_a_judge_and_a_client_of_its_own() {
     let directory = results();

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 use tempfile::TempDir;
 
 use crate::support::{Background, ROOT, eventually, expect_in, json, ordalia, results};
@@ -155,6 +155,7 @@ fn an_interrupted_search_is_unknown_and_goes_on() {
     assert!(said.contains("with an effect: pause") && !journal().unwrap().exists(), "{said}");
 }
 
+#[second_tier]
 #[test]
 fn sequences_of_faults_need_the_election_timeout_of_the_file() {
     let directory = example();
@@ -175,6 +176,7 @@ fn sequences_of_faults_need_the_election_timeout_of_the_file() {
     }
 }
 
+#[second_tier]
 #[test]
 fn tests_that_share_files_do_not_run_side_by_side() {
     let directory = example();
@@ -187,6 +189,7 @@ fn tests_that_share_files_do_not_run_side_by_side() {
     expect_in(directory.path(), "search python-kv.toml -j 2", 254, "--jobs: expected 1");
 }
 
+#[second_tier]
 #[test]
 fn a_simulated_run_is_shrunk_by_the_simulator() {
     let directory = results();

@@ -4,29 +4,25 @@ use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use serde_json::Value;
 use tempfile::TempDir;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, nightly};
 
 use crate::own_system::expect;
 use crate::support::{Background, ROOT, eventually, results, status, stderr_of};
 
 const NOBODY: u32 = 65_534;
 
-/// A directory with the program, which any user may use. Only one exists at a time, so that a small machine is not overloaded.
+/// A directory with the program, which any user may use.
 struct Home {
     directory: TempDir,
-    _alone: MutexGuard<'static, ()>,
 }
 
 impl Home {
     fn new() -> Self {
-        static MACHINE: Mutex<()> = Mutex::new(());
-        let home =
-            Self { _alone: MACHINE.lock().unwrap_or_else(PoisonError::into_inner), directory: results() };
+        let home = Self { directory: results() };
         fs::set_permissions(&home.directory, Permissions::from_mode(0o777)).unwrap();
         // Not in this process: a fork of another test would keep the file open, and then it could not be executed.
         let files = [env!("CARGO_BIN_EXE_ordalia"), &format!("{ROOT}/targets/systems/schedules")];
@@ -125,6 +121,7 @@ fn etcd_replaces_a_member_during_a_partition() {
 
 /// The leader's own reads can be stale despite a sync; `targets/systems/README.md` has that finding.
 #[needs("namespaces java /usr/share/java/zookeeper.jar")]
+#[nightly]
 #[test]
 fn reads_at_followers_of_zookeeper_need_a_sync() {
     let home = Home::new();
@@ -151,6 +148,7 @@ fn redis_loses_a_second_of_writes_at_a_power_loss() {
 }
 
 #[needs("namespaces redis-server")]
+#[nightly]
 #[test]
 fn a_primary_of_redis_that_is_cut_off_loses_writes() {
     let test = "--schedule schedules/cut-primary.json -t 12s -r 200";
@@ -177,6 +175,7 @@ fn repeatable_read_of_postgres_has_write_skew() {
 }
 
 #[needs("namespaces pg_ctlcluster")]
+#[nightly]
 #[test]
 fn an_asynchronous_standby_of_postgres_loses_commits() {
     let test = "-n 2 --failover on -w set --schedule schedules/lose-primary.json -t 9s -r 200";

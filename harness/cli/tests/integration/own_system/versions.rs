@@ -4,7 +4,7 @@ use std::fs;
 
 use tempfile::TempDir;
 
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::own_system::expect;
 use crate::support::{ROOT, expect_in, results};
@@ -40,6 +40,7 @@ fn a_new_version_with_the_same_value_is_a_conflict_and_no_failed_precondition() 
     assert!(history.contains("txn-conflict") && history.contains("precondition-failed"));
 }
 
+#[second_tier]
 #[test]
 fn a_version_must_be_both_read_and_sent() {
     for (change, text) in [

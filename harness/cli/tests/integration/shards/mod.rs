@@ -7,6 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use ordalia_tiers::second_tier;
 use serde_json::Value;
 use tempfile::TempDir;
 
@@ -65,6 +66,7 @@ fn printed(here: &Path, command: &str, varying: &[&str]) -> (i32, Value) {
 
 const VARYING: [&str; 3] = ["started", "wall_ms", "directory"];
 
+#[second_tier]
 #[test]
 fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     let targets = "target = [\"raft-kv\", \"raft-kv --bug ack-before-commit\"]\nseeds = \"0..4\"";
@@ -97,6 +99,7 @@ fn a_merged_campaign_is_that_of_one_machine_and_has_its_failing_runs() {
     assert!(said.contains("is not copied"), "{said}");
 }
 
+#[second_tier]
 #[test]
 fn missing_damaged_and_foreign_shards_never_give_valid() {
     let directory = campaign("", "target = \"raft-kv\"\nseeds = \"0..2\"");
@@ -135,6 +138,7 @@ fn program_with_another_build_id() -> Vec<u8> {
     program
 }
 
+#[second_tier]
 #[test]
 fn another_build_is_refused() {
     let directory = campaign("", "target = \"raft-kv\"\nseeds = \"0..2\"\n[slurm]\nshards = 2");
@@ -162,6 +166,7 @@ fn another_build_is_refused() {
     other("merge sweep", 254, "it needs the build");
 }
 
+#[second_tier]
 #[test]
 fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
     let real = "[[include]]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"3s\"\nseeds = 5";
@@ -184,6 +189,7 @@ fn a_killed_shard_is_resumed_and_uploads_no_valid_run() {
     assert!(!set.join("runs").exists() && fs::read_dir(set.join("work")).unwrap().next().is_none());
 }
 
+#[second_tier]
 #[test]
 fn tests_that_were_published_are_not_resumed() {
     let directory = campaign("", "target = \"raft-kv --bug any-vote\"\nseeds = \"0..2\"");
@@ -198,6 +204,7 @@ fn tests_that_were_published_are_not_resumed() {
     assert!(said.contains("2 runs, 0 already done") && said.contains("already has a result"), "{said}");
 }
 
+#[second_tier]
 #[test]
 fn a_merged_sweep_is_that_of_one_machine() {
     let varying = ["wall_s", "virtual_s"];
@@ -215,6 +222,7 @@ fn a_merged_sweep_is_that_of_one_machine() {
     }
 }
 
+#[second_tier]
 #[test]
 fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
     let directory = campaign("", "target = \"raft-kv\"\nseeds = \"0..4\"");
@@ -240,6 +248,7 @@ fn a_merged_gate_is_that_of_one_machine_and_fails_without_a_shard() {
     }
 }
 
+#[second_tier]
 #[test]
 fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     let real = "[[include]]\nmode = \"real\"\ntarget = \"raft-kv\"\nnodes = 3\nfaults = \"none\"\ntime-limit = \"1s\"\nseeds = 5";
@@ -256,6 +265,7 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     expect_in(here, "merge results", 1, "availability got worse");
 }
 
+#[second_tier]
 #[test]
 fn a_merged_comparison_is_that_of_one_machine() {
     let directory = results();
@@ -277,6 +287,7 @@ fn a_merged_comparison_is_that_of_one_machine() {
     expect_in(here, "merge 2 --results lost", 2, "there are no runs to compare");
 }
 
+#[second_tier]
 #[test]
 fn wrong_flags_are_refused_before_anything_runs() {
     let directory = campaign(

@@ -11,7 +11,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement};
-use ordalia_tiers::needs;
+use ordalia_tiers::{needs, second_tier};
 
 use crate::placement::support::{Cluster, DEADLINE, eventually, numbers_in_log, one, runs, script};
 
@@ -46,6 +46,7 @@ fn controller() {
     });
 }
 
+#[second_tier]
 #[test]
 fn all_processes_end_within_two_seconds_after_the_controller_is_killed() {
     let root = tempfile::tempdir().unwrap();

@@ -14,6 +14,7 @@ use histories::{Txn, events, mutate, random, stamp};
 use ordalia_checker::transactions::{Analysis, Builder, Certificate, Level};
 use ordalia_history::Event;
 use ordalia_history::verdict::{Budget, Verdict};
+use ordalia_tiers::second_tier;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -117,6 +118,7 @@ fn all_histories_of_two_transactions() {
     [[0, 1], [10, 11], [0, 10]].into_iter().for_each(|keys| exhaust(2, keys));
 }
 
+#[second_tier]
 #[test]
 fn random_and_mutated_histories() {
     sample(1_500, false);
@@ -127,6 +129,7 @@ fn random_histories_with_commit_timestamps() {
     sample(300, true);
 }
 
+#[second_tier]
 #[test]
 fn long_searches_end_with_a_certificate() {
     for mut rng in (0..60).map(ChaCha8Rng::seed_from_u64) {

@@ -1,4 +1,4 @@
-// Checks the pages in ./results, and those of the server whose address is the argument.
+// Checks the pages of the server whose address is the first argument, and those in ./results that match the second.
 // With SCREENSHOTS=DIRECTORY it also writes the pictures of the gallery.
 
 import { execSync } from "node:child_process";
@@ -6,6 +6,7 @@ import { writeFileSync } from "node:fs";
 import { close, display, loading, open, press, problems, read, send } from "./chromium.mjs";
 
 const server = process.argv[2];
+const pattern = new RegExp(process.argv[3]);
 const files = execSync("find results -name '*.html'", { encoding: "utf8" }).trim().split("\n").sort();
 const demand = (holds, what) => holds || problems.push(what);
 const range = () => read("document.getElementById('range').textContent");
@@ -87,7 +88,7 @@ async function list() {
 // The probe must see a defect where there is one.
 await open("data:text/html,<main><p>one</p><p style='margin-top:-2em'>two</p></main>");
 demand((await read("probe.defects()")).length === 1 && files.length > 25, "the test has no power");
-for (const file of files) {
+for (const file of files.filter((file) => pattern.test(file))) {
   const isReal = file.includes("/report/") && !file.includes(".sim/");
   const more = file.endsWith("index.html") ? report : isReal ? undefined : file.endsWith("space-time.html") ? diagram : timeline;
   await check(`file://${process.cwd()}/${file}`, more, !isReal);
