@@ -47,12 +47,14 @@ pub(super) fn writable_sources<'s>(service: &'s Value, volumes: Option<&Value>) 
     let mut sources = Vec::new();
     for mount in list(service, "volumes") {
         let Some(source) = writable_source(mount) else { continue };
+        // A directory can have the same name as a declared volume.
+        let is_bind = mount.get("type").is_some_and(|kind| kind != "volume") || source.starts_with('.');
         let outlasts_run = match volumes.and_then(|volumes| volumes.get(source)) {
             // Options of the driver can bind a named volume to a directory or to a network share.
             Some(volume) => is_external(volume) || volume.get("driver_opts").is_some(),
             None => true,
         };
-        if outlasts_run {
+        if is_bind || outlasts_run {
             sources.push(source);
         }
     }
@@ -71,7 +73,7 @@ fn writable_source(mount: &Value) -> Option<&str> {
         return None;
     }
     // A variable may contain a colon itself, as in `${DATA:-./data}`, or expand to the whole mount.
-    if text.starts_with('$') {
+    if text.contains('$') {
         return Some(text);
     }
     let (source, _target) = text.split_once(':')?;
@@ -81,7 +83,8 @@ fn writable_source(mount: &Value) -> Option<&str> {
 /// Returns true if a mount in the short syntax has the option `ro`, as in `./conf:/conf:ro,z`.
 fn is_read_only(mount: &str) -> bool {
     let Some((_, options)) = mount.rsplit_once(':') else { return false };
-    options.split(',').any(|option| option == "ro")
+    let has = |wanted: &str| options.split(',').any(|option| option == wanted);
+    has("ro") && !has("rw")
 }
 
 /// Returns true if the declaration of a volume says that the volume exists outside of the project.
@@ -100,7 +103,8 @@ mod tests {
     use super::*;
 
     fn count(service: &Value) -> usize {
-        let volumes = json!({"own": null, "shared": {"external": true}, "bound": {"driver_opts": {}}});
+        let volumes =
+            json!({"own": null, ".own": null, "shared": {"external": true}, "bound": {"driver_opts": {}}});
         hazards("db", service, Some(&volumes)).len()
     }
 
@@ -118,6 +122,14 @@ mod tests {
         }
         assert_eq!(count(&json!({"volumes": [{"type": "bind", "source": ".", "target": "/app"}]})), 1);
         assert_eq!(count(&json!({"volumes_from": ["container:mine"]})), 1);
+    }
+
+    #[test]
+    fn a_bind_mount_that_looks_private_or_read_only_is_a_hazard() {
+        for mount in [".own:/data", "./${REST}", "./data:/data:ro,rw"] {
+            assert_eq!(count(&json!({ "volumes": [mount] })), 1, "{mount}");
+        }
+        assert_eq!(count(&json!({"volumes": [{"type": "bind", "source": "own", "target": "/data"}]})), 1);
     }
 
     #[test]
