@@ -1,18 +1,13 @@
 //! Tests with installed systems: ZooKeeper and etcd.
 
 use std::fs;
-use std::sync::{Mutex, PoisonError};
 
 use ordalia_tiers::needs;
 
 use crate::support::{latest, ordalia_with, results, status, stderr_of};
 
-/// Only one of these tests runs at a time, because two systems would overload a small machine.
-static MACHINE: Mutex<()> = Mutex::new(());
-
 /// Runs a command that needs a system, and returns its status and output.
 fn with_system(args: &[&str]) -> (i32, String) {
-    let _alone = MACHINE.lock().unwrap_or_else(PoisonError::into_inner);
     let output = ordalia_with(args);
     let said = stderr_of(&output) + &String::from_utf8_lossy(&output.stdout);
     (status(&output), said)
