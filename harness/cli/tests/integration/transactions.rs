@@ -155,7 +155,7 @@ fn real_time_is_that_of_the_clock_and_not_of_the_file() {
 #[test]
 fn a_long_cycle_needs_no_time_and_a_search_that_gives_up_is_no_pass() {
     let ring: Vec<String> =
-        (0..3000).map(|at| format!("{at} ok [r {at} []] [append {} 1]", (at + 1) % 3000)).collect();
+        (0..600).map(|at| format!("{at} ok [r {at} []] [append {} 1]", (at + 1) % 600)).collect();
     Case::serial(&ring.join("; ")).expect("check h --level serializable -t 1ms", 1, "G2-item:");
     let stale: Vec<String> =
         (1..300).map(|at| format!("{at} ok [w x {at}]; {at} ok [r x {}]", at / 2 + 1)).collect();

@@ -170,7 +170,8 @@ fn repeatable_read_of_mariadb_loses_updates() {
 #[needs("namespaces pg_ctlcluster")]
 #[test]
 fn repeatable_read_of_postgres_has_write_skew() {
-    let test = "-w write-skew --level serializable --faults none -t 2s -r max -c 10 --keys 2";
+    // With more clients, the serializable twin aborts so many transactions that its verdict can be unknown.
+    let test = "-w write-skew --level serializable --faults none -t 3s -r max -c 4 --keys 2";
     finding("postgres", ["--isolation repeatable-read", "--isolation serializable"], test, "G2-item");
 }
 
