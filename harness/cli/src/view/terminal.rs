@@ -88,13 +88,14 @@ mod tests {
     use std::process::{Command, Stdio};
 
     /// The test runs itself in a pseudo-terminal.
+    #[ordalia_tiers::needs("script")]
     #[test]
     fn a_panic_restores_the_terminal_and_is_shown() {
         if std::env::var_os("IN_TERMINAL").is_some() {
             let _view = crate::view::View::new("test", false);
             panic!("on purpose");
         }
-        let inner = "stty rows 24 cols 80; \"$IN_TERMINAL\" a_panic_restores --nocapture; stty -a";
+        let inner = "stty rows 24 cols 80; \"$IN_TERMINAL\" a_panic_restores --ignored --nocapture; stty -a";
         let mut script = Command::new("script");
         script.args(["-qc", inner, "/dev/null"]).env("IN_TERMINAL", std::env::current_exe().unwrap());
         let said = script
