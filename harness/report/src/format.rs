@@ -87,6 +87,13 @@ pub fn precise_time(ns: u64) -> String {
     format!("{}.{:06} s", ns / 1_000_000_000, ns % 1_000_000_000 / 1_000)
 }
 
+/// Two times of a run, in nanoseconds: `from 0.560 s to 0.812 s`, or `at 0.560 s` if they are in the same millisecond.
+pub fn interval(start_ns: u64, end_ns: u64) -> String {
+    let start = time(start_ns);
+    let end = time(end_ns);
+    if start == end { format!("at {start}") } else { format!("from {start} to {end}") }
+}
+
 /// A text with a full stop, and with a capital unless it begins with a name such as `n1`.
 pub(crate) fn sentence(text: &str) -> String {
     let mut text = format!("{}.", text.trim_end_matches('.'));
@@ -110,6 +117,12 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn an_interval_within_a_millisecond_is_one_time() {
+        assert_eq!(interval(560_000_000, 812_000_000), "from 0.560 s to 0.812 s");
+        assert_eq!(interval(560_000_000, 560_300_000), "at 0.560 s");
+    }
 
     #[test]
     fn strings_that_look_like_other_values_keep_their_quotes() {

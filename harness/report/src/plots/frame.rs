@@ -153,10 +153,11 @@ impl Frame {
             if is_crowded && !pixels.insert((&fault.kind, left as u32, right as u32)) {
                 continue;
             }
-            let healed =
-                fault.end_ns.map_or("never healed".to_owned(), |end| format!("to {}", format::time(end)));
-            let hint =
-                format!("#{} {} from {} {healed}", fault.fault, fault.label, format::time(fault.start_ns));
+            let interval = match fault.end_ns {
+                Some(end_ns) => format::interval(fault.start_ns, end_ns),
+                None => format!("from {} never healed", format::time(fault.start_ns)),
+            };
+            let hint = format!("#{} {} {interval}", fault.fault, fault.label);
             let label = format::shorten(&fault.label, 40);
             spans.push(Span { left, right, label, short: format!("#{}", fault.fault) });
             frame.bands.push(Band {

@@ -65,10 +65,10 @@ fn bar(frame: &Frame, segment: &Segment, y: f64) -> Markup {
     let width = (right - left).max(1.0);
     let number = segment.term.map(|term| term.to_string()).unwrap_or_default();
     let term = segment.term.map(|term| format!(", term {term}")).unwrap_or_default();
-    let (from, to) = (format::time(segment.start_ns), format::time(segment.end_ns));
+    let interval = format::interval(segment.start_ns, segment.end_ns);
     html! {
         rect x=(px(left)) y=(px(y)) width=(px(width)) height=(ROW - 8.0) fill=(fill.hex()) rx="2" {
-            title { (name) (term) ", " (from) " to " (to) }
+            title { (name) (term) ", " (interval) }
         }
         @if !number.is_empty() && text_width(&number, SMALL) + 6.0 <= width {
             text x=(px(left + 4.0)) y=(px(y + ROW / 2.0)) font-size=(SMALL) fill=(ink.hex())

@@ -67,10 +67,10 @@ fn each_activity_and_pass_is_drawn() {
     assert_eq!((count(&svg, "measuring-undone", "rect"), count(&svg, "waiting-undone", "rect")), (2, 1));
     assert_eq!(count(&svg, "cut-short", "path"), 2);
     assert!(group(&svg, "passed").contains("n3 passed round 4 at 3.238 s, counter 23"));
-    assert!(group(&svg, "measuring").contains("n1, round 1: measured 21.75, 0.104 s to 0.557 s"));
+    assert!(group(&svg, "measuring").contains("n1, round 1: measured 21.75, from 0.104 s to 0.557 s"));
     assert!(
         group(&svg, "measuring-undone")
-            .contains("n2, round 6: measured until it crashed, 4.108 s to 4.600 s")
+            .contains("n2, round 6: measured until it crashed, from 4.108 s to 4.600 s")
     );
     assert!(close.is_none(), "twelve rounds need no detailed plot");
     assert!(page.contains("id=\"rounds\"") && page.contains("href=\"#rounds\""));
@@ -81,14 +81,14 @@ fn each_activity_and_pass_is_drawn() {
 fn leaders_releases_and_absences_are_drawn() {
     let (_, svg, _) = drawn(&synthetic::five(), None);
     let leaders = group(&svg, "leader");
-    assert!(leaders.contains("n2 leads epoch 1, 0.060 s to 4.600 s"), "{leaders}");
-    assert!(leaders.contains("n4 leads epoch 2, 5.500 s to"), "{leaders}");
+    assert!(leaders.contains("n2 leads epoch 1, from 0.060 s to 4.600 s"), "{leaders}");
+    assert!(leaders.contains("n4 leads epoch 2, from 5.500 s to"), "{leaders}");
     assert_eq!((count(&svg, "leader", "rect"), count(&svg, "leadership", "path")), (2, 2));
     assert_eq!((count(&svg, "release", "path"), count(&svg, "released-by", "circle")), (12, 12));
     assert_eq!(count(&svg, "round", "text"), 12);
     let absent = group(&svg, "absent");
-    assert!(absent.contains("n2: down, 4.600 s to 5.420 s"), "{absent}");
-    assert!(absent.contains("n5: without a session, 9.250 s to 9.600 s"), "{absent}");
+    assert!(absent.contains("n2: down, from 4.600 s to 5.420 s"), "{absent}");
+    assert!(absent.contains("n5: without a session, from 9.250 s to 9.600 s"), "{absent}");
     assert!(absent.contains("n5: its session expired at 9.250 s"), "{absent}");
     assert!(svg.contains("partition n5 | n1 n2 n3 n4") && svg.contains("kill n2"));
 }

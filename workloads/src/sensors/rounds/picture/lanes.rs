@@ -147,7 +147,7 @@ fn bars(
 /// The tooltip of a bar.
 fn tooltip(lane: &Lane<'_>, bar: &Bar) -> String {
     let name = format::shorten(lane.name, 40);
-    let (from, to) = (format::time(bar.start_ns), format::time(bar.end_ns));
+    let interval = format::interval(bar.start_ns, bar.end_ns);
     let round = bar.round;
     let value = bar.value.map(|value| format!(" {}", decimal(value))).unwrap_or_default();
     let what = match (bar.activity, bar.ending) {
@@ -160,7 +160,7 @@ fn tooltip(lane: &Lane<'_>, bar: &Bar) -> String {
         (Activity::Waiting, Ending::Unknown) => "waited, outcome unknown".to_owned(),
         (Activity::Waiting, Ending::Crashed) => "waited until it crashed".to_owned(),
     };
-    format!("{name}, round {round}: {what}, {from} to {to}")
+    format!("{name}, round {round}: {what}, {interval}")
 }
 
 /// The tooltip of a lane whose bars have none.
@@ -290,8 +290,8 @@ fn absence_tooltip(lane: &Lane<'_>, absence: &Absence) -> String {
         AbsenceKind::Down => "down",
         AbsenceKind::NoSession => "without a session",
     };
-    let (from, to) = (format::time(absence.start_ns), format::time(absence.end_ns));
-    format!("{}: {why}, {from} to {to}", format::shorten(lane.name, 40))
+    let interval = format::interval(absence.start_ns, absence.end_ns);
+    format!("{}: {why}, {interval}", format::shorten(lane.name, 40))
 }
 
 /// A frame around the activities with a violation.

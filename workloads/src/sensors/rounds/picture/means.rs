@@ -188,10 +188,10 @@ fn tooltip(one: &Compared<'_>) -> String {
 fn attempt_tooltip(rounds: &Rounds, attempt: &Attempt) -> String {
     let how = if attempt.ending == Ending::Failed { "failed" } else { "has an unknown outcome" };
     let name = format::shorten(rounds.name(attempt.sensor), 40);
-    let (from, to) = (format::time(attempt.start_ns), format::time(attempt.end_ns));
+    let interval = format::interval(attempt.start_ns, attempt.end_ns);
     let error = format::shorten(&attempt.error, 120);
     format!(
-        "round {}: the post of {} by {name} from {from} to {to} {how}: {error}",
+        "round {}: the post of {} by {name} {interval} {how}: {error}",
         attempt.round,
         decimal(attempt.mean)
     )

@@ -108,8 +108,8 @@ fn leadership_text(rounds: &Rounds, leadership: &Leadership, left: f64, width: f
 /// The tooltip of a leadership.
 fn leadership_tooltip(rounds: &Rounds, leadership: &Leadership) -> String {
     let name = format::shorten(rounds.name(leadership.sensor), 40);
-    let (from, to) = (format::time(leadership.start_ns), format::time(leadership.end_ns));
-    format!("{name} leads epoch {}, {from} to {to}", leadership.epoch)
+    let interval = format::interval(leadership.start_ns, leadership.end_ns);
+    format!("{name} leads epoch {}, {interval}", leadership.epoch)
 }
 
 /// A vertical line for each release, with the number of the round at the top.
