@@ -47,7 +47,7 @@ fn each_target_is_valid_and_a_planted_bug_is_found() {
     }
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn the_failures_in_the_documents_happen() {
     let directories = ["targets", "targets/algorithms/src"]

@@ -109,7 +109,16 @@ fn the_harness_names_no_target_and_no_term_of_a_workload() {
         let text = fs::read_to_string(file).unwrap();
         // Tests are at the end of a file.
         let lines = text.lines().take_while(|line| line.trim() != "#[cfg(test)]");
+        // Splitting each line into words is slow, and most files have no part of any name.
+        let lower_case = text.to_lowercase();
+        let mut first_words =
+            Vec::from_iter(names.iter().filter_map(|(_, own)| own.split_whitespace().next()));
+        first_words.retain(|word| lower_case.contains(word));
         for (at, line) in lines.enumerate() {
+            let lower_case = line.to_lowercase();
+            if !first_words.iter().any(|word| lower_case.contains(word)) {
+                continue;
+            }
             let words = words(line);
             let is_allowed =
                 |name: &str| ALLOWED.iter().any(|(word, at, _)| *word == name && path.starts_with(at));

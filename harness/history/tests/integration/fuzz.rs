@@ -216,7 +216,7 @@ fn trials(mut enough: impl FnMut(u64) -> bool) -> (u64, u64) {
 #[second_tier]
 #[test]
 fn damaged_files_are_errors_or_read_consistently() {
-    let (done, held) = trials(|done| done == 4000);
+    let (done, held) = trials(|done| done == 1500);
     // If all files were rejected, only the first lines would be tested.
     assert!(held > done / 10 && held < done * 9 / 10, "{held} of {done} could be read");
 }

@@ -5,7 +5,7 @@ use ordalia_checker::{Budget, TestVerdict, Verdict};
 use ordalia_coordination::Coordination;
 use ordalia_nemesis::Schedule;
 use ordalia_sim::{SimSettings, Watch, simulate};
-use ordalia_tiers::second_tier;
+use ordalia_tiers::nightly;
 
 /// The verdict on a short test.
 fn judge(workload: &str, seed: u64, bugs: &[&str], invariants: bool) -> TestVerdict {
@@ -22,7 +22,7 @@ fn judge(workload: &str, seed: u64, bugs: &[&str], invariants: bool) -> TestVerd
     run.judge(&settings, workload.as_ref(), &Budget::default()).unwrap()
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn correct_nodes_are_valid() {
     for workload in ["store", "transfer", "versions", "nodes", "sequence", "events", "synced", "tree"] {

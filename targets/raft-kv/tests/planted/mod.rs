@@ -12,7 +12,7 @@ use ordalia_nemesis::{Profile, Subject, generate_for};
 use ordalia_node::{FaultModel, Node};
 use ordalia_raft_kv::RaftKv;
 use ordalia_sim::{SimRun, SimSettings, Watch, simulate};
-use ordalia_tiers::second_tier;
+use ordalia_tiers::{nightly, second_tier};
 
 /// Runs the test with this seed. Some of its faults happen during elections.
 fn run(
@@ -76,7 +76,7 @@ fn a_node_reports_the_rule_that_it_breaks() {
     }
 }
 
-#[second_tier]
+#[nightly]
 #[test]
 fn nodes_without_a_bug_violate_no_invariant() {
     for reads in ["read-index", "lease"] {
