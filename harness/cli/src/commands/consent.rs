@@ -35,10 +35,16 @@ pub fn ask_unless_made_here(
 
 /// Asks the user, unless `yes` is given. `condition` says when they may add that flag.
 fn confirm(yes: bool, condition: &str) -> Result<(), Failure> {
-    match yes || io::stdin().is_terminal() && is_confirmed(io::stdin().lock())? {
-        true => Ok(()),
-        false => Err(Failure::usage(format!("nothing was run; {condition}, add --yes"))),
+    if yes {
+        return Ok(());
     }
+    if io::stdin().is_terminal() {
+        note!("Run this with your permissions? [y/N]");
+        if is_confirmed(io::stdin().lock())? {
+            return Ok(());
+        }
+    }
+    Err(Failure::usage(format!("nothing was run; {condition}, add --yes")))
 }
 
 /// Shows the model and the checkers that judge a run and asks the user, unless the run was made here. With `yes` it only shows them.
@@ -89,9 +95,8 @@ fn show_target_file(catalog: &Catalog, name: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Asks the question and reads the answer. Anything but a clear yes is a no.
+/// Reads the answer to the question. Anything but a clear yes is a no.
 fn is_confirmed(mut terminal: impl BufRead) -> io::Result<bool> {
-    note!("Run this with your permissions? [y/N]");
     let mut answer = String::new();
     terminal.read_line(&mut answer)?;
     Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))

@@ -423,12 +423,12 @@ impl Check<'_> {
         self.demand(
             protocol != Protocol::Exec || self.file.client.command.is_some(),
             &["client"],
-            "expected the command of the client",
+            "expected the `command` of the client, because its protocol is exec",
         )?;
         self.demand(
             !self.file.operations().is_empty(),
             &["client"],
-            "expected at least one request, such as [requests.read]",
+            "expected at least one request, such as `read`, in the table `requests` beside `client`",
         )?;
         for Entry { keys, .. } in &self.entries {
             let fits = match keys[..] {
