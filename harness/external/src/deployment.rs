@@ -95,7 +95,7 @@ fn names(site: &Site, node: NodeId) -> Values {
             named([("host", &host_of(address)), (KNOWN_AS, address)])
         }
         Site::Containers(project) => {
-            let own = &project.nodes[node.index()];
+            let own = &project.settings.nodes[node.index()];
             named([(KNOWN_AS, &format!("{}:{}", own.service, own.port.unwrap_or_default()))])
         }
         Site::Here | Site::Hosts(_) => Values::new(),

@@ -46,7 +46,7 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
                 format!("{node} on {}", split_host(&plan.hosts[index]).0),
                 on_host(plan, start, has_link_faults),
             ),
-            Site::Containers(project) if index < project.nodes.len() => {
+            Site::Containers(project) if index < project.settings.nodes.len() => {
                 in_container(project, node, has_link_faults)
             }
             Site::Running(plan) => at_address(plan, node),
@@ -65,11 +65,16 @@ pub fn dry_run(target: &dyn Target, settings: &TestSettings) -> Result<Vec<Secti
     let faults =
         Section { heading: "faults".to_owned(), lines: settings.schedule.faults.iter().map(fault).collect() };
     let mut sections = Vec::from_iter(places.iter().map(of_node));
-    let hazards = site.hazards();
-    if !hazards.is_empty() {
-        sections.push(Section { heading: "needs your consent".to_owned(), lines: hazards });
+    let notes = site.notes();
+    if !notes.is_empty() {
+        sections.push(Section { heading: "before the test".to_owned(), lines: notes });
     }
     sections.push(faults);
+    let hazards = site.hazards();
+    if !hazards.is_empty() {
+        let heading = "needs your consent, in a terminal or with --yes".to_owned();
+        sections.push(Section { heading, lines: hazards });
+    }
     Ok(sections)
 }
 
@@ -137,13 +142,15 @@ fn on_host(plan: &HostsPlan, start: String, has_link_faults: bool) -> Vec<String
 fn in_container(project: &Project, node: NodeId, has_link_faults: bool) -> (String, Vec<String>) {
     let mut lines = vec![format!(
         "create and start it with the other services of {}, as a new project with a new network",
-        project.file.display()
+        project.settings.file.display()
     )];
     lines.extend(
         has_link_faults.then(|| "as root or with sudo, add nft tables in its network namespace".to_owned()),
     );
     lines.push("at the end: remove these new containers, their new volumes and the network".to_owned());
-    (format!("{node} as the service {}", project.nodes[node.index()].service), lines)
+    let own = &project.settings.nodes[node.index()];
+    lines.extend(own.port.map(|port| format!("send requests to its port {port}")));
+    (format!("{node} as the service {}", own.service), lines)
 }
 
 fn at_address(plan: &RunningPlan, node: NodeId) -> (String, Vec<String>) {

@@ -12,7 +12,7 @@ use crate::WithZookeeper;
 const SINK: (&str, u16) = ("redis", 6379);
 
 pub(crate) struct Containers {
-    pub project: Project,
+    pub project: Box<Project>,
     /// The client address of each server.
     pub servers: Vec<SocketAddrV4>,
     pub sink: Option<SocketAddr>,
@@ -29,7 +29,7 @@ impl Containers {
         };
         let server =
             |node: &NodeService| Some(SocketAddrV4::new(project.address(&node.service)?, node.port?));
-        let servers = Vec::from_iter(project.nodes.iter().filter_map(server));
+        let servers = Vec::from_iter(project.settings.nodes.iter().filter_map(server));
         if servers.len() != usize::from(WithZookeeper::SERVERS) {
             return Err(wrong(&format!(
                 "{} nodes, which are the servers of ZooKeeper",
@@ -45,7 +45,7 @@ impl Containers {
             .then(|| project.address(SINK.0).ok_or_else(|| wrong("a service named redis")))
             .transpose()?;
         // Each server has an endpoint of the bridge in front of it.
-        project.nodes.iter_mut().for_each(|node| node.port = None);
+        project.settings.nodes.iter_mut().for_each(|node| node.port = None);
         Ok(Self { project, servers, sink: sink.map(|address| (address, SINK.1).into()) })
     }
 }

@@ -20,10 +20,11 @@ pub fn section(catalog: &Catalog, file: &Path) -> Outcome {
     }
     let section = (catalog.files()?.add_section)(file).map_err(Failure::usage)?;
     let next = format!("{program} target check {path}\n  {program} run {path}");
-    writeln!(
-        stdout(),
-        "{section}\nadded this to {path}. It is a guess from the images and ports, so read it. Then:\n  {next}"
-    )?;
+    let advice = match section.contains("protocol: unknown") {
+        true => "The protocol of these services is not known, so replace `unknown` first",
+        false => "It is a guess from the images and ports, so read it",
+    };
+    writeln!(stdout(), "{section}\nadded this to {path}. {advice}. Then:\n  {next}")?;
     Ok(None)
 }
 

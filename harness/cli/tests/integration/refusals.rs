@@ -277,7 +277,7 @@ fn a_compose_file_that_can_change_the_users_data_needs_consent() {
     let directory = results();
     let compose = "
 services:
-  db: {image: db, volumes: ['./data:/data']}
+  db: {image: db, volumes: ['/var/run/docker.sock:/docker.sock:ro']}
   init: {image: db, network_mode: host}
 x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
 ";
@@ -285,6 +285,6 @@ x-ordalia: {nodes: [db], port: 2379, client: {protocol: etcd}}
     for (command, status) in [("run", 254), ("search", 254), ("target check", 254), ("run --dry-run", 0)] {
         let command = format!("{command} compose.yaml");
         let output = expect_in(directory.path(), &command, status, "init has `network_mode: host`");
-        assert!(output.contains("db can write to ./data"), "{output}");
+        assert!(output.contains("db can use the sockets or devices at /var/run/docker.sock"), "{output}");
     }
 }

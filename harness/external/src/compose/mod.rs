@@ -1,5 +1,6 @@
 //! Compose files as targets. Their section `x-ordalia` has the keys of a target file, and `nodes`.
 
+mod resolve;
 mod section;
 mod starter;
 mod yaml;
@@ -7,6 +8,7 @@ mod yaml;
 use std::path::Path;
 
 use ordalia_store::record::read_text;
+pub(crate) use resolve::{override_file, resolve};
 pub(crate) use section::source;
 pub use starter::add_section;
 use yaml::Document;

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use ordalia_runner::placement::replica_names;
 use serde_json::{Value, json};
 
 use super::{Document, SECTION, read};
@@ -17,13 +18,34 @@ pub(crate) fn source(path: &Path) -> Result<Source, String> {
     };
     let mut source = Source { name, text: String::new(), lines: Vec::new() };
     let file = path.file_name().unwrap_or_default().to_string_lossy();
-    let compose = json!({"file": file, "nodes": section.remove("nodes").unwrap_or(json!([]))});
+    let nodes = with_replicas(section.remove("nodes").unwrap_or(json!([])), &document.value);
+    let mut compose = json!({"file": file, "nodes": nodes});
+    if let Some(jobs) = section.remove("jobs") {
+        compose["jobs"] = jobs;
+    }
     let line = document.line(&[SECTION, "nodes"].map(str::to_owned));
     add(&mut source, &["compose".to_owned()], &compose, line)?;
     for (key, value) in &section {
         flatten(&mut source, &document, &[SECTION.to_owned(), key.clone()], value)?;
     }
     Ok(source)
+}
+
+/// Replaces each node whose service has replicas by those. What is wrong is left for the checks of the description.
+fn with_replicas(nodes: Value, document: &Value) -> Value {
+    let Value::Array(written) = nodes else { return nodes };
+    let mut expanded = Vec::new();
+    for node in written {
+        let text = node.as_str().unwrap_or_default();
+        let (name, port) = text.split_at(text.find(':').unwrap_or(text.len()));
+        match replica_names(name, &document["services"][name]) {
+            Ok(names) if names.len() > 1 => {
+                expanded.extend(names.iter().map(|name| json!(format!("{name}{port}"))))
+            }
+            _ => expanded.push(node),
+        }
+    }
+    expanded.into()
 }
 
 /// Adds a line for each value that is no table.
@@ -77,6 +99,13 @@ mod tests {
         .unwrap();
         let made = crate::load(&file).and_then(|system| system.target(&Default::default()).map(drop));
         made.err().unwrap_or_default().replace(&file.display().to_string(), "")
+    }
+
+    #[test]
+    fn each_replica_of_a_node_is_a_node() {
+        let document = serde_json::json!({"services": {"db": {"scale": 2}, "web": {}}});
+        let nodes = super::with_replicas(serde_json::json!(["db:81", "web"]), &document);
+        assert_eq!(nodes, serde_json::json!(["db-1:81", "db-2:81", "web"]));
     }
 
     #[test]

@@ -48,26 +48,33 @@ const MYSQL: &str = "  setup: [mysql, -e, 'CREATE DATABASE IF NOT EXISTS test; C
     # password: { env: MYSQL_PWD }
 ";
 
-const HTTP: &str = r#"  # With this, faults can aim at the leader.
+/// The section for an image that says nothing about its protocol. It is refused until the user has chosen one.
+const UNKNOWN: &str = r#"  client:
+    # Ordalia does not know the protocol of this image. Write http, redis, etcd, zookeeper, nats, postgres or mysql here,
+    # or exec for a client of your own.
+    protocol: unknown
+  # With http, describe the requests like this. A {key} is a text such as k3, and a {value} is JSON, such as 17.
+  # requests:
+  #   read: { method: GET, path: '/kv/{key}', value: /value } # `value` points into the JSON of the answer
+  #   write: { method: PUT, path: '/kv/{key}', body: '{"value": {value}}' }
+  # errors:
+  #   absent: [404] # there is no such key
+  # With this, faults can aim at the leader.
   # leader: { http: /status, pointer: /role, contains: leader }
-  client:
-    protocol: http # or redis, etcd, zookeeper, nats, postgres, mysql, or exec for a client of your own
-  # Change these to the requests of your system. A {key} is a text such as k3, and a {value} is JSON, such as 17.
-  requests:
-    read: { method: GET, path: '/kv/{key}', value: /value } # `value` points into the JSON of the answer
-    write: { method: PUT, path: '/kv/{key}', body: '{"value": {value}}' }
-  errors:
-    absent: [404] # there is no such key
 "#;
 
+/// Words in the names of tools that work with a known system, but do not speak its protocol.
+const TOOLS: [&str; 7] = ["exporter", "commander", "ui", "admin", "operator", "browser", "backup"];
+
 /// A word in the name of an image, the usual port of that system, and how to talk to it.
-const KNOWN: [(&str, u16, &str); 8] = [
+const KNOWN: [(&str, u16, &str); 9] = [
     ("etcd", 2379, ETCD),
     ("zookeeper", 2181, ZOOKEEPER),
     ("redis", 6379, REDIS),
     ("valkey", 6379, REDIS),
     ("nats", 4222, NATS),
     ("postgres", 5432, POSTGRES),
+    ("postgresql", 5432, POSTGRES),
     ("mysql", 3306, MYSQL),
     ("mariadb", 3306, MYSQL),
 ];
@@ -103,11 +110,13 @@ fn section(document: &Document) -> Option<String> {
     for (name, service) in in_order {
         groups.entry(service.get("image").unwrap_or(&service["build"]).to_string()).or_default().push(name);
     }
-    let known = |image: &str| KNOWN.iter().find(|(word, ..)| image.contains(word));
-    let (image, nodes) = groups.iter().max_by_key(|(image, nodes)| (nodes.len(), known(image).is_some()))?;
-    let (port, talk) = match known(image) {
-        Some((_, port, talk)) => (*port, *talk),
-        None => (inner_port(&services[nodes[0]]).unwrap_or(8080), HTTP),
+    let known = |nodes: &[&str]| recognize(&services[nodes[0]]);
+    let nodes = groups.values().max_by_key(|nodes| (nodes.len(), known(nodes).is_some()))?;
+    let (port, talk) = match known(nodes) {
+        Some((port, talk)) => (port.to_string(), talk),
+        None => {
+            (inner_port(&services[nodes[0]]).map_or("unknown".to_owned(), |port| port.to_string()), UNKNOWN)
+        }
     };
     Some(format!(
         "# How Ordalia tests these services. It has the keys of a target file: harness/docs/target-file.md in its repository.
@@ -118,6 +127,24 @@ fn section(document: &Document) -> Option<String> {
 {talk}",
         nodes.join(", ")
     ))
+}
+
+/// The usual port and the client of a known system, from the name of a service's image or of its program.
+fn recognize(service: &Value) -> Option<(u16, &'static str)> {
+    let command = service["command"].as_str().or(service["command"][0].as_str());
+    let program = command.and_then(|command| command.split_whitespace().next());
+    for path in [service["image"].as_str(), program].into_iter().flatten() {
+        // The registry and the tag say nothing about the protocol.
+        let name = path.rsplit('/').next()?.split([':', '@']).next()?;
+        let words = Vec::from_iter(name.split(['-', '_', '.']));
+        if words.iter().any(|word| TOOLS.contains(word)) {
+            return None;
+        }
+        if let Some((_, port, client)) = KNOWN.iter().find(|(word, ..)| words.contains(word)) {
+            return Some((*port, *client));
+        }
+    }
+    None
 }
 
 /// The first port of a service inside of its container.
@@ -132,8 +159,21 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_unknown_protocol_is_not_guessed() {
+        for image in ["mongo:7", "postgrest/postgrest", "redis/agent", "redis_exporter"] {
+            let directory = tempfile::tempdir().unwrap();
+            let file = directory.path().join("compose.yml");
+            std::fs::write(&file, format!("services:\n  db: {{image: '{image}', ports: ['1:81']}}\n"))
+                .unwrap();
+            assert!(add_section(&file).unwrap().contains("does not know the protocol"), "{image}");
+            let error = crate::load(&file).err().unwrap();
+            assert!(error.contains("http"), "{error}");
+        }
+    }
+
+    #[test]
     fn each_section_is_a_description_of_the_services_that_are_alike() {
-        for (image, port) in KNOWN.map(|(word, port, _)| (word, port)).into_iter().chain([("mine", 81)]) {
+        for (image, port) in KNOWN.map(|(word, port, _)| (word, port)) {
             let directory = tempfile::tempdir().unwrap();
             let (file, node) = (
                 directory.path().join("compose.yml"),

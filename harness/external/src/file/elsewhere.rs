@@ -12,6 +12,8 @@ use super::Words;
 pub(crate) struct ComposeSpec {
     pub file: String,
     pub nodes: Vec<ServiceSpec>,
+    /// The services that must end before the test begins. If this is absent, they are guessed.
+    pub jobs: Option<Vec<String>>,
 }
 
 /// `NAME`, or `NAME:PORT` for a service whose clients do not use the `port` of the description.

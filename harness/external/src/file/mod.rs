@@ -54,7 +54,7 @@ pub(crate) struct Description {
     pub membership: Option<MembershipSpec>,
     pub upgrade: Option<UpgradeSpec>,
     #[serde(default)]
-    pub watchdog: bool,
+    pub watchdog: Option<bool>,
     pub settle: Option<Span>,
     pub start_timeout: Option<Span>,
     pub election_timeout: Option<Span>,

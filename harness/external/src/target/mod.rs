@@ -17,7 +17,7 @@ use std::time::Duration;
 use ordalia_checker::transactions::Level;
 use ordalia_nemesis::Version;
 use ordalia_node::{FaultModel, Group, NodeId};
-use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Project, Site};
+use ordalia_runner::placement::{LaunchSpec, Local, Pipes, Placement, Site};
 use ordalia_runner::target::{
     Administrator, Async, Client, ClientKind, Companion, CustomFaults, DataInfo, Inspector, Layout,
     NodePlace, NodeReport, Ports, Probes, Proof, Setup, Target, TargetInfo, Timing, Wiring,
@@ -90,6 +90,8 @@ impl External {
             .transpose()?
             .map(|level| (LEVEL.name.to_owned(), level.to_string()));
         let site = site::of(&file, &common, plan)?;
+        let has_restart_policy = matches!(&site, Site::Containers(project) if project.restarts_nodes());
+        let has_watchdog = file.watchdog.unwrap_or(has_restart_policy);
         let (transport, note) = match network::choose(&file, &site, NETWORK.text(given))? {
             network::Links::Controlled(transport) => (Some(transport), None),
             network::Links::Direct(why) => (None, Some(format!("no link faults, because {why}"))),
@@ -107,7 +109,7 @@ impl External {
             reported: file.reported(),
             is_exclusive: file.port.is_some() || file.roles.iter().any(Role::has_fixed_files),
             own_triggers: file.triggers.keys().cloned().collect(),
-            has_watchdog: file.watchdog,
+            has_watchdog,
             data: DataInfo {
                 damaged_files: file.disk.as_ref().map(|disk| disk.files.clone()).unwrap_or_default(),
                 foreign: vec![system.directory.clone()],
@@ -452,11 +454,14 @@ impl Target for External {
             }
             _ => Box::new(Caller::new(self.deployment(), node, name)),
         };
-        let client = match &self.info.site {
-            Site::Running(_) | Site::Containers(Project { keeps_data: true, .. }) => {
-                Box::new(OwnKeys { client, token: self.deployment().members[&node].place.token.clone() })
-            }
-            _ => client,
+        let has_earlier_data = match &self.info.site {
+            Site::Running(_) => true,
+            Site::Containers(project) => project.keeps_data,
+            Site::Here | Site::Hosts(_) => false,
+        };
+        let client = match has_earlier_data {
+            true => Box::new(OwnKeys { client, token: self.deployment().members[&node].place.token.clone() }),
+            false => client,
         };
         Box::new(EqualValues { client, spellings: Arc::clone(&self.spellings) })
     }

@@ -7,7 +7,8 @@ use std::path::{Component, Path, PathBuf};
 use ordalia_nemesis::Link;
 use ordalia_node::{NodeId, OptionInfo};
 use ordalia_runner::placement::{
-    EngineChoice, HostsPlan, LinkCommands, NodeService, Project, RunningNode, RunningPlan, Site, Upload,
+    EngineChoice, HostsPlan, LinkCommands, NodeService, Project, ProjectSettings, RunningNode, RunningPlan,
+    Site, Upload,
 };
 use ordalia_store::plan::{Command, TestPlan};
 
@@ -26,7 +27,7 @@ pub(super) fn of(file: &Description, common: &Values, plan: &TestPlan) -> Result
     match (&file.compose, &file.running, plan.hosts.is_empty()) {
         (None, None, true) => Ok(Site::Here),
         (Some(compose), _, true) => {
-            containers(file, compose, common, ENGINE.text(&plan.options)).map(Site::Containers)
+            containers(file, compose, common, ENGINE.text(&plan.options)).map(Box::new).map(Site::Containers)
         }
         (_, Some(running), true) => already_running(file, running, common).map(Site::Running),
         (None, None, false) if file.client.stdio => {
@@ -97,11 +98,18 @@ fn containers(
         "podman" => EngineChoice::Podman,
         _ => EngineChoice::Auto,
     };
-    let document = crate::compose::read(&path)?.value;
+    let settings = ProjectSettings {
+        override_file: crate::compose::override_file(&path),
+        file: path.clone(),
+        nodes: nodes.collect(),
+        jobs: compose.jobs.clone(),
+        engine,
+    };
+    let document = crate::compose::resolve(&settings)?;
     let wrong = |why| format!("{}: {why}", path.display());
-    let project = Project::new(&path, &document, nodes.collect(), engine).map_err(wrong)?;
+    let project = Project::new(settings, &document).map_err(wrong)?;
     match file.shares_data.as_ref().filter(|_| project.keeps_data) {
-        Some(why) => Err(wrong(format!("a writable mount outlasts the run, so {why}"))),
+        Some(why) => Err(wrong(format!("a writable mount may have data from before the run, so {why}"))),
         None => Ok(project),
     }
 }

@@ -53,7 +53,9 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use containers::{EngineChoice, NodeService, Project};
+pub use containers::{
+    Compose, EngineChoice, NodeService, Project, ProjectSettings, ResolvedProject, replica_names,
+};
 pub use error::PlacementError;
 pub use evidence::{Exit, PauseEvidence, StartEvidence, StopEvidence};
 pub(crate) use hosts::split as split_host;

@@ -1,7 +1,7 @@
 //! Where the nodes of a test are to run. This is plain data; nothing is contacted until it is opened.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use ordalia_node::NodeId;
 use ordalia_store::record::{Placed, PlacementKind};
@@ -21,7 +21,7 @@ pub enum Site {
     /// Each on a host of its own, over ssh.
     Hosts(HostsPlan),
     /// As services of a Compose file.
-    Containers(Project),
+    Containers(Box<Project>),
     /// They run already, and somebody else has started them.
     Running(RunningPlan),
 }
@@ -46,14 +46,23 @@ impl Site {
         }
     }
 
+    /// What the user should know about how the test uses this site, one line each.
+    pub fn notes(&self) -> Vec<String> {
+        match self {
+            Self::Containers(project) => project.notes(),
+            Self::Here | Self::Hosts(_) | Self::Running(_) => Vec::new(),
+        }
+    }
+
     /// The record of where the first nodes are. `None` for [`Site::Here`].
     pub fn record(&self, nodes: u16) -> Option<Placed> {
         let (kind, mut places) = match self {
             Self::Here => return None,
             Self::Hosts(plan) => (PlacementKind::Hosts, plan.hosts.clone()),
-            Self::Containers(project) => {
-                (PlacementKind::Containers, project.nodes.iter().map(|node| node.service.clone()).collect())
-            }
+            Self::Containers(project) => (
+                PlacementKind::Containers,
+                project.settings.nodes.iter().map(|node| node.service.clone()).collect(),
+            ),
             Self::Running(plan) => {
                 (PlacementKind::Running, plan.nodes.iter().map(|node| node.name.clone()).collect())
             }
@@ -62,16 +71,20 @@ impl Site {
         Some(Placed { kind, places })
     }
 
-    /// Takes control of the places. `records` has the directory of each node in the run.
+    /// Takes control of the places. `records` has the directory of each node in the directory `run`.
     pub(crate) async fn open(
         &self,
         target: &dyn Target,
+        run: &Path,
         records: &BTreeMap<NodeId, PathBuf>,
     ) -> Result<Box<dyn Placement>, PlacementError> {
         Ok(match self {
             Self::Here => target.placement()?,
             Self::Hosts(plan) => Box::new(Hosts::connect(plan, records).await?),
-            Self::Containers(project) => Box::new(Box::pin(Containers::create(project)).await?),
+            Self::Containers(project) => {
+                let logs = std::path::absolute(run.join("services")).map_err(PlacementError::Controller)?;
+                Box::new(Box::pin(Containers::create(project, logs)).await?)
+            }
             Self::Running(plan) => {
                 Box::new(RunningSystem::adopt(plan, records, target.info().timing.start).await?)
             }

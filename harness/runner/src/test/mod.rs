@@ -83,6 +83,9 @@ pub async fn run_test(
     let directory = RunDirectory::create(&settings.results, &test, &time_stamp(), settings.seed())?;
     observer.directory(directory.root());
     info.placed.iter().for_each(|placed| observer.note(&placed.to_string()));
+    for note in target.info().site.notes() {
+        observer.note(&note);
+    }
     not_drawn(&info, settings).inspect(|note| observer.note(note));
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
@@ -162,8 +165,13 @@ impl Test<'_> {
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         self.info.damaged = world.damaged_nodes();
         recorder.sync().map_err(recording(&path))?;
-        let deaths = if world.info.has_watchdog { &mut self.info.restarts } else { &mut self.info.deaths };
-        *deaths = world.deaths(recorder.start()).await;
+        for death in world.deaths(recorder.start()).await {
+            if world.is_restart_expected(&death) {
+                self.info.restarts.push(death);
+            } else {
+                self.info.deaths.push(death);
+            }
+        }
         if !self.info.restarts.is_empty() {
             self.observer.note(&format!(
                 "the watchdog restarted nodes after {}",

@@ -12,7 +12,7 @@ use ordalia_store::record::{Ending, NodeDeath};
 use tokio::time::sleep;
 
 use crate::lock;
-use crate::placement::Exit;
+use crate::placement::{Exit, Site};
 use crate::world::{POLL_INTERVAL, World};
 
 /// Many servers open their port before they read their data or reach their peers. So a node has started only if it still runs
@@ -48,6 +48,17 @@ impl World<'_> {
     pub(crate) fn is_watched(&self, node: NodeId) -> bool {
         let is_of_fault = self.holds.is_down(node) || self.holds.is_excused(node) || self.damages.has(node);
         self.info.has_watchdog && self.has_died(node) && !is_of_fault
+    }
+
+    /// Returns true if the service manager of the real system would start a node again that has ended like this.
+    pub(crate) fn is_restart_expected(&self, death: &NodeDeath) -> bool {
+        let stays_down = match &self.info.site {
+            Site::Containers(project) => {
+                death.how == Ending::Status(0) && project.restarts_only_on_failure(&death.node)
+            }
+            _ => false,
+        };
+        self.info.has_watchdog && !stays_down
     }
 
     /// Whether a node that has just become ready ends by itself soon.

@@ -39,6 +39,9 @@ use crate::{NotReady, RunError, TestSettings, lock};
 /// The time between two checks of a condition.
 pub(crate) const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
+/// The time before a node is started again that has ended at the start of the test.
+const RESTART_DELAY: Duration = Duration::from_millis(500);
+
 /// The timeout of a status request in a readiness check.
 const STATUS_TIMEOUT: Duration = Duration::from_millis(300);
 
@@ -102,7 +105,7 @@ impl<'t> World<'t> {
         // Only now does the target know all files that its hosts need.
         let mut info = target.info();
         let records = records(&nodes, directory)?;
-        let mut placement = Box::pin(info.site.open(target, &records)).await?;
+        let mut placement = Box::pin(info.site.open(target, directory.root(), &records)).await?;
         let wires = Wires::lay(target, settings, placement.as_mut())?;
         let placement = Arc::<dyn Placement>::from(placement);
         let places = places(&wires, records, placement.as_ref(), settings, directory, service_url);
@@ -151,7 +154,7 @@ impl<'t> World<'t> {
                 self.start_node(*node).await?;
             }
             for node in stage {
-                match self.wait_ready(node).await {
+                match self.wait_first_ready(node).await {
                     Err(error @ RunError::NotReady { why: NotReady::TimedOut { .. }, .. }) => {
                         return Err(self.explain(error).await);
                     }
@@ -174,6 +177,25 @@ impl<'t> World<'t> {
             }
         }
         Ok(())
+    }
+
+    /// Waits until a node responds for the first time. A node that counts on a watchdog may end until what it needs is there.
+    async fn wait_first_ready(&self, node: NodeId) -> Result<(), RunError> {
+        let begun = Instant::now();
+        loop {
+            let outcome = self.wait_ready(node).await;
+            let may_retry = self.info.has_watchdog && begun.elapsed() < self.info.timing.start;
+            if outcome.is_ok() || !may_retry || !self.nodes.iter().any(|node| self.has_died(*node)) {
+                return outcome;
+            }
+            sleep(RESTART_DELAY).await;
+            // The node may be waiting for a peer that has ended too.
+            for &dead in &self.nodes {
+                if self.has_died(dead) {
+                    self.start_node(dead).await?;
+                }
+            }
+        }
     }
 
     /// The seed for the random choices of a fault on a node.

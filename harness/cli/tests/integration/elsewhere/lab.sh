@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
-# Usage: lab.sh hosts|containers. Runs the commands on its standard input in /run/lab/work, as root.
+# Usage: lab.sh hosts|containers|docker. Runs the commands on its standard input in /run/lab/work, as root.
 #
 # All is in private namespaces and in memory: no packet leaves, nothing of the machine is changed, and no process outlives it.
 #   hosts       a, b and c are network namespaces with an sshd, which cannot see /run/lab/work. Each has a TMPDIR in /run/lab.
 #   containers  Podman with runc. `image NAME PROGRAM_OR_DIRECTORY…` makes an image of installed files, because none can be pulled.
+#   docker      the same with a Docker Engine of its own.
 # `leftovers` prints what a run has left behind.
 set -eu
 export PATH=$PATH:/usr/sbin:/sbin
@@ -57,24 +58,32 @@ hosts() {
   }
 }
 
-containers() {
+# Writes a tar archive with a shell, these programs or directories, and their libraries.
+archive() {
+  local files libraries
+  files=$(find -L /bin/sh /bin/mkdir "$@" -type f 2>/dev/null)
+  libraries=$(grep -e /bin/ -e '\.so$' <<<"$files" | xargs ldd 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | tr -d ' \t')
+  sort -u <<<"$files"$'\n'"$libraries" | grep -v '/\.\./' | tar --create --dereference --hard-dereference --files-from - 2>/dev/null
+}
+
+private_engine_files() {
   mount -t tmpfs tmpfs /var/lib
   mount -t tmpfs tmpfs /dev/shm
   # A plain tree of cgroups version 2 needs no controller to freeze a container.
   umount --lazy /sys/fs/cgroup
   mount -t cgroup2 cgroup2 /sys/fs/cgroup
-  export CONTAINERS_CONF=/run/lab/containers.conf
+}
+
+containers() {
+  private_engine_files
+  export ENGINE=podman CONTAINERS_CONF=/run/lab/containers.conf
   cat >"$CONTAINERS_CONF" <<END
 containers = { pids_limit = 0, default_ulimits = [], log_driver = "k8s-file" }
 engine = { runtime = "runc", cgroup_manager = "cgroupfs", events_logger = "file" }
 network = { network_backend = "netavark", network_config_dir = "/run/lab/networks" }
 END
   image() {
-    local name=$1 files libraries
-    files=$(find -L /bin/sh /bin/mkdir "${@:2}" -type f 2>/dev/null)
-    libraries=$(grep -e /bin/ -e '\.so$' <<<"$files" | xargs ldd 2>/dev/null | grep -o '[[:space:]]/[^ ]*' | tr -d ' \t')
-    sort -u <<<"$files"$'\n'"$libraries" | grep -v '/\.\./' | tar --create --dereference --hard-dereference --files-from - 2>/dev/null |
-      podman import --quiet --change 'ENV PATH=/usr/bin:/bin:/usr/lib/jvm/default-java/bin' - "$name" >/dev/null
+    archive "${@:2}" | podman import --quiet --change 'ENV PATH=/usr/bin:/bin:/usr/lib/jvm/default-java/bin' - "$1" >/dev/null
   }
   leftovers() {
     podman ps --all --external --quiet
@@ -85,7 +94,27 @@ END
   }
 }
 
-"$1"
+docker_engine() {
+  private_engine_files
+  export ENGINE=docker
+  echo '{"deprecated-key-path": "/run/lab/key.json"}' >daemon.json
+  dockerd --config-file daemon.json --storage-driver vfs --iptables=false >dockerd.log 2>&1 </dev/null &
+  until docker ps >/dev/null 2>&1; do
+    kill -0 $! || { cat dockerd.log; exit 1; }
+    sleep 0.2
+  done
+  image() {
+    archive "${@:2}" | docker import --change 'ENV PATH=/usr/bin:/bin' - "$1" >/dev/null
+  }
+  leftovers() {
+    docker ps --all --quiet
+    docker volume ls --quiet
+    docker network ls --quiet --filter type=custom
+    find /run/lab/work -name '.ordalia-*'
+  }
+}
+
+"${1/docker/docker_engine}"
 cd work
 set +eu
 while IFS= read -r line; do eval "$line" </dev/null; done 2>&1

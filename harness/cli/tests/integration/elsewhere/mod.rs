@@ -2,6 +2,7 @@
 //!
 //! All components are real. `lab.sh` starts them in private namespaces, which needs root or `sudo`.
 
+mod compose;
 mod containers;
 mod hosts;
 mod running;

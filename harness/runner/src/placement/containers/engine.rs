@@ -1,18 +1,20 @@
 //! The command line of Docker or Podman, for one project.
 
-use std::fs::File;
+use std::fs::{DirBuilder, File};
 use std::io::{self, Write};
 use std::net::UdpSocket;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Path;
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Deserialize;
 use tokio::task::spawn_blocking;
 
-use super::Project;
+use super::roles::Role;
+use super::startup::Startup;
+use super::{Compose, Project};
+use crate::placement::PlacementError;
 use crate::placement::janitor::{Janitor, quoted};
-use crate::placement::{PlacementError, installed_program};
 
 /// The time limit of a command for one container.
 const LIMIT: Duration = Duration::from_secs(120);
@@ -23,17 +25,11 @@ const COMPOSE_LIMIT: Duration = Duration::from_secs(3600);
 /// The most lines of a failed command in an error.
 const SHOWN_LINES: usize = 5;
 
-/// Which engine runs the containers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum EngineChoice {
-    /// Docker if it answers, and otherwise Podman.
-    #[default]
-    Auto,
-    /// The program `docker`.
-    Docker,
-    /// The program `podman`.
-    Podman,
-}
+/// The most lines that are kept of the log of a service that is no node.
+const KEPT_LINES: &str = "10000";
+
+/// The most data that is copied for one bind mount, in KiB. A full disk would harm the user's own services.
+const MAX_COPY_KIB: u64 = 4 << 20;
 
 /// What the engine says of a container.
 #[derive(Debug, Deserialize)]
@@ -43,12 +39,27 @@ pub(super) struct State {
     running: bool,
     pub paused: bool,
     pub pid: i32,
+    pub exit_code: i32,
+    pub started_at: String,
+    #[serde(alias = "Healthcheck")]
+    health: Option<Health>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Health {
+    status: String,
 }
 
 impl State {
     /// Whether it has processes, paused or not.
     pub(super) fn is_alive(&self) -> bool {
         self.running || self.paused
+    }
+
+    /// `starting`, `healthy` or `unhealthy`. It is empty if the container has no health check.
+    pub(super) fn health(&self) -> &str {
+        self.health.as_ref().map_or("", |health| &health.status)
     }
 }
 
@@ -58,74 +69,115 @@ pub(super) struct Engine {
     /// `docker` or `podman`.
     pub program: &'static str,
     project: String,
+    /// The first words of a command of Compose for this project.
+    compose: Vec<String>,
+    /// The directory for the logs of the services that are no nodes.
+    logs: PathBuf,
     janitor: Janitor,
 }
 
 impl Engine {
-    /// Creates and starts the containers. The error says what went wrong, and what may help.
-    pub(super) async fn up(project: &Project) -> Result<Self, String> {
-        let janitor = Janitor::start(project.directory()).map_err(|error| error.to_string())?;
-        let mut engine = Self { program: "", project: project.name.clone(), janitor };
-        engine.program = engine.choose(project.engine).await?;
+    /// Creates and starts the containers, and waits for their jobs. The error says what went wrong, and what may help.
+    pub(super) async fn up(project: &Project, logs: PathBuf) -> Result<Self, String> {
+        project.subnet.check_unused()?;
+        let choice = project.settings.engine;
+        let found =
+            spawn_blocking(move || Compose::find(choice)).await.map_err(|error| error.to_string())??;
         // It is beside the user's file, so that relative paths mean the same. It is in no run, because it may have secrets.
-        let file = project.directory().join(format!(".{}.json", project.name));
-        let mut compose = engine.compose().await?;
+        let file = project.settings.directory().join(format!(".{}.json", project.name));
+        let mut compose = found.command;
         compose.extend(["-p", &project.name, "-f", &file.to_string_lossy()].map(str::to_owned));
-        engine.janitor.set(&engine.removal(&file)).map_err(|error| error.to_string())?;
+        let janitor = Janitor::start(project.settings.directory()).map_err(|error| error.to_string())?;
+        let engine = Self { program: found.engine, project: project.name.clone(), compose, logs, janitor };
+
+        engine
+            .janitor
+            .set(&engine.removal(&file, &project.copies.directory))
+            .map_err(|error| error.to_string())?;
         write_private(&file, &project.document.to_string())
             .map_err(|error| format!("a changed copy of it must be written beside it: {error}"))?;
+        engine.copy_mounts(project).await?;
         engine.run(&["network", "create", "--subnet", &project.subnet.to_string(), &project.name]).await?;
-        let compose = async |words: &[&str]| {
-            let words =
-                Vec::from_iter(compose.iter().cloned().chain(words.iter().map(|word| (*word).to_owned())));
-            engine.output(&words, COMPOSE_LIMIT).await.map_err(|error| error.to_string())
-        };
-        let created = compose(&["up", "--no-start", "--build"]).await?;
+        let created = engine.run_compose(&["up", "--no-start", "--build"]).await?;
         engine.pin_addresses(project, &created.said).await?;
-        let started = compose(&["start"]).await?;
-        engine.check_started(project, &started.said).await?;
+        let started = Startup::new(&engine, project).run().await;
+        engine.save_logs(project).await;
+        started?;
         std::fs::remove_file(file).map_err(|error| error.to_string())?;
         Ok(engine)
     }
 
-    async fn choose(&self, choice: EngineChoice) -> Result<&'static str, String> {
-        let candidates: &[&str] = match choice {
-            EngineChoice::Auto => &["docker", "podman"],
-            EngineChoice::Docker => &["docker"],
-            EngineChoice::Podman => &["podman"],
-        };
-        let mut problems = String::new();
-        for program in candidates {
-            match self.demand(&[program, "ps", "--quiet"]).await {
-                Ok(_) => return Ok(program),
-                Err(_) if installed_program(program).is_none() => {
-                    problems += &format!("\n  {program} is not installed")
-                }
-                Err(why) => problems += &format!("\n  {why}"),
-            }
-        }
-        Err(format!("no container engine answers; start Docker, or install Podman{problems}"))
+    async fn run_compose(&self, args: &[&str]) -> Result<Output, String> {
+        let mut words = self.compose.clone();
+        words.extend(args.iter().map(|arg| (*arg).to_owned()));
+        self.output(&words, COMPOSE_LIMIT).await.map_err(|error| error.to_string())
     }
 
-    /// The first words of a command of Compose.
-    async fn compose(&self) -> Result<Vec<String>, String> {
-        let (program, separate) = (self.program, format!("{}-compose", self.program));
-        match self.run(&["compose", "version"]).await {
-            Ok(_) => Ok(vec![program.to_owned(), "compose".to_owned()]),
-            Err(_) if installed_program(&separate).is_some() => Ok(vec![separate]),
-            Err(_) => Err(format!("there is no `{program} compose`; install that, or {separate}")),
+    /// Makes the private copies of the writable bind mounts.
+    async fn copy_mounts(&self, project: &Project) -> Result<(), String> {
+        let copies = &project.copies;
+        if copies.originals.is_empty() {
+            return Ok(());
         }
+        let failed = |error| format!("{}: {error}", copies.directory.display());
+        DirBuilder::new().mode(0o700).create(&copies.directory).map_err(failed)?;
+        for original in &copies.originals {
+            let Some(copy) = copies.copy_of(original) else { continue };
+            if !original.exists() {
+                // Compose creates such a directory too.
+                std::fs::create_dir(&copy).map_err(failed)?;
+                continue;
+            }
+            let original = original.to_string_lossy();
+            let remedy = "mount it read-only, or use a named volume";
+            let refused =
+                |why| format!("a service can write to {original}, which cannot be copied; {remedy}: {why}");
+            let usage = self.demand(&["du", "-sk", &original]).await.map_err(refused)?;
+            let kib: u64 = usage.split_whitespace().next().and_then(|kib| kib.parse().ok()).unwrap_or(0);
+            if kib > MAX_COPY_KIB {
+                return Err(refused(format!(
+                    "expected at most {} GiB, found {} GiB",
+                    MAX_COPY_KIB >> 20,
+                    kib >> 20
+                )));
+            }
+            self.demand(&["cp", "-a", "--reflink=auto", &original, &copy.to_string_lossy()])
+                .await
+                .map_err(refused)?;
+        }
+        Ok(())
+    }
+
+    /// Writes the output of each service that is no node to the run.
+    pub(super) async fn save_logs(&self, project: &Project) {
+        for (name, service) in &project.services {
+            if service.role != Role::Node {
+                self.save_log(project, name).await;
+            }
+        }
+    }
+
+    /// Writes the output of a service to the run, and returns the path. A log that cannot be written is no reason to end a test.
+    pub(super) async fn save_log(&self, project: &Project, service: &str) -> PathBuf {
+        let file = self.logs.join(format!("{}.log", service.replace('/', "-")));
+        let script = r#"mkdir -p "${0%/*}" && exec "$@" >"$0" 2>&1"#;
+        let path = file.to_string_lossy();
+        let container = project.container(service);
+        let _ = self
+            .demand(&["sh", "-c", script, &path, self.program, "logs", "--tail", KEPT_LINES, &container])
+            .await;
+        file
     }
 
     /// Not every Compose can give a container a fixed address, but every engine can. Some end with status 0 whatever happens,
     /// so this also finds the containers that are missing.
     async fn pin_addresses(&self, project: &Project, said: &str) -> Result<(), String> {
-        for (service, attachment) in &project.services {
+        for (service, planned) in &project.services {
             let container = project.container(service);
             if self.state(&container).await.is_err() {
                 return Err(format!("the service {service} cannot be created; does its image exist?{said}"));
             }
-            let Some(attachment) = attachment else { continue };
+            let Some(attachment) = &planned.attachment else { continue };
             let (address, [a, b, c, d]) = (attachment.address.to_string(), attachment.address.octets());
             let mac_address = format!("02:42:{a:02x}:{b:02x}:{c:02x}:{d:02x}");
             let mut connect = vec!["network", "connect", "--ip", &address];
@@ -138,14 +190,16 @@ impl Engine {
         Ok(())
     }
 
-    async fn check_started(&self, project: &Project, said: &str) -> Result<(), String> {
-        for (service, attachment) in &project.services {
+    /// Lets Compose start these services, and checks that it has done so.
+    pub(super) async fn start(&self, project: &Project, services: &[&str]) -> Result<(), String> {
+        let said = self.run_compose(&[&["start"], services].concat()).await?.said;
+        for &service in services {
             let state = self.state(&project.container(service)).await?;
             if state.status == "created" {
                 return Err(format!("the service {service} cannot be started{said}"));
             }
             // The network has its gateway only while a container runs.
-            if attachment.is_some()
+            if project.address(service).is_some()
                 && UdpSocket::bind((project.subnet.gateway(), 0)).is_err()
                 && self.state(&project.container(service)).await?.is_alive()
             {
@@ -158,7 +212,8 @@ impl Engine {
     }
 
     /// The script that removes all of the project. A daemon may still be creating something for a command that was killed.
-    fn removal(&self, file: &Path) -> String {
+    fn removal(&self, file: &Path, copies: &Path) -> String {
+        let copies = quoted(&[copies.display().to_string()]);
         let (engine, project, file) = (self.program, &self.project, quoted(&[file.display().to_string()]));
         let own = format!("--filter label=com.docker.compose.project={project}");
         format!(
@@ -168,7 +223,8 @@ for try in 1 2 3; do
   [ -z "$all" ] || {{ {engine} unpause $all; {engine} kill $all; {engine} rm --force --volumes $all; }}
   {engine} volume ls --quiet {own} | xargs -r {engine} volume rm
   {engine} network rm {project}
-  left=$({engine} ps --all --quiet {own} && {engine} network ls --quiet --filter name={project}) && [ -z "$left" ] && exit
+  left=$({engine} ps --all --quiet {own} && {engine} network ls --quiet --filter name={project}) && [ -z "$left" ] &&
+    rm -rf {copies} && exit
   sleep 1
 done
 exit 1"#
@@ -177,7 +233,12 @@ exit 1"#
 
     /// Removes all of the project, and blocks until it is gone.
     pub(super) fn down(&self) -> Result<(), PlacementError> {
-        let why = format!("containers or the network of {} cannot be removed", self.project);
+        let project = &self.project;
+        let copies = std::env::temp_dir().join(format!(".{project}"));
+        let why = format!(
+            "containers or the network of {project}, or the private copies in {}, cannot be removed",
+            copies.display()
+        );
         self.janitor
             .finish()
             .then_some(())
@@ -222,7 +283,7 @@ struct Output {
 
 /// The last errors, or else the last lines. `podman-compose` also prints its commands, whose variables may be secrets, and
 /// an error for each volume that it is about to create.
-fn complaints(errors: &str) -> String {
+pub(super) fn complaints(errors: &str) -> String {
     let is_command = |line: &&str| {
         line.starts_with("podman ") || line.starts_with("['podman'") || line.contains("no such volume")
     };

@@ -1,99 +1,196 @@
-//! Finds the keys of a Compose file through which a test could change the user's own data.
-//!
-//! Only Compose knows the values of variables, so a value with a variable counts as a hazard.
+//! Finds the keys of a Compose file through which a test could reach the user's own servers and data.
+
+use std::path::Path;
 
 use serde_json::Value;
 
-/// Describes each hazard of a service in one line, with the key and the remedy.
-///
-/// `volumes` is the top-level `volumes` table of the file.
-pub(super) fn hazards(name: &str, service: &Value, volumes: Option<&Value>) -> Vec<String> {
-    let mut found = Vec::new();
-    if let Some(mode) = shared_network(service) {
-        found.push(format!(
-            "the service {name} has `network_mode: {mode}`, so it can reach your own servers; \
-             remove that key, and address other services by name"
-        ));
+use super::mounts::{Mount, PrivateCopies, has_read_only_option, has_way_out, is_special, list};
+
+/// Capabilities with which a container can change the machine outside of itself.
+const HOST_CAPABILITIES: [&str; 7] =
+    ["ALL", "SYS_ADMIN", "SYS_BOOT", "SYS_MODULE", "SYS_RAWIO", "SYS_TIME", "DAC_READ_SEARCH"];
+
+/// The names that engines give to this machine.
+const HOST_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
+
+/// Keys that give a service something outside of the project whenever they are set, and what that is.
+const HOST_KEYS: [(&str, &str); 6] = [
+    ("privileged", "all devices of this machine"),
+    ("devices", "devices of this machine"),
+    ("device_cgroup_rules", "devices of this machine"),
+    ("external_links", "your own containers"),
+    ("use_api_socket", "your container engine"),
+    ("provider", "resources that a program on this machine manages"),
+];
+
+/// What the hazards of a service depend on, besides its own keys.
+pub(super) struct Surroundings<'a> {
+    /// The whole file, with its `volumes` and `networks`.
+    pub document: &'a Value,
+    /// The directory of the file.
+    pub directory: &'a Path,
+    /// The copies to which the bind mounts of the services have been redirected.
+    pub copies: &'a PrivateCopies,
+}
+
+impl Surroundings<'_> {
+    /// Describes each hazard of a service in one line, with the key and the remedy.
+    pub(super) fn hazards(&self, name: &str, service: &Value) -> Vec<String> {
+        let mut found = shared_namespaces(service);
+        found.extend(privileges(service));
+        found.extend(self.networks(service));
+        found.extend(self.special_files(service));
+        found.extend(Mount::all(service).iter().filter_map(|mount| self.mount(mount)));
+        for source in list(service, "volumes_from").iter().filter_map(Value::as_str) {
+            if source.starts_with("container:") && !has_read_only_option(source) {
+                found.push(format!(
+                    "can write to the volumes of {source} through `volumes_from`; remove that entry, or append `:ro`"
+                ));
+            }
+        }
+        found.into_iter().map(|hazard| format!("the service {name} {hazard}")).collect()
     }
-    for source in writable_sources(service, volumes) {
-        found.push(format!(
-            "the service {name} can write to {source} through `volumes`; \
-             use a named volume of this project, or mount it read-only"
-        ));
-    }
-    for source in list(service, "volumes_from").iter().filter_map(Value::as_str) {
-        let is_outside = source.starts_with("container:") || source.contains('$');
-        if is_outside && !is_read_only(source) {
+
+    fn networks(&self, service: &Value) -> Vec<String> {
+        let mut found = Vec::new();
+        for network in external_networks(service, self.document) {
             found.push(format!(
-                "the service {name} can write to the volumes of {source} through `volumes_from`; \
-                 remove that entry, or append `:ro`"
+                "is in the external network {network} through `networks`, so it can reach your own containers; \
+                 remove `external` from that network"
+            ));
+        }
+        if service["extra_hosts"].to_string().contains("host-gateway") {
+            found.push("can reach the servers of this machine through `extra_hosts`; remove the entry with host-gateway".to_owned());
+        }
+        let keys = service.to_string();
+        if let Some(name) = HOST_NAMES.iter().find(|name| keys.contains(*name)).filter(|_| found.is_empty()) {
+            found.push(format!(
+                "names {name}, so it can reach the servers of this machine; make them services of the project"
+            ));
+        }
+        found
+    }
+
+    /// Secrets and configs are read-only bind mounts too.
+    fn special_files(&self, service: &Value) -> Vec<String> {
+        let mut found = Vec::new();
+        for key in ["secrets", "configs"] {
+            for entry in list(service, key) {
+                let name = entry.as_str().or(entry["source"].as_str()).unwrap_or_default();
+                let Some(source) = self.document[key][name]["file"].as_str() else { continue };
+                let path = Mount { source, is_bind: true, is_read_only: true }.path(self.directory);
+                if is_special(&path) || has_way_out(&path) {
+                    found.push(format!(
+                        "can use the sockets or devices at {source} through `{key}`; remove that entry"
+                    ));
+                }
+            }
+        }
+        found
+    }
+
+    fn mount(&self, mount: &Mount<'_>) -> Option<String> {
+        let source = mount.source;
+        if mount.is_bind {
+            let path = mount.path(self.directory);
+            if is_special(&path) {
+                return Some(format!(
+                    "can use the sockets or devices at {source} through `volumes`, even read-only; remove that mount"
+                ));
+            }
+            let is_private = path.starts_with(&self.copies.directory);
+            if !is_private && mount.is_read_only && has_way_out(&path) {
+                return Some(format!(
+                    "can use a socket or a writable file system below {source} through `volumes`; mount only the files that it needs"
+                ));
+            }
+            return (!is_private && !mount.is_read_only).then(|| {
+                format!(
+                    "can write to {source} through `volumes`, and that cannot be copied; mount it read-only"
+                )
+            });
+        }
+        let volume = &self.document["volumes"][source];
+        if is_external(volume) {
+            return Some(format!(
+                "uses the external volume {source} through `volumes`; remove `external` from that volume"
+            ));
+        }
+        // Options of the driver can bind a named volume to a directory or to a network share.
+        let is_backed = volume["driver_opts"].is_object() && volume["driver_opts"]["type"] != "tmpfs";
+        let has_plugin = volume["driver"].as_str().is_some_and(|driver| driver != "local");
+        (is_backed || has_plugin).then(|| {
+            format!("can use the storage behind the volume {source} through `volumes`; remove its `driver` and `driver_opts`")
+        })
+    }
+}
+
+/// The namespaces that a service shares with the machine, or with a container that is not of the run.
+fn shared_namespaces(service: &Value) -> Vec<String> {
+    let mut found = Vec::new();
+    if let Some(mode) = service["network_mode"].as_str()
+        && mode != "none"
+        && !mode.starts_with("service:")
+    {
+        found.push(format!(
+            "has `network_mode: {mode}`, so it can reach your own servers; remove that key, and address other services by name"
+        ));
+    }
+    for key in ["pid", "ipc", "cgroup"] {
+        if let Some(mode) = service[key].as_str()
+            && (mode == "host" || mode.starts_with("container:"))
+        {
+            found.push(format!("has `{key}: {mode}`, so it can reach your own processes; remove that key"));
+        }
+    }
+    found
+}
+
+fn privileges(service: &Value) -> Vec<String> {
+    let mut found = Vec::new();
+    for (key, what) in HOST_KEYS {
+        let is_set = match &service[key] {
+            Value::Null => false,
+            Value::Array(entries) => !entries.is_empty(),
+            value => *value != false && *value != "false",
+        };
+        if is_set {
+            found.push(format!("has `{key}`, so it can use {what}; remove that key"));
+        }
+    }
+    for key in ["post_start", "pre_stop"] {
+        if list(service, key).iter().any(|hook| hook["privileged"] == true) {
+            found.push(format!(
+                "has a privileged hook in `{key}`, so it can change this machine; remove `privileged`"
+            ));
+        }
+    }
+    for capability in list(service, "cap_add").iter().filter_map(Value::as_str) {
+        if HOST_CAPABILITIES.contains(&capability.to_uppercase().trim_start_matches("CAP_")) {
+            found.push(format!(
+                "has {capability} in `cap_add`, so it can change this machine; remove that entry"
             ));
         }
     }
     found
 }
 
-/// Returns the `network_mode` of a service if it joins a network that does not belong to the run.
-fn shared_network(service: &Value) -> Option<&str> {
-    let mode = service.get("network_mode")?.as_str()?;
-    if mode == "none" || mode.starts_with("service:") {
-        return None;
-    }
-    Some(mode)
-}
-
-/// Returns the paths and volumes that a service can write to, and that outlast the run.
-pub(super) fn writable_sources<'s>(service: &'s Value, volumes: Option<&Value>) -> Vec<&'s str> {
-    let mut sources = Vec::new();
-    for mount in list(service, "volumes") {
-        let Some(source) = writable_source(mount) else { continue };
-        // A directory can have the same name as a declared volume.
-        let is_bind = mount.get("type").is_some_and(|kind| kind != "volume") || source.starts_with('.');
-        let outlasts_run = match volumes.and_then(|volumes| volumes.get(source)) {
-            // Options of the driver can bind a named volume to a directory or to a network share.
-            Some(volume) => is_external(volume) || volume.get("driver_opts").is_some(),
-            None => true,
-        };
-        if is_bind || outlasts_run {
-            sources.push(source);
-        }
-    }
-    sources
-}
-
-/// Returns the source of a mount, unless the mount is read-only or an anonymous volume.
-fn writable_source(mount: &Value) -> Option<&str> {
-    let Some(text) = mount.as_str() else {
-        if mount["read_only"] == true {
-            return None;
-        }
-        return mount["source"].as_str();
+/// The networks of a service that exist outside of the project, by their keys in the file.
+pub(super) fn external_networks<'s>(service: &'s Value, document: &Value) -> Vec<&'s str> {
+    let mut names = match &service["networks"] {
+        Value::Array(names) => names.iter().filter_map(Value::as_str).collect(),
+        Value::Object(networks) => networks.keys().map(String::as_str).collect(),
+        _ if service.get("network_mode").is_some() => Vec::new(),
+        _ => vec!["default"],
     };
-    if is_read_only(text) {
-        return None;
-    }
-    // A variable may contain a colon itself, as in `${DATA:-./data}`, or expand to the whole mount.
-    if text.contains('$') {
-        return Some(text);
-    }
-    let (source, _target) = text.split_once(':')?;
-    Some(source)
+    names.retain(|name| is_external(&document["networks"][name]));
+    names
 }
 
-/// Returns true if a mount in the short syntax has the option `ro`, as in `./conf:/conf:ro,z`.
-fn is_read_only(mount: &str) -> bool {
-    let Some((_, options)) = mount.rsplit_once(':') else { return false };
-    let has = |wanted: &str| options.split(',').any(|option| option == wanted);
-    has("ro") && !has("rw")
-}
-
-/// Returns true if the declaration of a volume says that the volume exists outside of the project.
-pub(super) fn is_external(volume: &Value) -> bool {
-    volume.get("external").is_some_and(|external| *external != false)
-}
-
-fn list<'s>(service: &'s Value, key: &str) -> &'s [Value] {
-    service[key].as_array().map_or(&[], Vec::as_slice)
+/// Returns true if the declaration of a volume or of a network says that it exists outside of the project.
+pub(super) fn is_external(declaration: &Value) -> bool {
+    let external = &declaration["external"];
+    !external.is_null() && *external != false && *external != "false"
 }
 
 #[cfg(test)]
@@ -103,40 +200,68 @@ mod tests {
     use super::*;
 
     fn count(service: &Value) -> usize {
-        let volumes =
-            json!({"own": null, ".own": null, "shared": {"external": true}, "bound": {"driver_opts": {}}});
-        hazards("db", service, Some(&volumes)).len()
+        let document = json!({
+            "volumes": {
+                "own": null,
+                "memory": {"driver_opts": {"type": "tmpfs"}},
+                "shared": {"external": true},
+                "bound": {"driver_opts": {"o": "bind", "device": "/srv"}},
+            },
+            "networks": {"back": null, "outside": {"external": true}},
+        });
+        let copies = PrivateCopies { directory: "/copies".into(), originals: Vec::new() };
+        Surroundings { document: &document, directory: Path::new("/app"), copies: &copies }
+            .hazards("db", service)
+            .len()
     }
 
     #[test]
-    fn a_network_outside_of_the_run_is_a_hazard() {
-        for mode in ["host", "container:mine", "${MODE}"] {
-            assert_eq!(count(&json!({ "network_mode": mode })), 1, "{mode}");
+    fn a_way_to_the_users_servers_is_a_hazard() {
+        for service in [
+            json!({"network_mode": "host"}),
+            json!({"network_mode": "container:mine"}),
+            json!({"networks": ["back", "outside"]}),
+            json!({"networks": {"outside": null}}),
+            json!({"extra_hosts": ["host.docker.internal:host-gateway"]}),
+            json!({"environment": {"DB": "host.containers.internal:5432"}}),
+            json!({"pid": "host"}),
+        ] {
+            assert_eq!(count(&service), 1, "{service}");
         }
     }
 
     #[test]
-    fn a_writable_mount_that_outlasts_the_run_is_a_hazard() {
-        for mount in ["./data:/data", "./data:/data:z", "shared:/data", "bound:/data", "$MOUNT"] {
+    fn a_privilege_over_the_machine_is_a_hazard() {
+        for service in [
+            json!({"privileged": true}),
+            json!({"cap_add": ["cap_sys_time"]}),
+            json!({"devices": ["/dev/sda"]}),
+        ] {
+            assert_eq!(count(&service), 1, "{service}");
+        }
+    }
+
+    #[test]
+    fn a_mount_that_is_not_private_is_a_hazard() {
+        for mount in [
+            "shared:/data",
+            "bound:/data",
+            "./data:/data",
+            "/var/run/docker.sock:/docker.sock:ro",
+            "/:/host:ro",
+        ] {
             assert_eq!(count(&json!({ "volumes": [mount] })), 1, "{mount}");
         }
-        assert_eq!(count(&json!({"volumes": [{"type": "bind", "source": ".", "target": "/app"}]})), 1);
         assert_eq!(count(&json!({"volumes_from": ["container:mine"]})), 1);
-    }
-
-    #[test]
-    fn a_bind_mount_that_looks_private_or_read_only_is_a_hazard() {
-        for mount in [".own:/data", "./${REST}", "./data:/data:ro,rw"] {
-            assert_eq!(count(&json!({ "volumes": [mount] })), 1, "{mount}");
-        }
-        assert_eq!(count(&json!({"volumes": [{"type": "bind", "source": "own", "target": "/data"}]})), 1);
     }
 
     #[test]
     fn private_and_read_only_resources_are_no_hazard() {
         let service = json!({
             "network_mode": "service:web",
-            "volumes": ["own:/data", "/cache", "./conf:/conf:ro,z", {"source": ".", "read_only": true}],
+            "privileged": false,
+            "cap_add": ["IPC_LOCK"],
+            "volumes": ["own:/data", "memory:/tmp", "/cache", "./conf:/conf:ro,z", "/copies/0:/more"],
             "volumes_from": ["web", "container:mine:ro"],
         });
         assert_eq!(count(&service), 0);

@@ -1,16 +1,22 @@
 //! Nodes as the services of a Compose file, through the command line of Docker or Podman.
 //!
-//! Compose creates and starts the containers of a [`Project`], so it handles builds, volumes and dependencies. Kills, pauses and
+//! Compose resolves the file, and creates and starts the containers of a [`Project`], so it handles builds and volumes. Kills, pauses and
 //! restarts are commands of the engine, and link faults are [filters](crate::network::filter). A [`Janitor`] removes the
 //! containers, their volumes and their network, also after a `kill -9` of the controller.
 //!
 //! A restart gives a container a new network namespace. It keeps its IP address and its MAC address, so no ARP entry of a peer
 //! becomes stale, and it gets a new filter with the current faults.
 
+mod compose;
 mod container;
 mod engine;
 mod hazards;
+mod mounts;
 mod project;
+mod replicas;
+mod roles;
+mod startup;
+mod subnet;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -19,12 +25,14 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use compose::{Compose, EngineChoice, ResolvedProject};
 use container::Container;
 use engine::Engine;
-pub use engine::EngineChoice;
 use futures_util::future::join_all;
 use ordalia_node::NodeId;
-pub use project::{NodeService, Project};
+pub use project::{NodeService, Project, ProjectSettings};
+pub use replicas::replica_names;
+use roles::{Restart, Role};
 use tokio::task::spawn_blocking;
 
 #[cfg(doc)]
@@ -43,21 +51,60 @@ pub(super) struct Containers {
     containers: Arc<BTreeMap<NodeId, Container>>,
     others: Local,
     engine: Arc<Engine>,
+    project: Project,
+    /// The services that were taken for servers or workers, because they still ran when the test began.
+    guessed_sidecars: Vec<String>,
 }
 
 impl Containers {
-    /// Creates and starts all services.
-    pub(super) async fn create(project: &Project) -> Result<Self, PlacementError> {
-        let (others, project) = (Local::new()?, project.clone());
-        let unusable = |why| PlacementError::Unusable { place: project.file.display().to_string(), why };
-        let engine = Arc::new(Engine::up(&project).await.map_err(unusable)?);
-        let container = |(node, service): (NodeId, &NodeService)| {
-            Ok((node, Container::new(node, service, &project, &engine)?))
-        };
-        let containers =
-            NodeId::all(project.nodes.len() as u16).into_iter().zip(&project.nodes).map(container);
-        Ok(Self { containers: Arc::new(containers.collect::<Result<_, PlacementError>>()?), others, engine })
+    /// Creates and starts all services. `logs` is the directory for the logs of those that are no nodes.
+    pub(super) async fn create(project: &Project, logs: PathBuf) -> Result<Self, PlacementError> {
+        let others = Local::new()?;
+        let engine = Arc::new(Engine::up(project, logs).await.map_err(|why| unusable(project, why))?);
+        let mut containers = BTreeMap::new();
+        let nodes = &project.settings.nodes;
+        for (node, service) in NodeId::all(nodes.len() as u16).into_iter().zip(nodes) {
+            containers.insert(node, Container::new(node, service, project, &engine)?);
+        }
+        let mut guessed_sidecars = Vec::new();
+        for (name, service) in &project.services {
+            let is_guessed = project.settings.jobs.is_none() && service.restart != Restart::Always;
+            if is_guessed
+                && service.role != Role::Node
+                && engine.state(&project.container(name)).await.is_ok_and(|state| state.is_alive())
+            {
+                guessed_sidecars.push(name.clone());
+            }
+        }
+        Ok(Self {
+            containers: Arc::new(containers),
+            others,
+            engine,
+            project: project.clone(),
+            guessed_sidecars,
+        })
     }
+
+    /// Fails if a service has turned out to be a job, because what that job did to the data must not be blamed on the nodes.
+    async fn check_for_late_jobs(&self) -> Result<(), PlacementError> {
+        for name in &self.guessed_sidecars {
+            let state = self.engine.state(&self.project.container(name)).await;
+            // A server may well fail when a node does.
+            let is_possible_job = self.project.services[name].role == Role::PossibleJob;
+            if state.is_ok_and(|state| !state.is_alive() && (state.exit_code == 0 || is_possible_job)) {
+                let why = format!(
+                    "the service {name} has ended during the test, so it may be a job that has changed the data; \
+                     add `jobs: [{name}]` beside `nodes` to wait for it, or `jobs: []` if it is harmless"
+                );
+                return Err(unusable(&self.project, why));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn unusable(project: &Project, why: String) -> PlacementError {
+    PlacementError::Unusable { place: project.settings.file.display().to_string(), why }
 }
 
 /// Each method goes to the container of the node, or else to the placement of the other nodes.
@@ -124,10 +171,13 @@ impl Placement for Containers {
 
     fn stop_all(&self, grace: Duration) -> Async<'_, Result<Vec<StopEvidence>, PlacementError>> {
         Box::pin(async move {
+            // Some services end with the nodes, so this comes first.
+            let late_jobs = self.check_for_late_jobs().await;
             let others = self.others.stop_all(grace).await;
             let ends = join_all(self.containers.values().map(|container| container.stop(Some(grace)))).await;
             join_all(self.containers.values().map(Container::complete_log)).await;
             let ends = ends.into_iter().filter(|end| !matches!(end, Err(PlacementError::NotRunning { .. })));
+            late_jobs?;
             ends.chain(others?.into_iter().map(Ok)).collect()
         })
     }
@@ -135,6 +185,7 @@ impl Placement for Containers {
     fn release(&self) -> Async<'_, Result<(), PlacementError>> {
         let engine = Arc::clone(&self.engine);
         Box::pin(async {
+            self.engine.save_logs(&self.project).await;
             spawn_blocking(move || engine.down()).await.map_err(|it| PlacementError::Controller(it.into()))?
         })
     }

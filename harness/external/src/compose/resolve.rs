@@ -1,0 +1,105 @@
+//! The project of a Compose file as `compose up` would see it.
+
+use std::path::{Path, PathBuf};
+
+use ordalia_runner::placement::{Compose, ProjectSettings};
+use serde_json::Value;
+
+use super::{SECTION, read, yaml};
+
+/// The files that Compose finds by itself. Only these get an override file.
+const DEFAULT_FILES: [&str; 4] = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+
+/// The override files, in the order in which Compose looks for them.
+const OVERRIDE_FILES: [&str; 4] = [
+    "compose.override.yml",
+    "compose.override.yaml",
+    "docker-compose.override.yml",
+    "docker-compose.override.yaml",
+];
+
+/// The override file that `compose up` would merge into this file.
+pub(crate) fn override_file(file: &Path) -> Option<PathBuf> {
+    let name = file.file_name()?.to_str()?;
+    if !DEFAULT_FILES.contains(&name) {
+        return None;
+    }
+    OVERRIDE_FILES.iter().map(|name| file.with_file_name(name)).find(|path| path.is_file())
+}
+
+/// Returns the project as one document without variables, in which a literal `$` is written as `$$`.
+///
+/// The Compose program does the work. A file that has nothing to resolve needs no engine, so a dry run works anywhere.
+pub(crate) fn resolve(settings: &ProjectSettings) -> Result<Value, String> {
+    let mut written = read(&settings.file)?.value;
+    if let Some(keys) = written.as_object_mut() {
+        keys.remove(SECTION);
+    }
+    if settings.override_file.is_none() && !needs_resolution(&written) {
+        return Ok(written);
+    }
+    let wrong = |why| {
+        format!("{}: Compose must resolve its variables and the other files: {why}", settings.file.display())
+    };
+    let mut files = vec![settings.file.clone()];
+    files.extend(settings.override_file.clone());
+    let compose = Compose::find(settings.engine).map_err(wrong)?;
+    let resolved = compose.resolve(&files, &profiles_of_nodes(&written, settings)).map_err(wrong)?;
+    let parsed = yaml::parse(&resolved.text);
+    let mut document =
+        parsed.map_err(|(line, why)| wrong(format!("line {line} of its output: {why}")))?.value;
+    if !resolved.is_escaped {
+        escape_dollars(&mut document);
+    }
+    Ok(document)
+}
+
+fn needs_resolution(document: &Value) -> bool {
+    let mut services = document["services"].as_object().into_iter().flat_map(|services| services.values());
+    let has_variable = document.to_string().replace("$$", "").contains('$');
+    has_variable
+        || document.get("include").is_some()
+        || services.any(|service| service.get("extends").is_some())
+}
+
+/// Compose leaves out a service with profiles, unless one of them is named.
+fn profiles_of_nodes(document: &Value, settings: &ProjectSettings) -> Vec<String> {
+    let mut profiles = Vec::new();
+    for node in &settings.nodes {
+        profiles.extend(document["services"][&node.service]["profiles"][0].as_str().map(str::to_owned));
+    }
+    profiles
+}
+
+fn escape_dollars(value: &mut Value) {
+    match value {
+        Value::String(text) => *text = text.replace('$', "$$"),
+        Value::Array(items) => items.iter_mut().for_each(escape_dollars),
+        Value::Object(members) => members.values_mut().for_each(escape_dollars),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_a_file_with_a_default_name_has_an_override_file() {
+        let directory = tempfile::tempdir().unwrap();
+        let overriding = directory.path().join("compose.override.yaml");
+        std::fs::write(&overriding, "").unwrap();
+        assert_eq!(override_file(&directory.path().join("compose.yaml")), Some(overriding));
+        assert_eq!(override_file(&directory.path().join("test.yaml")), None);
+    }
+
+    #[test]
+    fn variables_and_other_files_need_compose() {
+        let needs = |service: Value| needs_resolution(&json!({"services": {"db": service}}));
+        assert!(needs(json!({"volumes": ["$DATA:/data"]})));
+        assert!(needs(json!({"extends": "base"})));
+        assert!(!needs(json!({"command": "echo $$HOME"})));
+    }
+}

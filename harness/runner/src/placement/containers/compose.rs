@@ -1,0 +1,141 @@
+//! Finds the engine and its Compose program, and lets that program resolve a project.
+
+use std::io::Write;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use super::engine::complaints;
+use crate::placement::installed_program;
+
+/// The time limit of a command that only reads, in seconds.
+const QUERY_LIMIT: &str = "120";
+
+/// What `podman-compose` 1.0.3 prints before the files that it has merged.
+const MERGED: &str = "** merged:";
+
+/// Which engine runs the containers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum EngineChoice {
+    /// Docker if it answers, and otherwise Podman.
+    #[default]
+    Auto,
+    /// The program `docker`.
+    Docker,
+    /// The program `podman`.
+    Podman,
+}
+
+/// A container engine that answers, with its implementation of Compose.
+#[derive(Clone, Debug)]
+pub struct Compose {
+    /// `docker` or `podman`.
+    pub(super) engine: &'static str,
+    /// The first words of each command, such as `docker compose`.
+    pub(super) command: Vec<String>,
+}
+
+/// A project as Compose sees it: one document, with the values of its variables.
+#[derive(Debug)]
+pub struct ResolvedProject {
+    /// The document, as YAML.
+    pub text: String,
+    /// True if a literal `$` is written as `$$`, so that Compose can read the document again.
+    pub is_escaped: bool,
+}
+
+impl Compose {
+    /// Finds an engine that answers, and its Compose program. This blocks.
+    ///
+    /// # Errors
+    /// Fails if there is none. The error says what to install.
+    pub fn find(choice: EngineChoice) -> Result<Self, String> {
+        let engine = find_engine(choice)?;
+        let separate = format!("{engine}-compose");
+        let command = if query(Path::new("/"), &[engine, "compose", "version"]).is_ok() {
+            vec![engine.to_owned(), "compose".to_owned()]
+        } else if installed_program(&separate).is_some() {
+            vec![separate]
+        } else {
+            return Err(format!("there is no `{engine} compose`; install that, or {separate}"));
+        };
+        Ok(Self { engine, command })
+    }
+
+    /// Lets Compose merge these files, and resolve their variables, `include` and `extends`. This blocks, and starts nothing.
+    ///
+    /// # Errors
+    /// Fails if Compose refuses the files. The error has its last lines.
+    pub fn resolve(&self, files: &[PathBuf], profiles: &[String]) -> Result<ResolvedProject, String> {
+        let directory = files.first().and_then(|file| file.parent()).unwrap_or(Path::new("/"));
+        let mut with_files = self.command.clone();
+        for file in files {
+            with_files.extend(["-f".to_owned(), file.display().to_string()]);
+        }
+        let mut config = with_files.clone();
+        for profile in profiles {
+            config.extend(["--profile".to_owned(), profile.clone()]);
+        }
+        config.push("config".to_owned());
+
+        let version = query(directory, &[&self.command[..], &["version".to_owned()]].concat())?;
+        let is_podman_compose = version.contains("podman-compose");
+        match query(directory, &config) {
+            Ok(text) => Ok(ResolvedProject { text, is_escaped: !is_podman_compose }),
+            Err(_) if is_podman_compose => merged_by_podman_compose(directory, with_files),
+            Err(why) => Err(why),
+        }
+    }
+}
+
+fn find_engine(choice: EngineChoice) -> Result<&'static str, String> {
+    let candidates: &[&str] = match choice {
+        EngineChoice::Auto => &["docker", "podman"],
+        EngineChoice::Docker => &["docker"],
+        EngineChoice::Podman => &["podman"],
+    };
+    let mut problems = String::new();
+    for &engine in candidates {
+        if installed_program(engine).is_none() {
+            problems += &format!("\n  {engine} is not installed");
+            continue;
+        }
+        match query(Path::new("/"), &[engine, "ps", "--quiet"]) {
+            Ok(_) => return Ok(engine),
+            Err(why) => problems += &format!("\n  {why}"),
+        }
+    }
+    Err(format!("no container engine answers; start Docker, or install Podman{problems}"))
+}
+
+/// The `podman-compose` of Debian 12 has no command `config`. But whenever it has several files, it prints the result of merging
+/// them, with the values of the variables. So it gets one more file, which is empty.
+fn merged_by_podman_compose(directory: &Path, mut words: Vec<String>) -> Result<ResolvedProject, String> {
+    let mut empty = tempfile::NamedTempFile::new().map_err(|error| error.to_string())?;
+    empty.write_all(b"{}").map_err(|error| error.to_string())?;
+    words.extend([
+        "-f".to_owned(),
+        empty.path().display().to_string(),
+        "--dry-run".to_owned(),
+        "ps".to_owned(),
+    ]);
+    let output = query(directory, &words)?;
+
+    let missing = || "this podman-compose cannot print the resolved project; install a newer one".to_owned();
+    let (_, rest) = output.split_once(MERGED).ok_or_else(missing)?;
+    let mut documents = serde_json::Deserializer::from_str(rest).into_iter::<serde_json::Value>();
+    let document = documents.next().and_then(Result::ok).ok_or_else(missing)?;
+    Ok(ResolvedProject { text: document.to_string(), is_escaped: false })
+}
+
+/// Runs a command that changes nothing, and returns its standard output.
+fn query(directory: &Path, words: &[impl AsRef<str>]) -> Result<String, String> {
+    let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
+    let mut command = Command::new("timeout");
+    command.args(["-s", "KILL", QUERY_LIMIT]).args(&words).current_dir(directory).stdin(Stdio::null());
+    let output = command.output().map_err(|error| format!("`{}` cannot be run: {error}", words.join(" ")))?;
+    if !output.status.success() {
+        let errors = complaints(&String::from_utf8_lossy(&output.stderr));
+        return Err(format!("`{}` has failed{errors}", words.join(" ")));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}

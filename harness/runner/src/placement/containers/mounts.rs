@@ -1,0 +1,244 @@
+//! The `volumes` of services, and the private copies that replace writable bind mounts.
+//!
+//! Texts in a resolved Compose file have `$$` for each `$`.
+
+use std::collections::{BTreeSet, VecDeque};
+use std::os::unix::fs::FileTypeExt;
+use std::path::{Component, Path, PathBuf};
+
+use serde_json::{Map, Value};
+
+/// Directories through which a container reaches this machine itself. A copy of them would be useless.
+const SYSTEM_DIRECTORIES: [&str; 4] = ["/dev", "/proc", "/sys", "/run"];
+
+/// The most files of a read-only mount that are searched for sockets.
+const MAX_SEARCHED_ENTRIES: usize = 20_000;
+
+/// An entry of `volumes` that has a source.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Mount<'a> {
+    /// A path or the name of a volume, as it is written.
+    pub source: &'a str,
+    pub is_bind: bool,
+    pub is_read_only: bool,
+}
+
+impl<'a> Mount<'a> {
+    /// Reads the short or the long syntax. Returns `None` for an anonymous volume and for a `tmpfs`.
+    pub(super) fn parse(entry: &'a Value) -> Option<Self> {
+        let Some(text) = entry.as_str() else {
+            let source = entry["source"].as_str()?;
+            let is_bind = entry["type"] == "bind" || is_path(source);
+            return Some(Self { source, is_bind, is_read_only: entry["read_only"] == true });
+        };
+        let (source, rest) = text.split_once(':')?;
+        // In `/data:ro` the first part is the target.
+        if !rest.starts_with('/') {
+            return None;
+        }
+        Some(Self { source, is_bind: is_path(source), is_read_only: has_read_only_option(text) })
+    }
+
+    /// The mounts of a service.
+    pub(super) fn all(service: &'a Value) -> Vec<Self> {
+        list(service, "volumes").iter().filter_map(Self::parse).collect()
+    }
+
+    /// The absolute path of a bind mount, without symbolic links. `directory` is that of the Compose file.
+    pub(super) fn path(&self, directory: &Path) -> PathBuf {
+        let source = self.source.replace("$$", "$");
+        let written = match Path::new(&source).strip_prefix("~") {
+            Ok(rest) => std::env::home_dir().unwrap_or_default().join(rest),
+            Err(_) => directory.join(source),
+        };
+        // The end of the path may not exist yet, so links are followed step by step.
+        let mut path = PathBuf::new();
+        for component in written.components() {
+            if component == Component::ParentDir {
+                path.pop();
+            } else {
+                path.push(component);
+                path = path.canonicalize().unwrap_or(path);
+            }
+        }
+        path
+    }
+}
+
+fn is_path(source: &str) -> bool {
+    source.starts_with(['.', '/', '~'])
+}
+
+/// Returns true if an entry in the short syntax has the option `ro`, as in `./conf:/conf:ro,z`.
+pub(super) fn has_read_only_option(entry: &str) -> bool {
+    let Some((_, options)) = entry.rsplit_once(':') else { return false };
+    let has = |wanted: &str| options.split(',').any(|option| option == wanted);
+    has("ro") && !has("rw")
+}
+
+/// The entries of a key whose value is a list.
+pub(super) fn list<'s>(service: &'s Value, key: &str) -> &'s [Value] {
+    service[key].as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Returns true if a path is a socket, a device or a pipe, or a directory in which this machine keeps those. A container can use
+/// these even if they are mounted read-only.
+pub(super) fn is_special(path: &Path) -> bool {
+    let is_ordinary = path.metadata().map_or(true, |metadata| metadata.is_file() || metadata.is_dir());
+    let is_socket_name = path.extension().is_some_and(|extension| extension == "sock");
+    let overlaps = |system: &&str| path == Path::new(system) || Path::new(system).starts_with(path);
+    !is_ordinary || is_socket_name || SYSTEM_DIRECTORIES.iter().any(overlaps)
+}
+
+/// Returns true if a read-only mount of this directory would still let a container change something: through a socket in it, or
+/// through a file system that is mounted below it, to which `ro` does not apply.
+pub(super) fn has_way_out(directory: &Path) -> bool {
+    let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
+    for line in mounts.lines() {
+        if let [_, _, _, _, point, options, ..] = Vec::from_iter(line.split(' '))[..] {
+            let point = PathBuf::from(point.replace("\\040", " "));
+            if point != directory && point.starts_with(directory) && options.starts_with("rw") {
+                return true;
+            }
+        }
+    }
+    // Servers keep their sockets near the top, so the search is breadth-first.
+    let mut waiting = VecDeque::from([directory.to_owned()]);
+    let mut visited = 0;
+    while let Some(next) = waiting.pop_front().filter(|_| visited < MAX_SEARCHED_ENTRIES) {
+        for entry in next.read_dir().into_iter().flatten().flatten() {
+            visited += 1;
+            match entry.file_type() {
+                Ok(kind) if kind.is_socket() => return true,
+                Ok(kind) if kind.is_dir() => waiting.push_back(entry.path()),
+                _ => {}
+            }
+        }
+    }
+    false
+}
+
+/// The files and directories of the user that a run gets as copies.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct PrivateCopies {
+    /// The directory with all copies. It exists only during the run.
+    pub directory: PathBuf,
+    /// The originals. None of them is inside of another.
+    pub originals: Vec<PathBuf>,
+}
+
+impl PrivateCopies {
+    /// Plans a copy of each path to which a service can write, and points all mounts within these paths to the copies. Services
+    /// that share a directory thus share its copy. `base` is the directory of the Compose file.
+    pub(super) fn redirect(services: &mut Map<String, Value>, base: &Path, directory: PathBuf) -> Self {
+        let mut writable = BTreeSet::new();
+        for service in services.values() {
+            for mount in Mount::all(service) {
+                if mount.is_bind && !mount.is_read_only {
+                    writable.insert(mount.path(base));
+                }
+            }
+        }
+        let mut copies = Self { directory, originals: Vec::new() };
+        // A directory sorts before its contents.
+        for path in writable {
+            if copies.can_copy(&path) && copies.copy_of(&path).is_none() {
+                copies.originals.push(path);
+            }
+        }
+        for service in services.values_mut() {
+            let entries = service.get_mut("volumes").and_then(Value::as_array_mut);
+            for entry in entries.into_iter().flatten() {
+                copies.redirect_entry(entry, base);
+            }
+        }
+        copies
+    }
+
+    /// A directory cannot be copied into itself.
+    fn can_copy(&self, path: &Path) -> bool {
+        !is_special(path) && !self.directory.starts_with(path)
+    }
+
+    fn redirect_entry(&self, entry: &mut Value, base: &Path) {
+        let Some(mount) = Mount::parse(entry).filter(|mount| mount.is_bind) else { return };
+        let path = mount.path(base);
+        let Some(copy) = self.copy_of(&path).filter(|_| !is_special(&path)) else { return };
+        let copy = copy.display().to_string().replace('$', "$$");
+        let source_length = mount.source.len();
+        match entry {
+            Value::String(text) => text.replace_range(..source_length, &copy),
+            _ => entry["source"] = copy.into(),
+        }
+    }
+
+    /// Where the copy of a path is. `None` if the path is within no original.
+    pub(super) fn copy_of(&self, path: &Path) -> Option<PathBuf> {
+        for (index, original) in self.originals.iter().enumerate() {
+            if let Ok(rest) = path.strip_prefix(original) {
+                let mut copy = self.directory.join(index.to_string());
+                copy.extend(rest);
+                return Some(copy);
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// The mounts of a service in `/app` after they were redirected to `/copies`.
+    fn redirected(mounts: &Value) -> Value {
+        let mut services = Map::from_iter([("db".to_owned(), json!({ "volumes": mounts }))]);
+        PrivateCopies::redirect(&mut services, Path::new("/app"), "/copies".into());
+        services["db"]["volumes"].clone()
+    }
+
+    #[test]
+    fn each_spelling_of_a_writable_bind_mount_gets_a_copy() {
+        for mount in ["./data:/data", ".hidden:/data", "../data:/data", "/srv/data:/data", "~/data:/data"] {
+            assert_eq!(redirected(&json!([mount])), json!(["/copies/0:/data"]), "{mount}");
+        }
+        assert_eq!(redirected(&json!(["./data:/data:ro,rw"])), json!(["/copies/0:/data:ro,rw"]));
+        let long = json!([{"type": "bind", "source": "data", "target": "/data"}]);
+        assert_eq!(redirected(&long)[0]["source"], "/copies/0");
+    }
+
+    #[test]
+    fn mounts_within_one_directory_share_its_copy() {
+        let mounts = json!(["./data/$$wal:/wal", "./data:/data", "/app/x/../data:/backup:ro"]);
+        assert_eq!(
+            redirected(&mounts),
+            json!(["/copies/0/$$wal:/wal", "/copies/0:/data", "/copies/0:/backup:ro"])
+        );
+    }
+
+    #[test]
+    fn volumes_and_read_only_mounts_stay() {
+        let mounts = json!(["own:/data", "/cache", "/cache:rw", "./conf:/conf:ro,z", {"type": "tmpfs", "target": "/tmp"}]);
+        assert_eq!(redirected(&mounts), mounts);
+    }
+
+    #[test]
+    fn a_socket_deep_in_a_directory_is_a_way_out() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir(directory.path().join("db")).unwrap();
+        assert!(!has_way_out(directory.path()));
+        let _server = std::os::unix::net::UnixListener::bind(directory.path().join("db/server")).unwrap();
+        assert!(has_way_out(directory.path()));
+    }
+
+    #[test]
+    fn a_symbolic_link_is_followed_to_the_data() {
+        let directory = tempfile::tempdir().unwrap();
+        let base = directory.path().canonicalize().unwrap();
+        std::fs::create_dir(base.join("real")).unwrap();
+        std::os::unix::fs::symlink("real", base.join("link")).unwrap();
+        let entry = json!("./link/new:/data");
+        assert_eq!(Mount::parse(&entry).unwrap().path(&base), base.join("real/new"));
+    }
+}

@@ -1,0 +1,428 @@
+//! A Compose file as one run uses it.
+//!
+//! The run must neither disturb the user's own containers nor another run, and a node must keep its address. So all names are
+//! the run's own, no port is published, all services share one new network, and writable bind mounts are copies. Only a fault
+//! or the watchdog restarts a node.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+
+use ordalia_node::NodeId;
+use ordalia_store::plan::unknown;
+use serde_json::{Map, Value, json};
+
+use super::hazards::{Surroundings, external_networks, is_external};
+use super::mounts::{Mount, PrivateCopies};
+use super::roles::{self, Condition, Restart, Role};
+use super::subnet::Subnet;
+use super::{EngineChoice, replicas};
+
+/// A service that is a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeService {
+    /// Its name in the file, or `NAME-1`, `NAME-2` and so on for a replica.
+    pub service: String,
+    /// The port of its clients, inside of the container. Without one, the node gets an address on the controller's machine,
+    /// for a companion in front of it.
+    pub port: Option<u16>,
+}
+
+/// What the user has said about a Compose file.
+#[derive(Clone, Debug, Default)]
+pub struct ProjectSettings {
+    /// The absolute path of the user's file.
+    pub file: PathBuf,
+    /// The override file that Compose has merged into it, if there is one.
+    pub override_file: Option<PathBuf>,
+    /// The services of the first nodes, in their order.
+    pub nodes: Vec<NodeService>,
+    /// The services that must end before the test begins. If this is absent, they are guessed from their keys.
+    pub jobs: Option<Vec<String>>,
+    /// The engine that runs the containers.
+    pub engine: EngineChoice,
+}
+
+/// The containers of one run.
+#[derive(Clone, Debug)]
+pub struct Project {
+    /// The file, the nodes and the engine.
+    pub settings: ProjectSettings,
+    /// True if a service may start with data that it had before this run.
+    pub keeps_data: bool,
+    /// The ways in which the services could change the user's own data, each as one line with its remedy.
+    pub(crate) hazards: Vec<String>,
+    /// The name of the project and of its network.
+    pub(crate) name: String,
+    pub(crate) subnet: Subnet,
+    /// All services that are started, with one entry for each replica.
+    pub(crate) services: BTreeMap<String, Service>,
+    pub(crate) copies: PrivateCopies,
+    /// The changed file.
+    pub(super) document: Value,
+}
+
+/// A container of the run.
+#[derive(Clone, Debug)]
+pub(crate) struct Service {
+    pub role: Role,
+    pub restart: Restart,
+    pub dependencies: BTreeMap<String, Condition>,
+    /// Absent if the service has a `network_mode`.
+    pub attachment: Option<Attachment>,
+}
+
+/// A service in the network of the run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Attachment {
+    pub address: Ipv4Addr,
+    /// All names by which others may look for it.
+    pub aliases: BTreeSet<String>,
+}
+
+impl Project {
+    /// Plans the containers, and chooses their addresses. `document` is the file without variables, in which a literal `$` is
+    /// written as `$$`.
+    ///
+    /// # Errors
+    /// Fails if a node or a job is no service, or if a node cannot have faults. The error says what is expected.
+    pub fn new(settings: ProjectSettings, document: &Value) -> Result<Self, String> {
+        let mut all = read_services(document)?;
+        let replicas = replicas::expand(&mut all)?;
+        for node in &settings.nodes {
+            check_node(node, &all, &replicas)?;
+        }
+        // Compose starts a service with profiles only if it is asked to.
+        all.retain(|name, service| service.get("profiles").is_none() || settings.is_node(name));
+        let subnet = choose_subnet(&all, document)?;
+        let services = plan_services(&settings, &all, &replicas, subnet)?;
+
+        let name = format!("ordalia-{:08x}", rand::random::<u32>());
+        let temporary = std::env::temp_dir();
+        let temporary = temporary.canonicalize().unwrap_or(temporary);
+        let copies =
+            PrivateCopies::redirect(&mut all, settings.directory(), temporary.join(format!(".{name}")));
+        let surroundings = Surroundings { document, directory: settings.directory(), copies: &copies };
+        let mut hazards = Vec::new();
+        let mut keeps_data = false;
+        for (name, service) in &all {
+            hazards.extend(surroundings.hazards(name, service));
+            keeps_data |= Mount::all(service).iter().any(|mount| outlasts_run(mount, document));
+        }
+
+        let mut project =
+            Self { settings, keeps_data, hazards, name, subnet, services, copies, document: Value::Null };
+        project.document = project.isolate(document, all);
+        Ok(project)
+    }
+
+    /// The address of a service, from its first start to the end of the run.
+    pub fn address(&self, service: &str) -> Option<Ipv4Addr> {
+        Some(self.services.get(service)?.attachment.as_ref()?.address)
+    }
+
+    /// Returns true if the file lets the engine start each node again that has ended by itself.
+    pub fn restarts_nodes(&self) -> bool {
+        self.services.values().all(|service| service.role != Role::Node || service.restart != Restart::Never)
+    }
+
+    /// Returns true if the file would leave a node down that has ended with status 0, but restart it after a failure.
+    pub(crate) fn restarts_only_on_failure(&self, node: &str) -> bool {
+        let index = node.parse::<NodeId>().map(NodeId::index).ok();
+        let service = index.and_then(|index| self.services.get(&self.settings.nodes.get(index)?.service));
+        service.is_some_and(|service| service.restart == Restart::OnFailure)
+    }
+
+    /// What the user should know about how the run uses the file, one line each.
+    pub(crate) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if let Some(file) = &self.settings.override_file {
+            notes.push(format!("{} applies too, as it does for `compose up`", file.display()));
+        }
+        for original in &self.copies.originals {
+            let what = if original.exists() {
+                "a private copy of"
+            } else {
+                "a private, empty directory in place of"
+            };
+            notes.push(format!("the services get {what} {}", original.display()));
+        }
+        for (name, service) in &self.services {
+            match service.role {
+                Role::Job => notes.push(format!("the test begins when the job {name} has ended")),
+                Role::PossibleJob => notes.push(format!(
+                    "{name} looks like a job, so the test waits up to a minute for its end; the key `jobs` can list the jobs"
+                )),
+                Role::Node | Role::Sidecar => {}
+            }
+        }
+        notes
+    }
+
+    pub(crate) fn container(&self, service: &str) -> String {
+        format!("{}-{service}", self.name)
+    }
+
+    /// The file that Compose gets: that of the user, with these services and without the user's names.
+    fn isolate(&self, original: &Value, mut services: Map<String, Value>) -> Value {
+        self.rename_built_images(&mut services);
+        let mut networks = json!({"default": {"external": true, "name": self.name}});
+        for (name, service) in &mut services {
+            let mut joined = vec!["default".to_owned()];
+            // In a second network, nodes would reach each other around the link faults.
+            if !self.settings.is_node(name) || self.settings.nodes.len() == 1 {
+                for key in external_networks(service, original) {
+                    let declared = &original["networks"][key];
+                    let real_name =
+                        declared["name"].as_str().or(declared["external"]["name"].as_str()).unwrap_or(key);
+                    let new_key = format!("external-{key}");
+                    networks[&new_key] = json!({"external": true, "name": real_name});
+                    joined.push(new_key);
+                }
+            }
+            if let Some(keys) = service.as_object_mut() {
+                self.isolate_service(name, keys, &joined);
+            }
+        }
+        let mut document = original.as_object().cloned().unwrap_or_default();
+        document.retain(|key, _| key != "name" && !key.starts_with("x-"));
+        let volumes = document.get_mut("volumes").and_then(Value::as_object_mut);
+        for volume in volumes.into_iter().flat_map(Map::values_mut) {
+            if !is_external(volume)
+                && let Some(keys) = volume.as_object_mut()
+            {
+                keys.remove("name");
+            }
+        }
+        document.insert("services".to_owned(), services.into());
+        document.insert("networks".to_owned(), networks);
+        document.insert("x-podman".to_owned(), json!({"in_pod": false}));
+        document.into()
+    }
+
+    fn isolate_service(&self, name: &str, service: &mut Map<String, Value>, networks: &[String]) {
+        // With its labels, the user's proxy would send real traffic to the service. Its logging may name the user's files.
+        for key in ["ports", "networks", "mac_address", "depends_on", "profiles", "labels", "logging"] {
+            service.remove(key);
+        }
+        service.insert("container_name".to_owned(), self.container(name).into());
+        if self.address(name).is_some() {
+            service.insert("networks".to_owned(), json!(networks));
+        }
+        if self.settings.is_node(name) {
+            service.insert("restart".to_owned(), "no".into());
+            if let Some(deploy) = service.get_mut("deploy").and_then(Value::as_object_mut) {
+                deploy.remove("restart_policy");
+            }
+        }
+    }
+
+    /// Gives each image that is built a name of its own, because a build would move the user's tag. The name is the same in each
+    /// run, so that runs do not pile up images.
+    fn rename_built_images(&self, services: &mut Map<String, Value>) {
+        let own_name = |of: &str| {
+            let digest = crc32fast::hash(format!("{}:{of}", self.settings.file.display()).as_bytes());
+            Value::from(format!("localhost/ordalia-{digest:08x}"))
+        };
+        let mut built = BTreeSet::new();
+        for service in services.values().filter(|service| service.get("build").is_some()) {
+            built.extend(service["image"].as_str().map(str::to_owned));
+        }
+        for (name, service) in services {
+            match service["image"].as_str() {
+                Some(image) if built.contains(image) => service["image"] = own_name(image),
+                None if service.get("build").is_some() => service["image"] = own_name(name),
+                _ => {}
+            }
+            if let Some(build) = service.get_mut("build").and_then(Value::as_object_mut) {
+                build.remove("tags");
+            }
+        }
+    }
+}
+
+impl ProjectSettings {
+    fn is_node(&self, service: &str) -> bool {
+        self.nodes.iter().any(|node| node.service == service)
+    }
+
+    pub(super) fn directory(&self) -> &Path {
+        self.file.parent().unwrap_or(Path::new("/"))
+    }
+}
+
+fn read_services(document: &Value) -> Result<Map<String, Value>, String> {
+    let services = document["services"].as_object().ok_or("expected a Compose file with `services`")?;
+    let mut names_other_files = document.get("include").is_some();
+    for (name, service) in services {
+        if !service.is_object() {
+            return Err(format!("expected the keys of the service {name}"));
+        }
+        names_other_files |= service.pointer("/extends/file").is_some();
+    }
+    if names_other_files {
+        return Err("this Compose program does not resolve `include` and `extends`, so the ports and volumes of other files \
+                    cannot be kept apart from yours; use Docker Compose, or copy those services into this file"
+            .to_owned());
+    }
+    Ok(services.clone())
+}
+
+/// Returns true if a mount is writable and may have data at the start of the run.
+fn outlasts_run(mount: &Mount<'_>, document: &Value) -> bool {
+    let volume = &document["volumes"][mount.source];
+    !mount.is_read_only && (mount.is_bind || is_external(volume) || volume["driver_opts"].is_object())
+}
+
+fn check_node(
+    node: &NodeService,
+    all: &Map<String, Value>,
+    replicas: &BTreeMap<String, Vec<String>>,
+) -> Result<(), String> {
+    let name = &node.service;
+    let Some(service) = all.get(name) else {
+        return Err(match replicas.get(name) {
+            Some(names) => format!(
+                "the service {name} has {} replicas; list them as nodes: {}",
+                names.len(),
+                names.join(", ")
+            ),
+            None => unknown("service", name, all.keys().map(String::as_str)),
+        });
+    };
+    if let Some(inner) = node.port.and_then(|port| behind_published(service, port)) {
+        return Err(format!(
+            "expected the port inside of the service {name}, which is {inner}, found the published one"
+        ));
+    }
+    if service.get("network_mode").is_some() {
+        return Err(format!(
+            "the node {name} has a `network_mode`, but it needs a network of its own; remove that key from all nodes, \
+             and address other services by name instead of localhost"
+        ));
+    }
+    Ok(())
+}
+
+/// The port inside of a service, if this one is only published for it.
+fn behind_published(service: &Value, port: u16) -> Option<u16> {
+    let pair = |text: &str| {
+        let mut ports = text.rsplit(':').map(|part| part.split('/').next()?.parse::<u16>().ok());
+        Some((ports.next()??, ports.next().flatten()))
+    };
+    let pairs = Vec::from_iter(service.get("ports")?.as_array()?.iter().filter_map(|it| pair(it.as_str()?)));
+    let behind = pairs.iter().find(|(_, published)| *published == Some(port))?.0;
+    pairs.iter().all(|(inner, _)| *inner != port).then_some(behind)
+}
+
+/// The settings of a service in each of its networks.
+fn networks(service: &Value) -> impl Iterator<Item = &Value> {
+    service.get("networks").and_then(Value::as_object).into_iter().flat_map(Map::values)
+}
+
+/// The address that the file gives to a service. It is kept, because commands in the file may name it too.
+fn fixed_address(service: &Value) -> Result<Option<Ipv4Addr>, String> {
+    let Some(written) = networks(service).find_map(|network| network.get("ipv4_address")) else {
+        return Ok(None);
+    };
+    let address = written.as_str().and_then(|text| text.parse().ok());
+    address.map(Some).ok_or(format!("expected an IPv4 address, found {written}"))
+}
+
+fn fixed_addresses(all: &Map<String, Value>) -> Result<BTreeSet<Ipv4Addr>, String> {
+    let mut addresses = BTreeSet::new();
+    for service in all.values() {
+        addresses.extend(fixed_address(service)?);
+    }
+    Ok(addresses)
+}
+
+fn choose_subnet(all: &Map<String, Value>, document: &Value) -> Result<Subnet, String> {
+    let fixed = fixed_addresses(all)?;
+    if fixed.is_empty() { Subnet::unused() } else { Subnet::declared(document.get("networks"), &fixed) }
+}
+
+/// All names of a container. `written_name` is that of its service in the file, which its replicas share.
+fn aliases(name: &str, written_name: &str, service: &Value) -> BTreeSet<String> {
+    let mut aliases = BTreeSet::from([name, written_name]);
+    for network in networks(service) {
+        aliases.extend(network["aliases"].as_array().into_iter().flatten().filter_map(Value::as_str));
+    }
+    aliases.extend(service["container_name"].as_str());
+    aliases.extend(service["hostname"].as_str());
+    aliases.into_iter().map(str::to_owned).collect()
+}
+
+/// Gives each container its address, its dependencies and its role.
+fn plan_services(
+    settings: &ProjectSettings,
+    all: &Map<String, Value>,
+    replicas: &BTreeMap<String, Vec<String>>,
+    subnet: Subnet,
+) -> Result<BTreeMap<String, Service>, String> {
+    let taken = fixed_addresses(all)?;
+    // The engine gives out addresses from below, to services that we do not know.
+    let mut free = subnet.hosts().rev().filter(|address| !taken.contains(address));
+    let mut services = BTreeMap::new();
+    for (written_name, names) in replicas {
+        for name in names {
+            let Some(service) = all.get(name) else { continue };
+            let mut attachment = None;
+            if service.get("network_mode").is_none() {
+                let address = fixed_address(service)?.or_else(|| free.next());
+                let address = address.ok_or_else(|| format!("the subnet {subnet} has too few addresses"))?;
+                attachment = Some(Attachment { address, aliases: aliases(name, written_name, service) });
+            }
+            let mut dependencies = roles::dependencies(service, replicas);
+            dependencies.retain(|other, _| all.contains_key(other));
+            let role = if settings.is_node(name) { Role::Node } else { Role::Sidecar };
+            let restart = Restart::from_service(service);
+            services.insert(name.clone(), Service { role, restart, dependencies, attachment });
+        }
+    }
+    find_jobs(settings, all, &mut services)?;
+    Ok(services)
+}
+
+/// Marks the jobs: those that the user lists, those whose end another service waits for, and those that look like jobs.
+fn find_jobs(
+    settings: &ProjectSettings,
+    all: &Map<String, Value>,
+    services: &mut BTreeMap<String, Service>,
+) -> Result<(), String> {
+    let mut jobs = BTreeSet::from_iter(settings.jobs.iter().flatten().cloned());
+    let mut node_names = Vec::new();
+    let mut needed = BTreeSet::new();
+    for service in services.values() {
+        for (other, condition) in &service.dependencies {
+            if *condition == Condition::Completed {
+                jobs.insert(other.clone());
+            }
+            if service.role == Role::Node {
+                needed.insert(other.clone());
+            }
+        }
+        if service.role == Role::Node {
+            node_names.extend(service.attachment.iter().flat_map(|attachment| attachment.aliases.clone()));
+        }
+    }
+    for job in &jobs {
+        if !services.contains_key(job) || settings.is_node(job) {
+            let others = services.keys().filter(|name| !settings.is_node(name));
+            return Err(unknown("job", job, others.map(String::as_str)));
+        }
+    }
+    let node_names = Vec::from_iter(node_names.iter().map(String::as_str));
+    for (name, service) in services {
+        let is_guessed = settings.jobs.is_none() && service.role == Role::Sidecar && !needed.contains(name);
+        if jobs.contains(name) {
+            service.role = Role::Job;
+        } else if is_guessed && roles::looks_like_a_job(&all[name], &node_names) {
+            service.role = Role::PossibleJob;
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,146 @@
+//! Tests of how a Compose file is changed for a run.
+
+use super::*;
+
+fn settings(nodes: &[&str]) -> ProjectSettings {
+    let nodes = nodes.iter().map(|name| NodeService { service: (*name).to_owned(), port: Some(1) }).collect();
+    ProjectSettings { file: "/app/compose.yaml".into(), nodes, ..ProjectSettings::default() }
+}
+
+fn project(document: &Value) -> Result<Project, String> {
+    Project::new(settings(&["db"]), document)
+}
+
+fn aliases_of(project: &Project, service: &str) -> Vec<String> {
+    project.services[service].attachment.clone().unwrap().aliases.into_iter().collect()
+}
+
+#[test]
+fn nothing_of_the_users_own_containers_is_shared() {
+    let db =
+        json!({"container_name": "mine", "ports": ["1:1"], "restart": "always", "volumes": ["data:/data"]});
+    let services = json!({"db": db, "tool": {"profiles": ["a"]}});
+    let project =
+        project(&json!({"name": "app", "services": services, "volumes": {"data": {"name": "mine"}}}))
+            .unwrap();
+    let db = json!({"container_name": project.container("db"), "restart": "no", "volumes": ["data:/data"], "networks": ["default"]});
+    assert_eq!(project.document["services"], json!({ "db": db }));
+    assert_eq!(project.document["volumes"], json!({"data": {}}));
+    assert_eq!(project.document.get("name"), None);
+    assert_eq!(aliases_of(&project, "db"), ["db", "mine"]);
+}
+
+#[test]
+fn a_writable_bind_mount_is_copied_and_needs_no_consent() {
+    let project = project(&json!({"services": {"db": {"volumes": ["./data:/data"]}}})).unwrap();
+    assert_eq!(project.copies.originals, [Path::new("/app/data")]);
+    assert!(project.hazards.is_empty(), "{:?}", project.hazards);
+    assert!(!project.document.to_string().contains("./data"));
+}
+
+#[test]
+fn a_build_does_not_move_the_users_tag() {
+    let services = json!({"db": {"build": ".", "image": "app:prod"}, "web": {"image": "app:prod"}});
+    let project = project(&json!({ "services": services })).unwrap();
+    let services = &project.document["services"];
+    assert_ne!(services["db"]["image"], "app:prod");
+    assert_eq!(services["web"]["image"], services["db"]["image"]);
+}
+
+#[test]
+fn fixed_addresses_are_kept() {
+    let services =
+        json!({"db": {"networks": {"n": {"ipv4_address": "172.20.0.6"}}}, "web": {"networks": ["other"]}});
+    let networks = json!({"n": {"ipam": {"config": [{"subnet": "172.20.0.0/29"}]}}});
+    let found = project(&json!({"services": services, "networks": networks})).unwrap();
+    assert_eq!(
+        ["db", "web"].map(|name| found.address(name).unwrap().to_string()),
+        ["172.20.0.6", "172.20.0.5"]
+    );
+    assert!(project(&json!({ "services": services })).unwrap_err().contains("`subnet`"));
+}
+
+#[test]
+fn data_from_before_the_run_is_noticed() {
+    let keeps = |mount: &str| {
+        let volumes = json!({"own": null, "shared": {"external": true}});
+        project(&json!({"services": {"db": {"volumes": [mount]}}, "volumes": volumes})).unwrap().keeps_data
+    };
+    let mounts = ["./data:/data", "shared:/data", "own:/data", "/data", "./conf:/conf:ro"];
+    assert_eq!(mounts.map(keeps), [true, true, false, false, false]);
+}
+
+#[test]
+fn a_node_must_be_one_container_with_a_network_of_its_own() {
+    for (services, expected) in [
+        (json!({"bd": {}}), "service"),
+        (json!({"db": {"network_mode": "host"}}), "network_mode"),
+        (json!({"db": {"deploy": {"replicas": 2}}}), "list them as nodes: db-1, db-2"),
+        (json!({"db": {"scale": -1}}), "0 to 99"),
+        (json!({"db": 3}), "keys"),
+        (json!({"db": {"extends": {"file": "base.yaml"}}}), "other files"),
+        (json!({"db": {"ports": ["127.0.0.1:1:80/tcp"]}}), "which is 80"),
+    ] {
+        assert!(project(&json!({ "services": services })).unwrap_err().contains(expected), "{services}");
+    }
+}
+
+#[test]
+fn replicas_share_the_name_of_their_service() {
+    let services =
+        json!({"db": {"deploy": {"replicas": "2"}}, "web": {"depends_on": ["db"]}, "off": {"scale": 0}});
+    let project = Project::new(settings(&["db-1", "db-2"]), &json!({ "services": services })).unwrap();
+    assert_eq!(Vec::from_iter(project.services.keys()), ["db-1", "db-2", "web"]);
+    assert_eq!(aliases_of(&project, "db-2"), ["db", "db-2"]);
+    assert_eq!(Vec::from_iter(project.services["web"].dependencies.keys()), ["db-1", "db-2"]);
+}
+
+#[test]
+fn nodes_do_not_share_an_external_network() {
+    let services = json!({"db": {"scale": 2}, "web": {}});
+    let document = json!({"services": services, "networks": {"default": {"external": true, "name": "mine"}}});
+    let project = Project::new(settings(&["db-1", "db-2"]), &document).unwrap();
+    assert_eq!(project.document["services"]["db-1"]["networks"], json!(["default"]));
+    assert_eq!(project.document["services"]["web"]["networks"], json!(["default", "external-default"]));
+    assert_eq!(project.document["networks"]["external-default"]["name"], "mine");
+}
+
+/// A file with each kind of service beside the node `db`.
+fn with_jobs() -> Value {
+    json!({"services": {
+        "db": {"depends_on": {"format": {"condition": "service_completed_successfully"}, "registry": {}}},
+        "format": {},
+        "registry": {"command": "serve --for db"},
+        "schema": {"depends_on": ["db"]},
+        "seed": {"command": ["client", "--host=db:1"]},
+        "web": {"depends_on": ["db"], "ports": ["80:80"]},
+        "worker": {"depends_on": ["db"], "restart": "always"},
+    }})
+}
+
+fn with_role(project: &Project, role: Role) -> Vec<&str> {
+    project
+        .services
+        .iter()
+        .filter(|(_, service)| service.role == role)
+        .map(|(name, _)| name.as_str())
+        .collect()
+}
+
+#[test]
+fn jobs_are_guessed_from_their_keys() {
+    let project = project(&with_jobs()).unwrap();
+    assert_eq!(with_role(&project, Role::Job), ["format"]);
+    assert_eq!(with_role(&project, Role::PossibleJob), ["schema", "seed"]);
+}
+
+#[test]
+fn listed_jobs_replace_the_guess() {
+    let with = |job: &str| {
+        Project::new(ProjectSettings { jobs: Some(vec![job.to_owned()]), ..settings(&["db"]) }, &with_jobs())
+    };
+    let project = with("seed").unwrap();
+    assert_eq!(with_role(&project, Role::Job), ["format", "seed"]);
+    assert!(with_role(&project, Role::PossibleJob).is_empty());
+    assert!(with("sead").unwrap_err().contains("seed"));
+}

@@ -1,0 +1,48 @@
+//! Turns a service with replicas into one service for each container, because each needs an address of its own.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+/// The most replicas of one service. The network of a run has about 250 addresses.
+const MAX_REPLICAS: u64 = 99;
+
+/// The names of the containers of a service: its own name if it has one container, and otherwise `NAME-1`, `NAME-2` and so on.
+///
+/// # Errors
+/// Fails if the number of replicas is not a number from 0 to 99.
+pub fn replica_names(name: &str, service: &Value) -> Result<Vec<String>, String> {
+    let Some(written) = service.pointer("/deploy/replicas").or(service.get("scale")) else {
+        return Ok(vec![name.to_owned()]);
+    };
+    // The value of a variable is a text.
+    let count = written.as_u64().or_else(|| written.as_str()?.parse().ok());
+    match count {
+        Some(1) => Ok(vec![name.to_owned()]),
+        Some(count @ 0..=MAX_REPLICAS) => Ok((1..=count).map(|number| format!("{name}-{number}")).collect()),
+        _ => Err(format!("expected 0 to {MAX_REPLICAS} replicas of the service {name}, found {written}")),
+    }
+}
+
+/// Replaces each service by its replicas. Returns their names by the name of the service.
+pub(super) fn expand(services: &mut Map<String, Value>) -> Result<BTreeMap<String, Vec<String>>, String> {
+    let mut replicas = BTreeMap::new();
+    for (name, mut service) in std::mem::take(services) {
+        let names = replica_names(&name, &service)?;
+        if let Some(keys) = service.as_object_mut() {
+            keys.remove("scale");
+        }
+        if let Some(deploy) = service.get_mut("deploy").and_then(Value::as_object_mut) {
+            deploy.remove("replicas");
+        }
+        for replica in &names {
+            if services.insert(replica.clone(), service.clone()).is_some() {
+                return Err(format!(
+                    "{replica} is the name of a service and of a replica; rename that service"
+                ));
+            }
+        }
+        replicas.insert(name, names);
+    }
+    Ok(replicas)
+}

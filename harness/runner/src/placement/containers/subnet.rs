@@ -1,0 +1,111 @@
+//! The range of addresses of a run's network.
+
+use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
+use std::str::FromStr;
+use std::{fmt, fs};
+
+use serde_json::{Map, Value};
+
+/// A range of IPv4 addresses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Subnet {
+    first: u32,
+    mask: u32,
+}
+
+impl Subnet {
+    /// A random private subnet to which this machine has no route of its own.
+    pub(super) fn unused() -> Result<Self, String> {
+        let routes = machine_routes();
+        let random = |(first, count): (u32, u32)| Self {
+            first: first + (rand::random_range(0..count) << 8),
+            mask: !0xff,
+        };
+        let mut candidates = [(0x0ac8_0000, 1 << 13), (0xac1c_0000, 1 << 10), (0xc0a8_8000, 1 << 7)]
+            .into_iter()
+            .flat_map(|it| [it; 20])
+            .map(random);
+        candidates
+            .find(|subnet| !routes.iter().any(|route| route.overlaps(*subnet)))
+            .ok_or_else(|| "no private subnet is free; give a service an `ipv4_address`".to_owned())
+    }
+
+    /// The subnet of the file that has all these addresses.
+    pub(super) fn declared(networks: Option<&Value>, addresses: &BTreeSet<Ipv4Addr>) -> Result<Self, String> {
+        let networks = networks.and_then(Value::as_object).into_iter().flat_map(Map::values);
+        let pools = networks.filter_map(|network| network.pointer("/ipam/config")?.as_array()).flatten();
+        let mut subnets = pools.filter_map(|pool| pool["subnet"].as_str()?.parse::<Self>().ok());
+        let has_all =
+            |subnet: &Self| addresses.iter().all(|address| address.to_bits() & subnet.mask == subnet.first);
+        subnets
+            .find(has_all)
+            .ok_or_else(|| "expected one `subnet` in `networks` that has each `ipv4_address`".to_owned())
+    }
+
+    fn overlaps(self, other: Self) -> bool {
+        (self.first ^ other.first) & self.mask & other.mask == 0
+    }
+
+    /// Fails if this machine has a route into the subnet already. Clients would then reach real servers instead of the containers.
+    pub(super) fn check_unused(self) -> Result<(), String> {
+        match machine_routes().into_iter().find(|route| route.overlaps(self)) {
+            None => Ok(()),
+            Some(route) => Err(format!(
+                "the subnet {self} overlaps the network {route} of this machine; remove each `ipv4_address`, or take your own \
+                 project down if that network belongs to it"
+            )),
+        }
+    }
+
+    /// The address that engines give to this machine.
+    pub(super) fn gateway(self) -> Ipv4Addr {
+        Ipv4Addr::from_bits(self.first.saturating_add(1))
+    }
+
+    /// Its addresses, without that of the gateway and the two that no machine may have.
+    pub(super) fn hosts(self) -> impl DoubleEndedIterator<Item = Ipv4Addr> {
+        (self.first.saturating_add(2)..self.first | !self.mask).map(Ipv4Addr::from_bits)
+    }
+}
+
+fn machine_routes() -> Vec<Subnet> {
+    routes(&fs::read_to_string("/proc/thread-self/net/route").unwrap_or_default())
+}
+
+/// The destinations in `/proc/net/route`. Very wide ones stand for the rest of the world, so they do not count.
+fn routes(table: &str) -> Vec<Subnet> {
+    let field =
+        |line: &str, at| u32::from_str_radix(line.split_whitespace().nth(at)?, 16).ok().map(u32::from_be);
+    let all = table.lines().filter_map(|line| Some(Subnet { first: field(line, 1)?, mask: field(line, 7)? }));
+    all.filter(|route| route.mask.leading_ones() >= 8).collect()
+}
+
+impl FromStr for Subnet {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (first, bits) = text.split_once('/').ok_or(())?;
+        let mask = !u32::MAX.checked_shr(bits.parse().map_err(drop)?).ok_or(())?;
+        Ok(Self { first: first.parse::<Ipv4Addr>().map_err(drop)?.to_bits() & mask, mask })
+    }
+}
+
+impl fmt::Display for Subnet {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}/{}", Ipv4Addr::from_bits(self.first), self.mask.leading_ones())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn routes_are_read_without_the_default_one() {
+        let hex = |octets: [u8; 4]| format!("{:08X}", u32::from_ne_bytes(octets));
+        let row = |to, mask| format!("eth0\t{}\t0\t1\t0\t0\t0\t{}\n", hex(to), hex(mask));
+        let table = row([0; 4], [0; 4]) + &row([10, 1, 0, 0], [255, 255, 0, 0]);
+        assert_eq!(routes(&table), ["10.1.0.0/16".parse().unwrap()]);
+    }
+}
