@@ -20,7 +20,7 @@ use tokio::sync::watch;
 use super::executor::{KEPT_PER_CELL, LocalExecutor};
 use super::{Campaign, as_usage};
 use crate::shard::{
-    Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_repeated, replace_command,
+    Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts, replace_command,
 };
 use crate::test::SimTest;
 use crate::{Catalog, Failure};
@@ -155,7 +155,7 @@ pub fn merge(
     let division = divide(&plan);
     let mut merged: Merged<Totals, Row> =
         shards.merge(|shard, row: &Row| division.has(shard, row.job)).map_err(as_failure)?;
-    note_repeated(&merged, note);
+    note_attempts(&merged, note);
     import_runs(catalog, &plan, &mut merged, results, note);
     let record = record(&plan, shards, &merged.attempts)?;
     let machines =

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use super::conditions::Conditions;
 use super::{Directory, Runs, Sides, entry, side};
 use crate::shard::{
-    Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_repeated,
+    Assignment, Definition, Note, Outcome, Published, Tests, Worker, as_failure, import, note_attempts,
     replace_command,
 };
 use crate::test::info_of;
@@ -152,7 +152,7 @@ pub fn merge(
     let merged: Merged<Notes, Pair> = shards
         .merge(|shard, pair: &Pair| shard.part(&seeds).contains(&pair.seed) && pair.runs.len() == sides.len())
         .map_err(as_failure)?;
-    note_repeated(&merged, note);
+    note_attempts(&merged, note);
     let Merged { attempts, tests, mut gaps, .. } = merged;
     let mut runs = Vec::new();
     for (attempt, pair) in tests.iter().map(|(attempt, pair)| (&attempts[*attempt], pair)) {

@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use ordalia_store::campaign::CampaignSettings;
 use ordalia_store::campaign::gate::Baseline;
-use ordalia_store::plan::TestPlan;
+use ordalia_store::plan::{Mode, TestPlan};
 use ordalia_store::record::{RecordError, binary_checksum, time_stamp};
 use ordalia_store::shard::{FORMAT, SETTINGS, Settings, ShardSet, checksum};
 use serde::{Deserialize, Serialize};
@@ -44,6 +44,8 @@ pub struct Definition {
     content: Vec<u8>,
     pub(super) checksum: String,
     pub(super) build: String,
+    /// True if a test starts real processes, whose programs can change without a change of the settings.
+    pub(super) has_real_tests: bool,
     /// The text of the campaign's file. Its comments and limits may change, so it is no part of the settings.
     campaign_file: Option<String>,
 }
@@ -70,10 +72,19 @@ impl Definition {
             )
             .into());
         }
+        let plans = Vec::from_iter(plans);
+        let has_real_tests = plans.iter().any(|plan| plan.mode == Mode::Real);
         let (version, inputs) = (env!("CARGO_PKG_VERSION").to_owned(), inputs(plans)?);
         let settings = Settings { format: FORMAT, version, build, shards, inputs, tests };
         let content = serde_json::to_vec(&settings)?;
-        Ok(Self { name, checksum: checksum(&content), content, build: settings.build, campaign_file: None })
+        Ok(Self {
+            name,
+            checksum: checksum(&content),
+            content,
+            build: settings.build,
+            has_real_tests,
+            campaign_file: None,
+        })
     }
 
     pub(crate) fn with_campaign_file(self, text: &str) -> Self {

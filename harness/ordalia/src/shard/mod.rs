@@ -14,6 +14,7 @@ use std::sync::Arc;
 pub(crate) use definition::fingerprint;
 pub use definition::{Definition, Submission, Tests};
 pub(crate) use import::{import, replace_command};
+use ordalia_history::verdict::text::many;
 use ordalia_store::shard::{Merged, Shard, ShardError, Storage};
 pub use sweep::{SweepSettings, merge_sweep, sweep_shard};
 pub(crate) use worker::Outcome;
@@ -52,10 +53,26 @@ pub fn as_failure(error: ShardError) -> Failure {
     }
 }
 
-/// Says how many results were dropped because their tests have others.
-pub(crate) fn note_repeated<X, T>(merged: &Merged<X, T>, note: Note<'_>) {
+/// Says which results were dropped, and from when the others are if the system under test may have changed since.
+pub(crate) fn note_attempts<X, T>(merged: &Merged<X, T>, note: Note<'_>) {
+    if merged.outdated > 0 {
+        let results = many(merged.outdated, "result");
+        note(&format!(
+            "a shard ran again after all had finished, so {results} of an earlier submission did not count"
+        ));
+    }
+    let headers = merged.attempts.iter().map(|attempt| &attempt.header);
+    let real = headers.filter(|header| header.can_be_outdated);
+    let first_start = real.clone().map(|header| &header.started).min();
+    let last_end = real.map(|header| &header.ended).max();
+    if let Some((first_start, last_end)) = first_start.zip(last_end) {
+        note(&format!(
+            "the shards ran from {first_start} to {last_end}; the verdict says nothing about changes to the system under \
+             test since the first of these times"
+        ));
+    }
     if merged.repeated > 0 {
-        let results = ordalia_history::verdict::text::many(merged.repeated, "result");
+        let results = many(merged.repeated, "result");
         note(&format!(
             "some shards ran more than once; each test counts once, with its worst verdict: dropped {results}"
         ));

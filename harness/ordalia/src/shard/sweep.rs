@@ -13,7 +13,7 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 
 use super::worker::Outcome;
-use super::{Assignment, Definition, Note, Published, Tests, Worker, as_failure, note_repeated};
+use super::{Assignment, Definition, Note, Published, Tests, Worker, as_failure, note_attempts};
 use crate::sweep::{SeedResult, Sweep, Swept};
 use crate::test::SimTests;
 use crate::{Catalog, Failure};
@@ -116,7 +116,7 @@ pub fn merge_sweep(
     let merged: Merged<Totals, SeedResult> = shards
         .merge(|shard, result: &SeedResult| shard.part(&settings.seeds).contains(&result.seed))
         .map_err(as_failure)?;
-    note_repeated(&merged, note);
+    note_attempts(&merged, note);
     let mut swept = settings.sweep(&tests, settings.seeds.clone(), 1).empty();
     merged.tests.iter().for_each(|(_, result)| swept.add(result));
     for Totals { wall_s, assertions } in merged.attempts.iter().map(|attempt| &attempt.header.totals) {

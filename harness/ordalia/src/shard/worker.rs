@@ -103,6 +103,8 @@ impl Worker {
             shard: *shard,
             attempt,
             started: time_text(),
+            ended: String::new(),
+            can_be_outdated: definition.has_real_tests && submission.is_none(),
             interrupted: false,
             runs: BTreeMap::new(),
             totals: (),
@@ -133,8 +135,8 @@ impl Worker {
         let address = address.map_err(|error| self.keep_here(&error, outcome))?;
         if self.is_repeated {
             note(&format!(
-                "{} already has a result of this shard, which a merge counts too; if the system under test has changed since, \
-                 remove that directory or use other --results",
+                "{} already has a result of this shard; if the system under test has changed since, run all other shards \
+                 again too, or use other --results",
                 self.set.address()
             ));
         }
@@ -157,9 +159,19 @@ impl Worker {
         for run in &outcome.runs {
             runs.insert((*run).to_owned(), self.upload_run(set, run, left_out)?);
         }
-        let Header { settings, build, shard, attempt, started, .. } = self.header.clone();
-        let (interrupted, totals) = (outcome.is_interrupted(), &outcome.totals);
-        let header = Header { settings, build, shard, attempt, started, interrupted, runs, totals };
+        let Header { settings, build, shard, attempt, started, can_be_outdated, .. } = self.header.clone();
+        let header = Header {
+            settings,
+            build,
+            shard,
+            attempt,
+            started,
+            ended: time_text(),
+            can_be_outdated,
+            interrupted: outcome.is_interrupted(),
+            runs,
+            totals: &outcome.totals,
+        };
         set.put_result(&header, outcome.tests)
     }
 

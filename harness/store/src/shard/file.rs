@@ -23,6 +23,11 @@ pub struct Header<X> {
     pub attempt: String,
     /// When the attempt began, RFC 3339 in UTC.
     pub started: String,
+    /// When the attempt ended, RFC 3339 in UTC.
+    pub ended: String,
+    /// True if the system under test may have changed between this result and those of the other shards. That is so for real
+    /// tests, unless one submission to a scheduler started all shards.
+    pub can_be_outdated: bool,
     /// Whether the worker was interrupted before it had run all of its tests.
     pub interrupted: bool,
     /// The runs that are stored beside the result, by their directories: `TARGET.WORKLOAD/STAMP-SEED`.

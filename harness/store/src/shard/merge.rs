@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::shard::file::Intact;
+use crate::shard::outdated::outdated_attempts;
 use crate::shard::{FORMAT, Header, SETTINGS, Settings, Shard, ShardError, ShardSet, checksum, ranges};
 
 /// The result of one test: a line in the result of a shard.
@@ -77,6 +78,8 @@ pub struct Merged<X, T> {
     pub tests: Vec<(usize, T)>,
     /// The number of results that were dropped because their test has another one.
     pub repeated: usize,
+    /// The number of attempts that were dropped because they belong to an earlier submission.
+    pub outdated: usize,
     /// Why the results are incomplete. Empty if every shard has finished and every file is intact.
     pub gaps: Vec<Gap>,
 }
@@ -163,17 +166,27 @@ impl Shards {
         &self,
         belongs: impl Fn(Shard, &T) -> bool,
     ) -> Result<Merged<X, T>, ShardError> {
-        let mut merged = Merged { attempts: Vec::new(), tests: Vec::new(), repeated: 0, gaps: Vec::new() };
+        let mut merged =
+            Merged { attempts: Vec::new(), tests: Vec::new(), repeated: 0, outdated: 0, gaps: Vec::new() };
+        let mut results = Vec::new();
         for set in &self.sets {
             for name in set.results()? {
                 let address = set.address_of(&name);
                 match self.read(set, &name, &belongs) {
-                    Ok((header, tests)) => merged.add(Attempt { set: set.clone(), header }, tests),
+                    Ok((header, tests)) => results.push((Attempt { set: set.clone(), header }, tests)),
                     Err(Unusable::Damaged(why)) => merged.gaps.push(Gap::Damaged { address, why }),
                     Err(Unusable::Foreign(build, shards)) => {
                         return Err(self.mixed(address, &build, shards, None));
                     }
                 }
+            }
+        }
+        let headers: Vec<&Header<X>> = results.iter().map(|(attempt, _)| &attempt.header).collect();
+        let outdated = outdated_attempts(&headers, self.common.shards);
+        merged.outdated = outdated.len();
+        for (position, (attempt, tests)) in results.into_iter().enumerate() {
+            if !outdated.contains(&position) {
+                merged.add(attempt, tests);
             }
         }
         merged.count_each_test_once();

@@ -18,6 +18,7 @@ mod error;
 mod file;
 mod merge;
 mod number;
+mod outdated;
 mod set;
 mod storage;
 #[cfg(test)]

@@ -46,6 +46,8 @@ impl Fixture {
             shard: Shard::WHOLE,
             attempt: String::new(),
             started: String::new(),
+            ended: String::new(),
+            can_be_outdated: false,
             interrupted: false,
             runs: BTreeMap::new(),
             totals: (),
@@ -60,6 +62,17 @@ impl Fixture {
     /// Returns the path of the result.
     fn put(&self, shard: &str, attempt: &str, tests: &[Seed]) -> String {
         self.set.put_result(&self.header(shard, attempt), tests).unwrap()
+    }
+
+    /// Writes the result of a real test that ran for an hour from this hour on.
+    fn put_real(&self, shard: &str, hour: u8, test: Seed) {
+        let header = Header {
+            started: format!("2026-01-01T{hour:02}:00:00Z"),
+            ended: format!("2026-01-01T{hour:02}:59:00Z"),
+            can_be_outdated: true,
+            ..self.header(shard, &format!("{hour}x{}", test.1))
+        };
+        self.set.put_result(&header, &[test]).unwrap();
     }
 
     fn merge(&self) -> Result<Merged<(), Seed>, ShardError> {
@@ -80,6 +93,37 @@ fn each_test_counts_once_with_its_worst_verdict() {
         let tests: Vec<Seed> = merged.tests.into_iter().map(|(_, test)| test).collect();
         assert_eq!(tests, [Seed(0, Invalid), Seed(1, Valid), Seed(2, Valid)]);
     }
+}
+
+#[test]
+fn a_shard_of_an_earlier_submission_does_not_replace_a_missing_one() {
+    let fixture = Fixture::new("build", "tests");
+    fixture.put_real("1/2", 1, Seed(0, Valid));
+    fixture.put_real("2/2", 1, Seed(1, Valid));
+    fixture.put_real("1/2", 9, Seed(0, Valid));
+    assert_eq!(fixture.merge().unwrap().gaps, [Gap::Missing { shards: vec![2], of: 2 }]);
+}
+
+#[test]
+fn a_violation_of_an_earlier_submission_does_not_count() {
+    let fixture = Fixture::new("build", "tests");
+    for (hour, verdict) in [(1, Invalid), (9, Valid)] {
+        fixture.put_real("1/2", hour, Seed(0, verdict));
+        fixture.put_real("2/2", hour, Seed(1, verdict));
+    }
+    let merged = fixture.merge().unwrap();
+    assert_eq!(merged.outdated, 2);
+    assert!(merged.gaps.is_empty() && merged.tests.iter().all(|(_, test)| test.1 == Valid));
+}
+
+#[test]
+fn a_retry_before_the_last_shard_has_finished_belongs_to_the_same_submission() {
+    let fixture = Fixture::new("build", "tests");
+    fixture.put_real("1/2", 1, Seed(0, Invalid));
+    fixture.put_real("2/2", 2, Seed(1, Valid));
+    fixture.put_real("1/2", 2, Seed(0, Valid));
+    let merged = fixture.merge().unwrap();
+    assert_eq!((merged.outdated, &merged.tests[0].1), (0, &Seed(0, Invalid)));
 }
 
 #[test]
