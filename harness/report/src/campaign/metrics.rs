@@ -16,7 +16,7 @@ const COLUMNS: [Column; 9] = [
     Column { name: "ok_per_s", heading: "ok ops/s", format: |value| format!("{value:.0}") },
     Column { name: "p50_us", heading: "p50, ms", format: |value| format!("{:.2}", value / 1000.0) },
     Column { name: "p99_us", heading: "p99, ms", format: |value| format!("{:.2}", value / 1000.0) },
-    Column { name: "availability", heading: "answered, %", format: |value| format!("{:.1}", value * 100.0) },
+    Column { name: "availability", heading: "available, %", format: |value| format!("{:.1}", value * 100.0) },
     Column { name: "unavailable_ms", heading: "down, ms", format: |value| format!("{value:.0}") },
     Column { name: "recovery_ms", heading: "slowest recovery, ms", format: |value| format!("{value:.0}") },
     Column { name: "messages_per_op", heading: "messages per op", format: |value| format!("{value:.1}") },

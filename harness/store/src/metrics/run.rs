@@ -16,6 +16,9 @@ use crate::record::{DiskTotals, LinkTotals, RunInfo, StatusSample};
 /// metrics must show them.
 pub const MIN_GAP: Duration = Duration::from_millis(100);
 
+/// How late the median operation may begin in a run that is not saturated.
+pub const MAX_MEDIAN_LAG: Duration = Duration::from_millis(250);
+
 /// The parts of a recorded run from which the metrics are computed.
 #[derive(Clone, Copy)]
 pub struct RunRecord<'a> {
@@ -52,8 +55,11 @@ pub struct Metrics {
     pub unavailable_ms: u64,
     /// The longest unavailable time span, in milliseconds. 0 if there was none.
     pub longest_outage_ms: u64,
-    /// The fraction of the operations that got a reply, 0 to 1. 0 if there were no operations.
+    /// The fraction of the time of the load that was not unavailable, 0 to 1. 0 if no operation got a reply.
     pub availability: f64,
+    /// The fraction of the operations that got a reply, 0 to 1. Clients that are refused at once ask more often, so this
+    /// is lower than the availability if a system fails quickly.
+    pub answered: f64,
     /// Unavailability and recovery after each fault and each heal, in order of time.
     pub after: Vec<AfterFault>,
     /// The recovery time of the cluster after all faults were healed, in milliseconds. `None` if the run ended
@@ -74,6 +80,15 @@ pub struct Metrics {
     pub elections: Option<u64>,
 }
 
+impl Metrics {
+    /// Returns true if the clients could not keep their rate: half of the successful operations were late by more than
+    /// [`MAX_MEDIAN_LAG`]. The throughput is then the limit of the system or of the clients, and latencies include queueing.
+    pub fn is_saturated(&self) -> bool {
+        let Some(Latency { invocation, intended: Some(intended) }) = &self.latency else { return false };
+        intended.p50_us - invocation.p50_us > MAX_MEDIAN_LAG.as_micros() as f64
+    }
+}
+
 /// The metrics of a run.
 pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let (faults, mut load) = (run.history.faults(), Load::new(run.info, run.history.operation_count()));
@@ -91,6 +106,9 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
     let Load { ok, fail, info, answered, gaps, .. } = load;
     let (load_s, outages) = (length_ns as f64 / 1e9, gaps.finish(&faults));
     let lengths = || outages.iter().map(Gap::length_ns);
+    // The last outage can outlast the load.
+    let in_load = |gap: &Gap| gap.end_ns.min(length_ns).saturating_sub(gap.start_ns);
+    let unavailable_in_load_ns: u64 = outages.iter().map(in_load).sum();
     // A total of 0 means that it was not counted.
     let per_op = |total: u64| (total > 0 && all_ok > 0).then(|| total as f64 / all_ok as f64);
     Metrics {
@@ -102,7 +120,12 @@ pub fn metrics(run: &RunRecord<'_>) -> Metrics {
         latency,
         unavailable_ms: lengths().sum::<u64>() / 1_000_000,
         longest_outage_ms: lengths().max().unwrap_or(0) / 1_000_000,
-        availability: answered as f64 / (ok + fail + info).max(1) as f64,
+        availability: if answered == 0 {
+            0.0
+        } else {
+            1.0 - unavailable_in_load_ns as f64 / length_ns as f64
+        },
+        answered: answered as f64 / (ok + fail + info).max(1) as f64,
         after: after(&faults, &answers, &outages, length_ns),
         heal_ms: run.info.heal.as_ref().map(|heal| heal.took_ms),
         messages_per_op: match run.info.traffic {

@@ -7,12 +7,13 @@ mod alike;
 mod table;
 
 pub use alike::{Conditions, Entry, Unlike};
+use ordalia_history::verdict::text::many;
 pub use ordalia_history::verdict::{Better, Unit};
 use ordalia_history::verdict::{TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 pub use table::{METRICS, MetricInfo, Middle, Row};
 
-use crate::metrics::Metrics;
+use crate::metrics::{MAX_MEDIAN_LAG, Metrics};
 use crate::record::TargetSettings;
 
 /// The version of `compare.json`.
@@ -92,6 +93,7 @@ pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, 
     let conditions = alike::conditions(names, &entries)?;
     let sides: Vec<Side> = names.iter().enumerate().map(|(at, name)| side(at, name, &entries)).collect();
     let (rows, after_faults) = table::rows(sides.len(), &entries);
+    let notes = saturation_notes(names, &entries);
     Ok(Comparison {
         version: COMPARISON_VERSION,
         made: String::new(),
@@ -102,8 +104,26 @@ pub fn compare(names: &[String], mut entries: Vec<Entry>) -> Result<Comparison, 
         after_faults,
         runs: entries.into_iter().map(compared).collect(),
         sides,
-        notes: Vec::new(),
+        notes,
     })
+}
+
+/// One note for each side whose clients could not keep their rate.
+fn saturation_notes(names: &[String], entries: &[Entry]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for (side, name) in names.iter().enumerate() {
+        let runs = Vec::from_iter(entries.iter().filter(|entry| entry.side == side));
+        let saturated = runs.iter().filter(|entry| entry.metrics.is_saturated()).count();
+        if saturated > 0 {
+            notes.push(format!(
+                "{name} was saturated in {saturated} of {}: most operations began more than {} ms late. Its throughput and \
+                 latency show that backlog; a lower --rate or a higher --concurrency avoids it.",
+                many(runs.len(), "run"),
+                MAX_MEDIAN_LAG.as_millis()
+            ));
+        }
+    }
+    notes
 }
 
 fn side(at: usize, name: &str, entries: &[Entry]) -> Side {

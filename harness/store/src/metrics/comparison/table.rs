@@ -92,7 +92,7 @@ use Better::{Higher, Lower, Neither};
 use Unit::{BytesPerOperation, Count, Fraction, Microseconds, Milliseconds, PerOperation, PerSecond};
 
 /// The metrics of a run as a whole, in the order of the table.
-pub const METRICS: [MetricInfo; 19] = [
+pub const METRICS: [MetricInfo; 20] = [
     info("ok_per_s", "throughput", PerSecond, Higher, |run| Some(run.ok_per_s)),
     info("p50_us", "p50 latency", Microseconds, Lower, |run| latency(run, |all| all.p50_us)),
     info("p99_us", "p99 latency", Microseconds, Lower, |run| latency(run, |all| all.p99_us)),
@@ -117,6 +117,7 @@ pub const METRICS: [MetricInfo; 19] = [
     info("bytes_per_op", "bytes per operation", BytesPerOperation, Lower, |run| run.bytes_per_op),
     info("fsyncs_per_op", "fsyncs per operation", PerOperation, Lower, |run| run.fsyncs_per_op),
     info("elections", "elections", Count, Neither, |run| run.elections.map(|number| number as f64)),
+    info("answered", "operations with a reply", Fraction, Higher, |run| Some(run.answered)),
     info("ok", "ok", Count, Higher, |run| Some(run.ok as f64)),
     info("fail", "fail", Count, Neither, |run| Some(run.fail as f64)),
     info("info", "info (unknown outcome)", Count, Lower, |run| Some(run.info as f64)),
