@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use ordalia::comparison::By;
+use ordalia::comparison::{By, SimEnvironment};
 use ordalia_store::plan::{Mode, Seeds, TestPlan, span};
 use ordalia_store::shard::Shard;
 
@@ -38,6 +38,9 @@ pub struct CompareArgs {
     /// Run in the simulator, not with real processes
     #[arg(long, help_heading = "Comparison")]
     pub sim: bool,
+    /// Simulated network: rack, zones, regions, or random for each seed [default: rack]
+    #[arg(long, value_name = "NAME", requires = "sim", help_heading = "Comparison")]
+    pub environment: Option<SimEnvironment>,
     /// First run each side for this time without faults; these runs do not count
     #[arg(
         long,

@@ -22,7 +22,8 @@ pub fn compare(catalog: &Catalog, args: &CompareArgs) -> Outcome {
     let (results, display) = (&args.output.results, args.output.display);
     let (comparison, directory) = if args.runs.is_empty() {
         let (plan, warm_up) = (args.plan(catalog), args.warm_up);
-        let sides = Sides { catalog, sides: &args.sides, plan, warm_up, results };
+        let environment = args.environment.unwrap_or_default();
+        let sides = Sides { catalog, sides: &args.sides, plan, warm_up, environment, results };
         // Before any thread: a side may need a user namespace, which only a single thread can enter.
         sides.prepare();
         let interrupted = interrupt::flag("comparing the runs so far")?;

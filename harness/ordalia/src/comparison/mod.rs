@@ -7,6 +7,7 @@ mod by;
 mod conditions;
 mod curves;
 mod directory;
+mod environment;
 mod runs;
 mod shards;
 mod side;
@@ -19,6 +20,7 @@ use std::time::Duration;
 pub use by::By;
 use conditions::Conditions;
 pub use directory::Directory;
+pub use environment::SimEnvironment;
 use ordalia_checker::Verdict;
 use ordalia_runner::Observer;
 use ordalia_store::metrics::comparison::{Comparison, Entry, Unit, Unlike, compare};
@@ -44,6 +46,8 @@ pub struct Sides<'a> {
     pub plan: TestPlan,
     /// The duration of a first run of each side, without faults, which does not count.
     pub warm_up: Option<Duration>,
+    /// The network and the disks of simulated runs.
+    pub environment: SimEnvironment,
     /// The directory for stored runs.
     pub results: &'a Path,
 }
@@ -158,6 +162,8 @@ impl Sides<'_> {
         command.flag_if("--warm-up", self.warm_up.map(span::text));
         if self.plan.mode == Mode::Sim {
             command.word("--sim");
+            let is_default = self.environment == SimEnvironment::default();
+            command.flag_if("--environment", (!is_default).then_some(self.environment));
         }
         command
     }
@@ -202,6 +208,7 @@ impl Runs {
             notes.push("Interrupted: only seeds with a run of every side are compared.".to_owned());
             comparison.verdict = comparison.verdict.max(Verdict::Unknown);
         }
+        notes.append(&mut comparison.notes);
         comparison.notes = notes;
         comparison.made = ordalia_store::record::time_text();
         comparison.command = command;

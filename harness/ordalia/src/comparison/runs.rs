@@ -56,8 +56,8 @@ impl Sides<'_> {
         Ok(())
     }
 
-    /// A simulated test with this fault schedule. All sides have the same random network, disks and clocks, those of the
-    /// first side. Options and the shape of the load are as usual unless they are given.
+    /// A simulated test with this fault schedule. All sides have the same network, disks and clocks. Random ones are
+    /// those of the first side. Options and the shape of the load are as usual unless they are given.
     pub(super) fn simulated_test(
         &self,
         side: &Side,
@@ -72,7 +72,7 @@ impl Sides<'_> {
         let test = SimTests::new(self.catalog, &plan)?.test(seed);
         let mut settings = test.settings.clone();
         let of_first = SimTests::new(self.catalog, &first.plan(&without_faults))?.test(seed).settings;
-        settings.environment = of_first.environment;
+        settings.environment = self.environment.fixed().unwrap_or(of_first.environment);
         settings.schedule = schedule.clone();
         settings.target.options = plan.options.clone();
         settings.drawn.clear();

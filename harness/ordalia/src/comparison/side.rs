@@ -122,6 +122,9 @@ pub fn sides(requested: &Sides<'_>, least: usize) -> Result<(Vec<Side>, Vec<Stri
             Err(why) => notes.push(format!("{text} was skipped: {why}")),
         }
     }
+    if requested.plan.mode == Mode::Sim {
+        notes.push(requested.environment.note());
+    }
     match sides.len() < least {
         true => Err(Failure::Harness(anyhow::anyhow!(
             "nothing to compare, because fewer than two sides are available: {}",

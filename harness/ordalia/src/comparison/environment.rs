@@ -1,0 +1,81 @@
+//! The network on which simulated sides are compared.
+
+use std::fmt;
+use std::str::FromStr;
+
+use ordalia_sim::{Environment, Latency};
+use ordalia_store::plan::unknown;
+
+/// Where the machines of a simulated comparison are. The choice can decide a comparison, so the result states it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum SimEnvironment {
+    /// All machines are in one rack.
+    #[default]
+    Rack,
+    /// The machines are in the availability zones of one region.
+    Zones,
+    /// The machines are in the regions of one continent.
+    Regions,
+    /// Each seed draws other latencies, as in a sweep.
+    Random,
+}
+
+impl SimEnvironment {
+    const ALL: [Self; 4] = [Self::Rack, Self::Zones, Self::Regions, Self::Random];
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Rack => "rack",
+            Self::Zones => "zones",
+            Self::Regions => "regions",
+            Self::Random => "random",
+        }
+    }
+
+    /// The latencies and clocks. `None` if each seed draws them.
+    pub(super) fn fixed(self) -> Option<Environment> {
+        let rack = Environment::default();
+        let with_links = |link: Latency| Environment {
+            link: Latency { tail: rack.link.tail, tail_ns: rack.link.tail_ns, ..link },
+            ..rack
+        };
+        match self {
+            Self::Rack => Some(rack),
+            Self::Zones => Some(with_links(Latency::micros(500, 1_500))),
+            Self::Regions => Some(with_links(Latency::micros(10_000, 30_000))),
+            Self::Random => None,
+        }
+    }
+
+    /// The sentence that tells the reader of a comparison about the network.
+    pub(super) fn note(self) -> String {
+        let Some(Environment { link, sync, .. }) = self.fixed() else {
+            return "Each seed has a random network and random disks, so latencies differ widely between seeds.".to_owned();
+        };
+        let range = |latency: Latency| {
+            let least_ms = latency.least_ns as f64 / 1e6;
+            let most_ms = (latency.least_ns + latency.spread_ns) as f64 / 1e6;
+            format!("{least_ms} to {most_ms} ms")
+        };
+        format!(
+            "Simulated with --environment {self}: a message between nodes usually takes {}, and an fsync {}.",
+            range(link),
+            range(sync)
+        )
+    }
+}
+
+impl fmt::Display for SimEnvironment {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())
+    }
+}
+
+impl FromStr for SimEnvironment {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let found = Self::ALL.into_iter().find(|environment| environment.name() == text);
+        found.ok_or_else(|| unknown("environment", text, Self::ALL.map(Self::name)))
+    }
+}
