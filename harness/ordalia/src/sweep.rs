@@ -148,7 +148,7 @@ impl Sweep<'_> {
             && let Some(why) = self.tests.test(seed).difference()?
         {
             let verdict = Verdict::Invalid;
-            let not_valid = vec![CheckerVerdict { checker: DETERMINISM.to_owned(), verdict, why }];
+            let not_valid = vec![CheckerVerdict::new(DETERMINISM, verdict, why)];
             let result = SeedResult { seed, verdict, not_valid, virtual_ns: 0, messages: 0 };
             return Ok((result, Assertions::default()));
         }

@@ -78,7 +78,7 @@ fn a_known_finding_needs_a_reason_and_must_be_found_again() {
     // A finding in the baseline that no longer occurs.
     let mut text = json(&baseline);
     let cell = text["cells"].as_object_mut().unwrap().values_mut().next().unwrap();
-    let lost = serde_json::json!({"checker": "lost", "verdict": false, "reason": "known", "seeds": [0]});
+    let lost = serde_json::json!({"checker": "lost", "verdict": false, "reason": "known", "count": 2, "kinds": {}, "seeds": [0, 1]});
     cell["known"].as_array_mut().unwrap().push(lost);
     fs::write(&baseline, text.to_string()).unwrap();
     let vanished = gate(&baseline, &[]);

@@ -1,6 +1,8 @@
 //! The result of a job.
 
-use ordalia_history::verdict::{TestVerdict, Verdict};
+use std::collections::BTreeSet;
+
+use ordalia_history::verdict::{Failure, Judgement, TestVerdict, Verdict};
 use serde::{Deserialize, Serialize};
 
 use crate::metrics::Metrics;
@@ -12,8 +14,33 @@ pub struct CheckerVerdict {
     pub checker: String,
     /// The verdict of the checker: unknown or invalid.
     pub verdict: Verdict,
+    /// The kinds of the checker's findings that have this verdict, such as `stale-read`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub kinds: BTreeSet<String>,
     /// The first reason that the checker gave. Empty if it gave none.
     pub why: String,
+}
+
+impl CheckerVerdict {
+    /// A verdict that no finding with a kind explains.
+    pub fn new(checker: &str, verdict: Verdict, why: String) -> Self {
+        Self { checker: checker.to_owned(), verdict, kinds: BTreeSet::new(), why }
+    }
+
+    fn from_judgement(checker: &str, judgement: &Judgement) -> Self {
+        let why = judgement.main_finding().map(ToString::to_string).unwrap_or_default();
+        let mut checked = Self::new(checker, judgement.valid, why);
+        for finding in &judgement.findings {
+            if finding.valid == judgement.valid {
+                checked.kinds.insert(finding.kind.clone());
+            }
+        }
+        // Beside an explained failure, this kind only says that further keys fail, probably in the same way.
+        if checked.kinds.len() > 1 {
+            checked.kinds.remove(Failure::UNEXPLAINED);
+        }
+        checked
+    }
 }
 
 /// The result of a job.
@@ -42,7 +69,7 @@ pub struct JobResult {
 impl JobResult {
     /// The result of a test that the harness could not complete. Its verdict is unknown.
     pub fn failed(why: String, directory: Option<String>, repeat: String, wall_ms: u64) -> Self {
-        let checked = CheckerVerdict { checker: "harness".to_owned(), verdict: Verdict::Unknown, why };
+        let checked = CheckerVerdict::new("harness", Verdict::Unknown, why);
         Self {
             verdict: Verdict::Unknown,
             not_valid: vec![checked],
@@ -58,13 +85,8 @@ impl JobResult {
 /// The verdicts of the checkers that did not find a run valid, the worst first, then by name.
 pub fn not_valid(verdict: &TestVerdict) -> Vec<CheckerVerdict> {
     let all = verdict.checkers.iter().filter(|(_, judgement)| judgement.valid != Verdict::Valid);
-    let mut not_valid: Vec<CheckerVerdict> = all
-        .map(|(checker, judgement)| CheckerVerdict {
-            checker: checker.clone(),
-            verdict: judgement.valid,
-            why: judgement.main_finding().map(ToString::to_string).unwrap_or_default(),
-        })
-        .collect();
+    let mut not_valid: Vec<CheckerVerdict> =
+        all.map(|(checker, judgement)| CheckerVerdict::from_judgement(checker, judgement)).collect();
     not_valid.sort_by(|a, b| (b.verdict, &a.checker).cmp(&(a.verdict, &b.checker)));
     not_valid
 }

@@ -132,13 +132,10 @@ impl TestResult for Row {
     /// A gate may know the violation of one attempt, and must still see that of another.
     fn absorb(&mut self, other: &Self) {
         for found in other.not_valid.iter().filter(|found| found.verdict == self.verdict) {
-            if !self
-                .not_valid
-                .iter()
-                .any(|own| (&own.checker, own.verdict) == (&found.checker, found.verdict))
-            {
-                self.not_valid.retain(|own| own.checker != found.checker);
-                self.not_valid.push(found.clone());
+            match self.not_valid.iter_mut().find(|own| own.checker == found.checker) {
+                Some(own) if own.verdict == found.verdict => own.kinds.extend(found.kinds.iter().cloned()),
+                Some(own) => own.clone_from(found),
+                None => self.not_valid.push(found.clone()),
             }
         }
     }
@@ -188,11 +185,7 @@ mod tests {
     #[test]
     fn two_attempts_with_different_violations_keep_both() {
         let row = |checkers: &[&str]| {
-            let found = |checker: &&str| CheckerVerdict {
-                checker: (*checker).to_owned(),
-                verdict: Verdict::Invalid,
-                why: String::new(),
-            };
+            let found = |checker: &&str| CheckerVerdict::new(checker, Verdict::Invalid, String::new());
             let failed = JobResult::failed(String::new(), None, String::new(), 1);
             let result = JobResult {
                 verdict: Verdict::Invalid,
@@ -212,11 +205,7 @@ mod tests {
             TestPlan { mode: Mode::Sim, seeds: (0..Plan::MAX_LISTED + 1).into(), ..TestPlan::default() };
         let plan = Plan::new("large", vec![Cell { name: "cell".to_owned(), plan: tests }]);
         let invalid = |(seed, checker): (u64, &str)| {
-            let found = CheckerVerdict {
-                checker: checker.to_owned(),
-                verdict: Verdict::Invalid,
-                why: format!("why {seed}"),
-            };
+            let found = CheckerVerdict::new(checker, Verdict::Invalid, format!("why {seed}"));
             let metrics = Some(Metrics { ok_per_s: seed as f64, ..Metrics::default() });
             let failed = JobResult::failed(String::new(), None, format!("again {seed}"), 1);
             (

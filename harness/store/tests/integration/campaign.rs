@@ -62,7 +62,7 @@ impl JobExecutor for Fake {
         if self.invalid == Some((job.cell, job.seed)) {
             result.verdict = Verdict::Invalid;
             let (checker, why) = ("linearizable".to_owned(), "stale".to_owned());
-            result.not_valid.push(CheckerVerdict { checker, verdict: Verdict::Invalid, why });
+            result.not_valid.push(CheckerVerdict::new(&checker, Verdict::Invalid, why));
         }
         JobOutcome::Done(Box::new(result))
     }

@@ -25,8 +25,8 @@ use crate::commands::interrupt;
 use crate::exit::Outcome;
 use crate::streams::note;
 
-/// The number of rounds whose median decides whether real runs are slower. A busy moment of the machine makes all runs
-/// of one round worse, a regression those of all rounds.
+/// The number of rounds that decide whether real runs are slower or fail more often. A busy moment of the machine makes all
+/// runs of one round worse, a regression those of all rounds.
 const ROUNDS: usize = 3;
 
 /// Runs the campaign of a baseline and compares the two, or writes a new baseline.
@@ -64,7 +64,7 @@ fn too_large(jobs: u64) -> Failure {
     ))
 }
 
-/// Runs the jobs, and real ones again if their metrics are worse. `run` gets the jobs of a round and its budget. Returns the
+/// Runs the jobs, and real ones again if they differ from the baseline. `run` gets the jobs of a round and its budget. Returns the
 /// comparison with the baseline, and whether a round was interrupted.
 fn rounds(
     plan: &Plan,
@@ -80,7 +80,7 @@ fn rounds(
     let (doubtful, mut again) = (doubtful(plan, &found), Vec::new());
     if !doubtful.is_empty() && !summary.interrupted {
         for round in 2..=ROUNDS {
-            note!("metrics of real runs are worse: round {round} of {ROUNDS} of these runs");
+            note!("some real runs differ from the baseline: round {round} of {ROUNDS} of these runs");
             let left = args.budget.map(|budget| budget.saturating_sub(begun.elapsed()));
             again.push(run(doubtful.clone(), left)?);
         }
@@ -89,10 +89,10 @@ fn rounds(
     Ok((found, summary.interrupted || again.iter().any(|round| round.interrupted)))
 }
 
-/// The real runs of the cells with a metric that is worse.
+/// The real runs of the cells whose metrics or findings differ from the baseline.
 fn doubtful(plan: &Plan, found: &GateReport) -> Vec<Job> {
     let mut jobs = update::real_jobs(plan);
-    jobs.retain(|job| plan.cell(*job).is_some_and(|cell| found.is_worse(&cell.name)));
+    jobs.retain(|job| plan.cell(*job).is_some_and(|cell| found.doubtful.contains(&cell.name)));
     jobs
 }
 

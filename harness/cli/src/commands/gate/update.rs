@@ -9,7 +9,7 @@ use ordalia::campaign::read;
 use ordalia_checker::Verdict;
 use ordalia_history::verdict::text::many;
 use ordalia_store::campaign::gate::{Baseline, CellBaseline, CellRuns, VERSION};
-use ordalia_store::campaign::{CellSummary, Job, Plan, Summary};
+use ordalia_store::campaign::{Finding, Job, Plan};
 use ordalia_store::plan::Mode;
 
 use super::machine::machine;
@@ -39,8 +39,19 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         note!("interrupted: the baseline was not changed");
         return Ok(Some(Verdict::Unknown));
     }
-    let reason = |cell: &str, checker: &str| reason(former.as_ref(), args, cell, checker);
-    let unexplained = unexplained(&summaries, &reason);
+    let mut cells = BTreeMap::new();
+    let mut unexplained = Vec::new();
+    for ran in CellRuns::from_rounds(&summaries[0], &summaries[1..]) {
+        let reason =
+            |finding: &Finding| former_reason(former.as_ref(), &ran, finding).or(args.accept.clone());
+        for finding in ran.findings() {
+            if reason(&finding).is_none() {
+                let Finding { checker, verdict, first, .. } = finding;
+                unexplained.push(format!("{}: {checker} ({verdict}): {}", ran.name(), first.why));
+            }
+        }
+        cells.insert(ran.name().to_owned(), CellBaseline::new(&ran, reason));
+    }
     if !unexplained.is_empty() {
         note!("the baseline was not changed, because these findings are new:");
         unexplained.iter().for_each(|finding| note!("  {finding}"));
@@ -54,7 +65,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         ordalia: env!("CARGO_PKG_VERSION").to_owned(),
         machine: machine(),
         repetitions: usize::from(args.repetitions),
-        cells: cells(&summaries, &reason),
+        cells,
     };
     baseline.write(&args.baseline)?;
     note!("wrote {}: {}", args.baseline.display(), many(baseline.cells.len(), "cell"));
@@ -94,40 +105,11 @@ pub fn real_jobs(plan: &Plan) -> Vec<Job> {
     plan.jobs_in_order().into_iter().filter(is_real).collect()
 }
 
-/// Why a finding is accepted: the reason in the old baseline, or from `--accept`.
-fn reason(former: Option<&Baseline>, args: &GateArgs, cell: &str, checker: &str) -> Option<String> {
-    let listed = former.and_then(|former| former.cells.get(cell));
-    let known = listed.and_then(|cell| cell.known.iter().find(|known| known.checker == checker));
-    known.map(|known| known.reason.clone()).or_else(|| args.accept.clone())
-}
-
-/// The findings without a reason.
-fn unexplained(summaries: &[Summary], reason: &dyn Fn(&str, &str) -> Option<String>) -> Vec<String> {
-    let mut found = BTreeMap::new();
-    for CellSummary { cell, findings, .. } in summaries.iter().flat_map(|summary| &summary.cells) {
-        for finding in findings.iter().filter(|finding| reason(&cell.name, &finding.checker).is_none()) {
-            let why =
-                format!("{}: {} ({}): {}", cell.name, finding.checker, finding.verdict, finding.first.why);
-            found.entry((cell.name.clone(), finding.checker.clone())).or_insert(why);
-        }
-    }
-    found.into_values().collect()
-}
-
-/// Each cell with the results of all repetitions.
-fn cells(
-    summaries: &[Summary],
-    reason: &dyn Fn(&str, &str) -> Option<String>,
-) -> BTreeMap<String, CellBaseline> {
-    let repetitions: Vec<Vec<CellRuns<'_>>> = summaries.iter().map(CellRuns::of).collect();
-    let Some(first) = repetitions.first() else { return BTreeMap::new() };
-    let of_cell = |(at, ran): (usize, &CellRuns<'_>)| {
-        // Simulated cells have runs only in the first repetition.
-        let own = repetitions.iter().filter_map(|all| all.get(at)).filter(|ran| !ran.runs.is_empty());
-        let own: Vec<&CellRuns<'_>> = own.collect();
-        (ran.name().to_owned(), CellBaseline::of(&own, |checker| reason(ran.name(), checker)))
-    };
-    first.iter().enumerate().map(of_cell).collect()
+/// Why the old baseline accepts a finding. `None` if it lacks the finding or one of its kinds.
+fn former_reason(former: Option<&Baseline>, ran: &CellRuns<'_>, finding: &Finding) -> Option<String> {
+    let known = former?.cells.get(ran.name())?.find(&finding.checker, finding.verdict)?;
+    let has_all_kinds = ran.kinds(finding).keys().all(|kind| known.kinds.contains_key(kind));
+    has_all_kinds.then(|| known.reason.clone())
 }
 
 /// The path of the campaign, relative to the directory of the baseline if it is in there.

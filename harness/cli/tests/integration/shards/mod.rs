@@ -256,13 +256,13 @@ fn the_shard_of_a_gate_repeats_real_runs_whose_metrics_are_worse() {
     let here = directory.path();
     expect_in(here, "gate --baseline ci.json --campaign trial.toml --update --repetitions 3", 0, "");
     let mut baseline = json(&here.join("ci.json"));
-    // No run is as available as this.
+    // No run has so many answers.
     let cell = baseline["cells"].as_object_mut().unwrap().values_mut().next().unwrap();
-    cell["metrics"] = serde_json::json!({ "availability": { "5": [2.0, 2.0, 2.0] } });
+    cell["metrics"] = serde_json::json!({ "answered": { "5": [2.0, 2.0, 2.0] } });
     fs::write(here.join("ci.json"), baseline.to_string()).unwrap();
     expect_in(here, "gate --baseline ci.json --shard 1/2", 0, "round 3 of 3");
     expect_in(here, "gate --baseline ci.json --shard 2/2", 0, "0 of 0 runs");
-    expect_in(here, "merge results", 1, "availability got worse");
+    expect_in(here, "merge results", 1, "answered operations got worse");
 }
 
 #[second_tier]

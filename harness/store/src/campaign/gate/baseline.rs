@@ -7,13 +7,14 @@ use ordalia_history::verdict::Verdict;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
+use crate::campaign::Finding;
 use crate::campaign::gate::cell_runs::CellRuns;
 use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::BySeed;
 use crate::record::{ConfinedPath, RecordError, read_json, write_json};
 
 /// The version of the file format. Other versions are not read.
-pub const VERSION: u32 = 1;
+pub const VERSION: u32 = 2;
 
 /// The expected results of a campaign.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -58,7 +59,12 @@ pub struct KnownFinding {
     pub verdict: Verdict,
     /// Why the finding is accepted.
     pub reason: String,
-    /// The seeds that showed the finding in every repetition. At least one of them must show it again.
+    /// The number of runs with the finding, among the [runs of the cell](CellBaseline::ran).
+    pub count: u64,
+    /// The kinds of the finding, such as `stale-read`, each with the number of runs that had it.
+    pub kinds: BTreeMap<String, u64>,
+    /// The seeds that showed the finding in every repetition. In a real cell, the finding is missing if it does not come again
+    /// although one of these seeds was run.
     pub seeds: Vec<u64>,
 }
 
@@ -161,45 +167,46 @@ impl Baseline {
 }
 
 impl CellBaseline {
-    /// The expected results from several repetitions of a cell. `reason` gives the reason for the findings of a
-    /// checker. Findings without a reason are left out, and count as new.
-    pub fn of(repetitions: &[&CellRuns<'_>], reason: impl Fn(&str) -> Option<String>) -> Self {
-        let mut cell = Self { known: known(repetitions, reason), ..Self::default() };
-        for ran in repetitions {
-            cell.ran += ran.runs.len() as u64;
-            cell.failed += ran.failed();
-            for metric in Metric::ALL {
-                for (seed, values) in ran.metric(metric) {
-                    cell.metrics.entry(metric).or_default().entry(seed).or_default().extend(values);
-                }
+    /// The expected results from all repetitions of a cell. `reason` says why a finding is accepted. Findings without a reason
+    /// are left out, and count as new.
+    pub fn new(ran: &CellRuns<'_>, reason: impl Fn(&Finding) -> Option<String>) -> Self {
+        let mut cell = Self { ran: ran.count(), failed: ran.failed(), ..Self::default() };
+        for finding in ran.findings() {
+            let Some(reason) = reason(&finding) else { continue };
+            cell.known.push(KnownFinding {
+                reason,
+                count: finding.count,
+                kinds: ran.kinds(&finding),
+                seeds: seeds_of_every_repetition(ran, &finding),
+                checker: finding.checker,
+                verdict: finding.verdict,
+            });
+        }
+        for metric in Metric::ALL {
+            let values = ran.metric(metric);
+            if !values.is_empty() {
+                cell.metrics.insert(metric, values);
             }
         }
         cell
     }
-}
 
-/// The findings of all repetitions, with the seeds that had them every time.
-fn known(repetitions: &[&CellRuns<'_>], reason: impl Fn(&str) -> Option<String>) -> Vec<KnownFinding> {
-    let findings = repetitions.iter().flat_map(|ran| &ran.cell.findings);
-    let mut worst: BTreeMap<&str, Verdict> = BTreeMap::new();
-    for finding in findings {
-        let verdict = worst.entry(&finding.checker).or_default();
-        *verdict = finding.verdict.max(*verdict);
+    /// The known finding of a checker that has this verdict.
+    pub fn find(&self, checker: &str, verdict: Verdict) -> Option<&KnownFinding> {
+        self.known.iter().find(|known| known.checker == checker && known.verdict == verdict)
     }
-    let known = worst.into_iter().filter_map(|(checker, verdict)| {
-        let seeds = every_time(repetitions, checker);
-        Some(KnownFinding { checker: checker.to_owned(), verdict, reason: reason(checker)?, seeds })
-    });
-    known.collect()
 }
 
-/// The seeds with which a checker had a finding in every repetition.
-fn every_time(repetitions: &[&CellRuns<'_>], checker: &str) -> Vec<u64> {
-    let seeds =
-        |ran: &CellRuns<'_>| ran.finding(checker).map(|finding| finding.seeds.clone()).unwrap_or_default();
-    let Some((first, others)) = repetitions.split_first() else { return Vec::new() };
-    let others: Vec<Vec<u64>> = others.iter().map(|ran| seeds(ran)).collect();
-    seeds(first).into_iter().filter(|seed| others.iter().all(|other| other.contains(seed))).collect()
+/// The seeds that had a finding in every repetition.
+fn seeds_of_every_repetition(ran: &CellRuns<'_>, finding: &Finding) -> Vec<u64> {
+    let mut seeds = Vec::new();
+    for same_seed in finding.seeds.chunk_by(|one, next| one == next) {
+        let seed = same_seed[0];
+        if ran.runs.get(&seed).is_some_and(|repetitions| repetitions.len() == same_seed.len()) {
+            seeds.push(seed);
+        }
+    }
+    seeds
 }
 
 #[cfg(test)]

@@ -4,17 +4,23 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::Verdict;
 
-use crate::campaign::gate::baseline::{Baseline, CellBaseline, KnownFinding};
+use crate::campaign::gate::baseline::{Baseline, CellBaseline};
 use crate::campaign::gate::cell_runs::CellRuns;
+use crate::campaign::gate::findings::Comparison;
 use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::{self, Change, Worsening};
+use crate::campaign::gate::rates::RateTest;
 use crate::campaign::{Finding, Summary};
+use crate::metrics::Proportion;
 use crate::shard::Gap;
+
+/// The share of the seeds of each cell that must have been run for a pass.
+const MIN_COVERAGE: f64 = 0.5;
 
 /// A reason not to merge a change.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Concern {
-    /// A new finding, or a known one with a worse verdict.
+    /// A new finding, or a known one with a worse verdict or a new kind.
     NewFinding {
         /// The name of the cell.
         cell: String,
@@ -22,8 +28,25 @@ pub enum Concern {
         target: String,
         /// The finding that the baseline does not list.
         finding: Finding,
+        /// The new kind, if the baseline has other findings of this checker.
+        kind: Option<String>,
         /// The number of runs of the cell.
-        runs: usize,
+        runs: u64,
+    },
+    /// A known finding comes in a larger share of the runs.
+    MoreFrequent {
+        /// The name of the cell.
+        cell: String,
+        /// The runs that have the finding now.
+        finding: Finding,
+        /// The kind that is more frequent. Absent if all findings of the checker were counted together.
+        kind: Option<String>,
+        /// The runs of the baseline that had the finding.
+        before: Proportion,
+        /// The runs that have it now.
+        now: Proportion,
+        /// False if the runs are too few to exclude chance, so that the result is unknown.
+        is_significant: bool,
     },
     /// A metric is worse by more than the noise.
     Worse {
@@ -34,7 +57,7 @@ pub enum Concern {
         /// The values before and now.
         worsening: Worsening,
     },
-    /// A known finding was not found again, although a seed was run that had always found it.
+    /// A known finding was not found again, although it should have come.
     MissingFinding {
         /// The name of the cell.
         cell: String,
@@ -43,12 +66,19 @@ pub enum Concern {
         /// Why the baseline accepts the finding.
         reason: String,
         /// The number of runs of the cell.
-        runs: usize,
+        runs: u64,
     },
     /// No run of a cell was completed: the time limit was too short, or the campaign was interrupted.
     NotRun {
         /// The name of the cell.
         cell: String,
+    },
+    /// Fewer than half of the seeds of a cell were run, so a regression may well have been missed.
+    TooFewRuns {
+        /// The name of the cell.
+        cell: String,
+        /// The seeds that were run, among all seeds of the cell.
+        seeds: Proportion,
     },
     /// A shard is missing or damaged. Unlike a budget, this was not intended, so it counts even if each cell has runs.
     Gap(Gap),
@@ -60,8 +90,13 @@ impl Concern {
     pub fn verdict(&self) -> Verdict {
         match self {
             Self::NewFinding { finding, .. } => finding.verdict,
+            Self::MoreFrequent { finding, is_significant: true, .. } => finding.verdict,
             Self::Worse { .. } => Verdict::Invalid,
-            Self::MissingFinding { .. } | Self::NotRun { .. } | Self::Gap(_) => Verdict::Unknown,
+            Self::MoreFrequent { .. }
+            | Self::MissingFinding { .. }
+            | Self::NotRun { .. }
+            | Self::TooFewRuns { .. }
+            | Self::Gap(_) => Verdict::Unknown,
         }
     }
 
@@ -69,6 +104,8 @@ impl Concern {
     pub fn cell(&self) -> &str {
         match self {
             Self::NewFinding { cell, .. }
+            | Self::MoreFrequent { cell, .. }
+            | Self::TooFewRuns { cell, .. }
             | Self::Worse { cell, .. }
             | Self::MissingFinding { cell, .. }
             | Self::NotRun { cell } => cell,
@@ -77,24 +114,13 @@ impl Concern {
     }
 }
 
-/// A known finding that was found again.
-#[derive(Clone, Debug, PartialEq)]
-pub struct KnownFound {
-    /// The name of the cell.
-    pub cell: String,
-    /// The name of the checker that reported the finding.
-    pub checker: String,
-    /// Why the baseline accepts the finding.
-    pub reason: String,
-}
-
 /// The result of a comparison with a baseline.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct GateReport {
     /// The concerns, the worst first.
     pub concerns: Vec<Concern>,
-    /// The known findings that were found again.
-    pub known: Vec<KnownFound>,
+    /// The cells whose metrics or rates look different from the baseline. Further rounds of real runs can confirm that.
+    pub doubtful: BTreeSet<String>,
     /// Notes about what was not compared, and why.
     pub notes: Vec<String>,
     /// The cells with completed runs, in order.
@@ -114,7 +140,9 @@ pub struct GateReport {
 impl GateReport {
     /// The link to the report of a finding, if its run is stored.
     pub(crate) fn link(&self, concern: &Concern) -> Option<String> {
-        let Concern::NewFinding { finding, .. } = concern else { return None };
+        let (Concern::NewFinding { finding, .. } | Concern::MoreFrequent { finding, .. }) = concern else {
+            return None;
+        };
         Some(format!(
             "{}/{}/report/index.html",
             self.results.trim_end_matches('/'),
@@ -128,11 +156,6 @@ impl GateReport {
             .iter()
             .filter(|(name, _)| cell.is_none_or(|cell| cell == *name))
             .fold(0.0, |sum, (_, ms)| sum + *ms as f64 / 1e3)
-    }
-
-    /// Whether a metric of the cell is worse.
-    pub fn is_worse(&self, name: &str) -> bool {
-        self.concerns.iter().any(|concern| matches!(concern, Concern::Worse { cell, .. } if cell == name))
     }
 
     /// The verdict of the worst concern.
@@ -152,15 +175,12 @@ pub fn compare(
     let mut report =
         GateReport { done: summary.totals.done, planned: summary.totals.jobs, ..GateReport::default() };
     let same_machine = machine.is_none_or(|machine| machine == baseline.machine);
-    let mut cells = CellRuns::of(summary);
-    for round in again {
-        cells.iter_mut().zip(CellRuns::of(round)).for_each(|(cell, round)| cell.add(round));
-    }
-    for ran in cells {
+    let test = RateTest::new(baseline.known().map(|(_, known)| known.kinds.len().max(1)).sum());
+    for ran in CellRuns::from_rounds(summary, again) {
         // A cell without a baseline has no known findings and no metrics to compare.
         let nothing = CellBaseline::default();
         let known = baseline.cells.get(ran.name()).unwrap_or(&nothing);
-        report.cell(&ran, known, same_machine);
+        report.cell(&ran, known, test, same_machine);
     }
     if !same_machine {
         report.notes.push(format!(
@@ -174,7 +194,7 @@ pub fn compare(
 }
 
 impl GateReport {
-    fn cell(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, same_machine: bool) {
+    fn cell(&mut self, ran: &CellRuns<'_>, known: &CellBaseline, test: RateTest, same_machine: bool) {
         let cell = ran.name().to_owned();
         if ran.runs.is_empty() {
             return self.concerns.push(Concern::NotRun { cell });
@@ -184,39 +204,24 @@ impl GateReport {
             cell.clone(),
             ran.runs.values().flatten().map(|run| run.wall_ms).fold(0, u64::saturating_add),
         );
-        let listed: BTreeMap<&str, &KnownFinding> =
-            known.known.iter().map(|known| (known.checker.as_str(), known)).collect();
-        // A run that ends at a violation leaves other checkers undecided, and has bad metrics. These are no further findings.
-        let mut violated = BTreeSet::<&u64>::new();
-        for &finding in &ran.findings {
-            match listed.get(finding.checker.as_str()) {
-                Some(known) if finding.verdict <= known.verdict => {
-                    let (checker, reason) = (known.checker.clone(), known.reason.clone());
-                    self.known.push(KnownFound { cell: cell.clone(), checker, reason });
-                }
-                _ if finding.verdict == Verdict::Unknown
-                    && finding.seeds.iter().all(|seed| violated.contains(seed)) => {}
-                _ => {
-                    if finding.verdict == Verdict::Invalid {
-                        violated.extend(&finding.seeds);
-                    }
-                    let (finding, runs) = (finding.clone(), ran.runs.len());
-                    self.concerns.push(Concern::NewFinding {
-                        cell: cell.clone(),
-                        target: ran.cell.cell.plan.target.clone(),
-                        finding,
-                        runs,
-                    });
-                }
+        self.check_coverage(ran);
+        // A run that ends at a violation has bad metrics.
+        let has_regression = Comparison { ran, baseline: known, test }.report(self);
+        if !has_regression && (ran.is_simulated() || same_machine) {
+            for metric in Metric::ALL {
+                self.metric(ran, known, metric);
             }
         }
-        listed.values().filter(|known| is_missing(ran, known)).for_each(|known| {
-            let (checker, reason) = (known.checker.clone(), known.reason.clone());
-            let cell = cell.clone();
-            self.concerns.push(Concern::MissingFinding { cell, checker, reason, runs: ran.runs.len() });
-        });
-        if violated.is_empty() && (ran.is_simulated() || same_machine) {
-            Metric::ALL.into_iter().for_each(|metric| self.metric(ran, known, metric));
+    }
+
+    /// Reports a cell of which only some seeds were run.
+    fn check_coverage(&mut self, ran: &CellRuns<'_>) {
+        let cell = ran.name().to_owned();
+        let seeds = Proportion::new(ran.runs.len() as u64, ran.cell.cell.plan.seeds.iter().count() as u64);
+        if seeds.rate() < MIN_COVERAGE {
+            self.concerns.push(Concern::TooFewRuns { cell, seeds });
+        } else if seeds.complement().count() > 0 {
+            self.notes.push(format!("only {seeds} seeds of {cell} were run"));
         }
     }
 
@@ -229,6 +234,7 @@ impl GateReport {
             Change::Noise => self.compared += 1,
             Change::Worse(worsening) => {
                 self.compared += 1;
+                self.doubtful.insert(cell.clone());
                 self.concerns.push(Concern::Worse { cell, metric, worsening });
             }
             Change::Unknown(why) => {
@@ -236,14 +242,6 @@ impl GateReport {
             }
         }
     }
-}
-
-/// Whether a known violation should have been found, but was not. An unknown verdict that can be decided now is no
-/// loss.
-fn is_missing(ran: &CellRuns<'_>, known: &KnownFinding) -> bool {
-    known.verdict == Verdict::Invalid
-        && ran.finding(&known.checker).is_none()
-        && known.seeds.iter().any(|seed| ran.runs.contains_key(seed))
 }
 
 #[cfg(test)]

@@ -40,13 +40,12 @@ pub fn baseline() -> Baseline {
     }
 }
 
-/// A run with this availability and, if given, a checker that did not find it valid.
-pub fn run(cell: &str, seed: u64, availability: f64, checked: Option<(&str, Verdict)>) -> Run {
+/// A run with this share of answered operations and, if given, a checker that did not find it valid.
+pub fn run(cell: &str, seed: u64, answered: f64, checked: Option<(&str, Verdict)>) -> Run {
     let not_valid: Vec<CheckerVerdict> = checked
         .map(|(checker, verdict)| CheckerVerdict {
-            checker: checker.to_owned(),
-            verdict,
-            why: "key k1 is stale".to_owned(),
+            kinds: ["stale-read".to_owned()].into(),
+            ..CheckerVerdict::new(checker, verdict, "key k1 is stale".to_owned())
         })
         .into_iter()
         .collect();
@@ -57,7 +56,7 @@ pub fn run(cell: &str, seed: u64, availability: f64, checked: Option<(&str, Verd
         directory: None,
         repeat: format!("ordalia sim raft-kv --seed {seed}"),
         wall_ms: 10,
-        metrics: Some(Metrics { ok: 100, availability, ..Metrics::default() }),
+        metrics: Some(Metrics { ok: 100, answered, ..Metrics::default() }),
     };
     Run { cell: cell.to_owned(), seed, result }
 }
@@ -85,5 +84,5 @@ pub fn new_violation(cell: &str, checker: &str, why: &str) -> Concern {
     let first = First { seed: 7, why: why.to_owned(), repeat, directory: None };
     let (checker, verdict) = (checker.to_owned(), Verdict::Invalid);
     let finding = Finding { checker, verdict, seeds: vec![7], count: 1, first };
-    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, runs: 3 }
+    Concern::NewFinding { cell: cell.to_owned(), target: "kv".to_owned(), finding, kind: None, runs: 3 }
 }

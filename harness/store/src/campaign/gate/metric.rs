@@ -12,7 +12,7 @@ ordalia_node::named! {
     #[serde(rename_all = "snake_case")]
     pub enum Metric {
         /// The fraction of the operations that got a reply, 0 to 1.
-        Availability = "availability",
+        Answered = "answered operations",
         /// The median recovery time after the faults and heals of a run, in milliseconds.
         RecoveryMs = "recovery",
         /// The 99th percentile of the latency of ok operations, from their invocation, in milliseconds.
@@ -24,9 +24,7 @@ impl Metric {
     /// The value in a run. `None` if the run does not have it.
     pub fn of(self, metrics: &Metrics) -> Option<f64> {
         match self {
-            Self::Availability => {
-                (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.availability)
-            }
+            Self::Answered => (metrics.ok + metrics.fail + metrics.info > 0).then_some(metrics.answered),
             Self::RecoveryMs => {
                 let recoveries = metrics.after.iter().filter_map(|after| after.recovery_ms);
                 median(&recoveries.collect::<Vec<_>>())
@@ -38,7 +36,7 @@ impl Metric {
     /// By how much `now` is worse than `before`, in the metric's unit. Negative if it is better.
     pub(crate) fn worsening(self, before: f64, now: f64) -> f64 {
         match self {
-            Self::Availability => before - now,
+            Self::Answered => before - now,
             Self::RecoveryMs | Self::P99Ms => now - before,
         }
     }
@@ -47,7 +45,7 @@ impl Metric {
     /// significant.
     pub(crate) fn min_change(self, before: f64) -> f64 {
         match self {
-            Self::Availability => 0.02,
+            Self::Answered => 0.02,
             Self::RecoveryMs => (before * 0.25).max(200.0),
             Self::P99Ms => (before * 0.25).max(5.0),
         }
@@ -56,7 +54,7 @@ impl Metric {
     /// Formats a value with its unit.
     pub fn text(self, value: f64) -> String {
         match self {
-            Self::Availability => Unit::Fraction.text(value),
+            Self::Answered => Unit::Fraction.text(value),
             Self::RecoveryMs | Self::P99Ms => Unit::Milliseconds.text(value),
         }
     }

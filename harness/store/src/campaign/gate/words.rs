@@ -18,7 +18,7 @@ pub(crate) struct Words {
 impl Words {
     pub(crate) fn of(concern: &Concern) -> Self {
         match concern {
-            Concern::NewFinding { finding, runs, .. } => {
+            Concern::NewFinding { finding, kind, runs, .. } => {
                 let what = match finding.verdict {
                     ordalia_history::verdict::Verdict::Invalid => "found a violation",
                     _ => "could not decide",
@@ -31,8 +31,42 @@ impl Words {
                     finding.count,
                     many(*runs, "run")
                 );
-                Self { title: format!("{} {what}", finding.checker), why, repeat: Some(first.repeat.clone()) }
+                let title = match kind {
+                    Some(kind) => format!("{} {what}, of the new kind {kind}", finding.checker),
+                    None => format!("{} {what}", finding.checker),
+                };
+                Self { title, why, repeat: Some(first.repeat.clone()) }
             }
+            Concern::MoreFrequent { finding, kind, before, now, is_significant, .. } => {
+                let name = match kind {
+                    Some(kind) => format!("the known finding {kind} of {}", finding.checker),
+                    None => format!("the known finding of {}", finding.checker),
+                };
+                let first = &finding.first;
+                let rates = format!("{before} runs had it before, and {now} have it now");
+                let example = format!("Seed {}: {}", first.seed, first.why);
+                let repeat = Some(first.repeat.clone());
+                if *is_significant {
+                    return Self {
+                        title: format!("{name} got worse"),
+                        why: format!("{rates}. {example}"),
+                        repeat,
+                    };
+                }
+                let remedy = "These are too few to exclude chance, so give the cell more seeds";
+                Self {
+                    title: format!("{name} may have got worse"),
+                    why: format!("{rates}. {remedy}. {example}"),
+                    repeat,
+                }
+            }
+            Concern::TooFewRuns { seeds, .. } => Self {
+                title: "too few runs".to_owned(),
+                why: format!(
+                    "only {seeds} seeds were run, and a pass needs half of them; allow a larger --budget"
+                ),
+                repeat: None,
+            },
             Concern::Worse { metric, worsening, .. } => {
                 let text = |value| metric.text(value);
                 let why = format!(
@@ -67,7 +101,7 @@ impl Words {
 /// Formats a difference of a metric with its unit.
 fn difference(metric: Metric, value: f64) -> String {
     match metric {
-        Metric::Availability => format!("{:.2} percentage points", value * 100.0),
+        Metric::Answered => format!("{:.2} percentage points", value * 100.0),
         Metric::RecoveryMs | Metric::P99Ms => metric.text(value),
     }
 }

@@ -29,13 +29,15 @@ fn a_baseline_is_read_as_written_and_only_for_its_matrix() {
 #[test]
 fn other_versions_and_findings_without_a_reason_are_refused() {
     let other = refusal(r#"{"version": 9, "whatever": 1}"#);
-    assert!(other.contains("expected a baseline of version 1, found 9"), "{other}");
+    assert!(other.contains("expected a baseline of version 2, found 9"), "{other}");
     assert!(refusal("[]").contains("expected a baseline, with its version"));
     let mut silent = baseline();
     let known = KnownFinding {
         checker: "stats".into(),
         verdict: Verdict::Unknown,
         reason: " ".into(),
+        count: 1,
+        kinds: BTreeMap::new(),
         seeds: vec![],
     };
     silent.cells.entry("a".into()).or_default().known.push(known);
@@ -49,11 +51,13 @@ fn repetitions_keep_all_values_and_the_seeds_that_show_a_finding_every_time() {
     let cells = || vec![cell("a", Mode::Real, &[1, 2])];
     let first = summary(cells(), vec![run("a", 1, 0.9, invalid), run("a", 2, 0.8, invalid)]);
     let second = summary(cells(), vec![run("a", 1, 0.7, None), run("a", 2, 0.6, invalid)]);
-    let (first, second) = (CellRuns::of(&first), CellRuns::of(&second));
-    let cell = CellBaseline::of(&[&first[0], &second[0]], |_| Some("known".to_owned()));
+    let again = [second];
+    let ran = &CellRuns::from_rounds(&first, &again)[0];
+    let cell = CellBaseline::new(ran, |_| Some("known".to_owned()));
     assert_eq!((cell.ran, cell.failed), (4, 3));
-    assert_eq!(cell.metrics[&Metric::Availability], BySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])]));
+    assert_eq!(cell.metrics[&Metric::Answered], BySeed::from([(1, vec![0.9, 0.7]), (2, vec![0.8, 0.6])]));
     assert_eq!(cell.known.len(), 1);
     assert_eq!(cell.known[0].seeds, [2]);
-    assert!(CellBaseline::of(&[&first[0]], |_| None).known.is_empty());
+    assert_eq!(cell.known[0].kinds["stale-read"], 3);
+    assert!(CellBaseline::new(ran, |_| None).known.is_empty());
 }

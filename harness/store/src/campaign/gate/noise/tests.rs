@@ -65,9 +65,9 @@ fn improvements_and_small_changes_pass() {
     let exact = |value: f64| -> BySeed { (0..10).map(|seed| (seed, vec![value; 5])).collect() };
     assert_eq!(real(Metric::P99Ms, &exact(10.0), &exact(14.0)), Change::Noise);
     assert_eq!(real(Metric::P99Ms, &exact(10.0), &exact(1.0)), Change::Noise);
-    assert_eq!(simulated(Metric::Availability, &exact(0.9), &exact(0.99)), Change::Noise);
-    assert_eq!(simulated(Metric::Availability, &exact(0.99), &exact(0.975)), Change::Noise);
-    let change = simulated(Metric::Availability, &exact(0.99), &exact(0.9));
+    assert_eq!(simulated(Metric::Answered, &exact(0.9), &exact(0.99)), Change::Noise);
+    assert_eq!(simulated(Metric::Answered, &exact(0.99), &exact(0.975)), Change::Noise);
+    let change = simulated(Metric::Answered, &exact(0.99), &exact(0.9));
     assert!(matches!(change, Change::Worse(Worsening { before, now, .. }) if before == 0.99 && now == 0.9));
 }
 
