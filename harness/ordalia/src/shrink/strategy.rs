@@ -2,6 +2,9 @@
 //!
 //! A real test fails only in some of its runs. So one failure shows that a smaller test has the finding, but a pass shows little,
 //! and the rarer the finding is, the more often each smaller test is tried.
+//!
+//! One failure does not show that the removed faults were innocent: the finding may have a second, rarer cause. So if the smallest
+//! test fails only now and then, the rates of larger tests are compared with its rate.
 
 use ordalia_store::record::Repeats;
 use serde::{Deserialize, Serialize};
@@ -18,6 +21,8 @@ const MOST_TRIES: u8 = 8;
 const IN_A_ROW: u8 = 4;
 /// A test is reliable if it fails in so many of its [`REPEATS`].
 const RELIABLE: u8 = 8;
+/// The most faults that are added to a test again because it is then reliable. With many more, any rare finding would be.
+const MAX_RESTORED_FAULTS: usize = 2;
 /// The length up to which an unreliable test is stretched, in milliseconds.
 const LONGEST_MS: u64 = 20_000;
 /// Rates are measured on runs of their own, from this number on. The run by which a test was chosen has certainly failed.
@@ -51,9 +56,6 @@ pub(super) trait Trials {
 
     /// Runs at most that many trials.
     fn run(&mut self, trials: &[Trial<'_>]) -> Result<Vec<Outcome>, Stop>;
-
-    /// Takes note of the smallest failing run. Larger ones are no longer needed.
-    fn keep(&mut self, smallest: &Failing);
 }
 
 /// The smallest failing test so far, and what is known about it.
@@ -67,6 +69,10 @@ pub(super) struct Strategy {
     pub controls: Vec<Repeats>,
     /// No test becomes longer than the run that is shrunk, or than [`LONGEST_MS`] if that is more.
     longest_ms: u64,
+    /// Larger tests that may fail more often: the first guesses, and those that were the smallest before.
+    larger: Vec<Candidate>,
+    /// Tests that were given up because a larger one fails more often. If there are any, only reliable tests are taken.
+    rarer: Vec<Candidate>,
 }
 
 impl Strategy {
@@ -76,6 +82,8 @@ impl Strategy {
         let longest_ms = test.time_limit_ms.max(LONGEST_MS);
         Self {
             nodes,
+            larger: original.guesses(),
+            rarer: Vec::new(),
             smallest: original,
             test,
             repeats: Repeats::default(),
@@ -92,7 +100,14 @@ impl Strategy {
             if self.repeats.failed == 0 && self.smallest.run.is_none() {
                 return Ok(());
             }
-            if self.repeats.failed < RELIABLE {
+            if self.repeats.failed < RELIABLE && !self.test.faults.is_empty() {
+                self.stretch(trials)?;
+            }
+            if self.repeats.failed < RELIABLE && self.restore_faults(trials)? {
+                continue;
+            }
+            // A test without faults is stretched last, because more time for a rare cause would hide the frequent one.
+            if self.repeats.failed < RELIABLE && self.test.faults.is_empty() {
                 self.stretch(trials)?;
             }
             if !self.take_subset(trials)? {
@@ -106,13 +121,55 @@ impl Strategy {
     /// in few runs, and these would show neither the cause nor, later, a repair.
     fn stretch(&mut self, trials: &mut dyn Trials) -> Result<(), Stop> {
         let tests = [2, 4].map(|factor| self.test.stretched(factor));
-        for test in tests.into_iter().filter(|test| test.time_limit_ms <= self.longest_ms) {
+        for test in tests {
+            if test.time_limit_ms > self.longest_ms || self.rarer.contains(&test) {
+                continue;
+            }
             if let Some(failing) = fails_in_a_row(trials, &test)? {
-                self.take(trials, test, failing);
+                self.take(test, failing);
                 return measure(trials, &self.test, REPEATS, &mut self.repeats);
             }
         }
         Ok(())
+    }
+
+    /// Goes back to the smallest of the larger tests that fails reliably, and more often than the present test. Returns false if
+    /// there is none.
+    fn restore_faults(&mut self, trials: &mut dyn Trials) -> Result<bool, Stop> {
+        let present = self.test.faults.len();
+        // "Without any fault" clears all faults of the run, so that claim is compared with tests of any size.
+        let max_faults = if present == 0 { usize::MAX } else { present + MAX_RESTORED_FAULTS };
+        let mut tests = self.larger.clone();
+        tests.retain(|test| {
+            (present + 1..=max_faults).contains(&test.faults.len()) && !self.rarer.contains(test)
+        });
+        tests.sort_by_key(Candidate::size);
+        for test in tests {
+            let Some(failing) = fails_in_a_row(trials, &test)? else { continue };
+            if self.is_rarer_than(trials, &test)? {
+                self.rarer.push(self.test.clone());
+                self.take(test, failing);
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns true if `larger` is reliable, and fails more often than the present test. Both are repeated until that is clear.
+    fn is_rarer_than(&self, trials: &mut dyn Trials, larger: &Candidate) -> Result<bool, Stop> {
+        let mut with_faults = Repeats::default();
+        let mut without_faults = Repeats::default();
+        for count in (REPEATS..=MOST_REPEATS).step_by(REPEATS.into()) {
+            measure(trials, larger, count, &mut with_faults)?;
+            if with_faults.failed < count / REPEATS * RELIABLE {
+                return Ok(false);
+            }
+            measure(trials, &self.test, count, &mut without_faults)?;
+            if with_faults.exceeds(without_faults) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Looks for a test with fewer faults, with as many tries as the rate of the present one needs.
@@ -129,7 +186,7 @@ impl Strategy {
     fn take_any(&mut self, trials: &mut dyn Trials, tests: &[Candidate], tries: u8) -> Result<bool, Stop> {
         let distinct =
             tests.iter().enumerate().filter(|(at, test)| !tests[..*at].contains(test)).map(|(_, test)| test);
-        let distinct = Vec::from_iter(distinct);
+        let distinct = Vec::from_iter(distinct.filter(|test| !self.rarer.contains(test)));
         let all = Vec::from_iter(
             (0..tries).flat_map(|number| distinct.iter().copied().map(move |test| (test, number))),
         );
@@ -138,9 +195,14 @@ impl Strategy {
                 .iter()
                 .zip(trials.run(batch)?)
                 .filter_map(|((test, _), outcome)| Some((*test, outcome.failing()?)));
-            if let Some((test, failing)) = failures.min_by_key(|(test, _)| test.size()) {
-                self.take(trials, test.clone(), failing);
-                return Ok(true);
+            let mut failures = Vec::from_iter(failures);
+            failures.sort_by_key(|(test, _)| test.size());
+            for (test, failing) in failures {
+                // Once a rare cause is known, a single failure may be due to that cause.
+                if self.rarer.is_empty() || fails_in_a_row(trials, test)?.is_some() {
+                    self.take(test.clone(), failing);
+                    return Ok(true);
+                }
             }
         }
         Ok(false)
@@ -153,16 +215,21 @@ impl Strategy {
             self.test.simpler(self.nodes).into_iter().find(|(way, _)| !refused.contains(way))
         {
             match fails_in_a_row(trials, &test)? {
-                Some(failing) => self.take(trials, test, failing),
+                Some(failing) => self.take(test, failing),
                 None => refused.push(way),
             }
         }
         Ok(())
     }
 
-    fn take(&mut self, trials: &mut dyn Trials, test: Candidate, smallest: Failing) {
-        trials.keep(&smallest);
-        *self = Self { smallest, test, repeats: Repeats::default(), controls: Vec::new(), ..*self };
+    fn take(&mut self, test: Candidate, smallest: Failing) {
+        let previous = std::mem::replace(&mut self.test, test);
+        if !self.larger.contains(&previous) {
+            self.larger.push(previous);
+        }
+        self.smallest = smallest;
+        self.repeats = Repeats::default();
+        self.controls.clear();
     }
 
     /// Repeats the smallest test with all of its faults, and without each.

@@ -32,8 +32,6 @@ impl Trials for Ruled {
         };
         Ok(trials.iter().map(outcome).collect())
     }
-
-    fn keep(&mut self, _: &Failing) {}
 }
 
 /// A run in which the leader changes with each fault.
@@ -137,4 +135,24 @@ fn the_smallest_test_so_far_is_kept_when_the_time_is_over() {
     let mut strategy = Strategy::new(original(Some(15_500)), 3);
     let stopped = strategy.minimize(&mut Ruled { fails: |test, _| origins(test).contains(&7), left: 4 });
     assert!(matches!(stopped, Err(Stop::OutOfTime)) && origins(&strategy.test) == [7]);
+}
+
+#[test]
+fn a_rare_second_cause_does_not_clear_the_fault_that_always_fails() {
+    let (strategy, _) = shrunk(Some(15_500), |test, number| origins(test).contains(&7) || number % 3 == 0);
+    assert_eq!(origins(&strategy.test), [7]);
+    assert_eq!(strategy.repeats, rate(10, 0));
+    assert_eq!(strategy.controls, [rate(3, 7)]);
+}
+
+#[test]
+fn a_rare_second_cause_does_not_clear_a_fault_far_from_the_finding() {
+    let (strategy, _) = shrunk(Some(39_500), |test, number| origins(test).contains(&2) || number % 3 == 0);
+    assert_eq!(origins(&strategy.test), [2]);
+}
+
+#[test]
+fn a_rare_finding_that_no_fault_makes_more_frequent_blames_none() {
+    let (strategy, _) = shrunk(Some(15_500), |_, number| number % 3 == 0);
+    assert!(strategy.test.faults.is_empty());
 }

@@ -47,8 +47,6 @@ pub(super) struct RealTrials<'a> {
     directory: PathBuf,
     system: String,
     known: BTreeMap<(String, u8), Outcome>,
-    /// The failing runs that this process has made and not yet removed.
-    stored: Vec<String>,
     /// No trial begins after this time.
     pub deadline: Option<Instant>,
     interrupted: watch::Receiver<bool>,
@@ -74,30 +72,22 @@ impl<'a> RealTrials<'a> {
             on_progress(Progress::Resumed(lines.len()));
         }
         let known = lines.into_iter().map(|line| ((line.test, line.number), line.outcome)).collect();
-        Ok(Self {
-            shrink,
-            directory,
-            system,
-            known,
-            stored: Vec::new(),
-            deadline: None,
-            interrupted,
-            on_progress,
-        })
+        Ok(Self { shrink, directory, system, known, deadline: None, interrupted, on_progress })
     }
 
     /// Removes the failing runs of all calls, except for the smallest, and repairs the link to the latest run.
     ///
-    /// The runs of earlier calls stay until now, because any of them may become the smallest as the journal is replayed.
-    pub(super) fn clean_up(&mut self, smallest: &Failing) -> Result<(), Failure> {
-        let names = self.known.values().filter_map(|outcome| match outcome {
-            Outcome::Failed(failing) => failing.run.clone(),
-            _ => None,
-        });
-        let is_there =
-            |name: &String| inside(&self.directory, name).is_ok_and(|run| RunDirectory::open(&run).is_ok());
-        self.stored = names.filter(is_there).collect();
-        self.keep(smallest);
+    /// They stay until now, because the strategy may go back to any of them, also when a later call replays the journal.
+    pub(super) fn clean_up(&self, smallest: &Failing) -> Result<(), Failure> {
+        for outcome in self.known.values() {
+            let Outcome::Failed(failing) = outcome else { continue };
+            let Some(name) = &failing.run else { continue };
+            let is_there = inside(&self.directory, name).is_ok_and(|run| RunDirectory::open(&run).is_ok());
+            if is_there && failing.run != smallest.run {
+                // A run that cannot be removed only takes space.
+                let _ = self.remove(name, Verdict::Invalid);
+            }
+        }
         crate::store::repair_links(&self.directory)
     }
 
@@ -162,7 +152,7 @@ impl<'a> RealTrials<'a> {
     }
 
     fn outcome(
-        &mut self,
+        &self,
         test: &Candidate,
         run: RunDirectory,
         verdict: &TestVerdict,
@@ -175,7 +165,6 @@ impl<'a> RealTrials<'a> {
             .get(&self.shrink.checker)
             .and_then(|judged| judged.findings.iter().find(is_alike))
         {
-            self.stored.push(name.clone());
             let failing = Failing { run: Some(name), ..failing(&run, test, finding.facts.interval)? };
             return Ok(Outcome::Failed(Box::new(failing)));
         }
@@ -227,15 +216,6 @@ impl Trials for RealTrials<'_> {
             outcome => outcome.cloned().ok_or(Stop::Interrupted),
         };
         trials.iter().map(known).collect()
-    }
-
-    fn keep(&mut self, smallest: &Failing) {
-        for name in std::mem::take(&mut self.stored) {
-            // A run that cannot be removed only takes space.
-            if Some(&name) == smallest.run.as_ref() || self.remove(&name, Verdict::Invalid).is_err() {
-                self.stored.push(name);
-            }
-        }
     }
 }
 

@@ -5,6 +5,8 @@ use std::fmt;
 use ordalia_history::verdict::text::many;
 use serde::{Deserialize, Serialize};
 
+use crate::metrics::Proportion;
+
 const ROTATION: &str = "the partitions that let each node lead in turn";
 
 /// How often the repetitions of one test had the finding.
@@ -62,22 +64,21 @@ impl Repeats {
         u32::from(self.failed) + u32::from(self.passed)
     }
 
+    /// The failures among the runs that failed or passed.
+    pub fn proportion(self) -> Proportion {
+        Proportion::new(self.failed.into(), self.decided().into())
+    }
+
     /// Whether these runs fail more often than `control`, by Fisher's exact test (one-sided, at the level 0.05).
     pub fn exceeds(self, control: Self) -> bool {
-        let choose = |all: u32, some: u32| {
-            (0..some).map(|at| f64::from(all.saturating_sub(at)) / f64::from(some - at)).product::<f64>()
-        };
-        let failures = u32::from(self.failed) + u32::from(control.failed);
-        let ways = |own: u32| choose(self.decided(), own) * choose(control.decided(), failures - own);
-        let as_extreme: f64 = (u32::from(self.failed)..=failures).map(ways).sum();
-        as_extreme / choose(self.decided() + control.decided(), failures) < 0.05
+        self.proportion().p_value_above(control.proportion()) < 0.05
     }
 }
 
 /// `9 of 10`, without the runs that are undecided.
 impl fmt::Display for Repeats {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} of {}", self.failed, self.decided())
+        self.proportion().fmt(f)
     }
 }
 
@@ -134,6 +135,9 @@ impl fmt::Display for Experiment {
                     "Not shown by experiment: "
                 })?;
                 self.write_rates(f)?;
+                if self.is_conclusive() && self.faults.iter().any(|fault| fault.without.failed > 0) {
+                    f.write_str(". So the finding also has a rarer cause")?;
+                }
                 if self.leaders_in_turn && !self.faults.is_empty() {
                     write!(f, ". All of them also had {ROTATION}")?;
                 }
@@ -203,6 +207,11 @@ mod tests {
         assert_eq!(
             sentence(of_ten(9), &[of_ten(0)]),
             "Shown by experiment: this test fails 9 of 10 times with this one kill, 0 of 10 without it."
+        );
+        assert_eq!(
+            sentence(of_ten(10), &[of_ten(3)]),
+            "Shown by experiment: this test fails 10 of 10 times with this one kill, 3 of 10 without it. \
+             So the finding also has a rarer cause."
         );
         assert_eq!(
             sentence(of_ten(1), &[]),
