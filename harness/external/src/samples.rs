@@ -33,7 +33,15 @@ pub(crate) fn of(file: &Description, supports: &[&str]) -> Samples {
     {
         samples.advice.push("there is no [leader] probe, so no fault can aim at the leader".to_owned());
     }
+    if file.workload.is_none() && !supports.contains(&"write") {
+        let is_tried = |kind: &str| samples.in_order.iter().any(|sample| sample.request.kind() == kind);
+        let untried = Vec::from_iter(supports.iter().copied().filter(|kind| !is_tried(kind))).join(", ");
+        if !untried.is_empty() {
+            samples.advice.push(format!("{untried}: not tried; a run with --faults none -t 2s does that"));
+        }
+    }
     if file.workload.is_some() {
+        samples.has_own_workload = true;
         samples.advice.push(
             "[workload], its client, the model and the checkers were not tried; a run with --faults none -t 2s does that"
                 .to_owned(),
@@ -70,7 +78,7 @@ fn of_store(supports: &[&str]) -> Samples {
         control: vec![succeeds(&write("k3", 0)), succeeds(&write("k3", 0)), holds("k3", 0, VALUE)],
         update: Some(Body::of(&write("k0", 1))),
         after_restart: Some(reads(0, KEPT)),
-        advice: Vec::new(),
+        ..Samples::default()
     };
     if supports.contains(&"cas") {
         let refused = sample(&cas("k1", 7), Err(ErrorCode::PreconditionFailed), MISMATCH);
@@ -103,6 +111,14 @@ fn of_others() -> Samples {
         json!({"type": "send", "key": "1", "msg": 1}),
         json!({"type": "generate"}),
         json!({"type": "acquire", "key": "k1", "owner": "c0"}),
+        json!({"type": "enqueue", "key": "k1", "value": 1}),
+        json!({"type": "dequeue", "key": "k1"}),
+        json!({"type": "join", "key": "k2", "owner": "c0"}),
+        json!({"type": "members", "key": "k2"}),
+        json!({"type": "leave", "key": "k2", "owner": "c0"}),
+        json!({"type": "hold", "key": "k3", "owner": "c0"}),
+        json!({"type": "holders", "key": "k3"}),
+        json!({"type": "leader", "key": "k4"}),
         json!({"type": "grant_lease", "lease": LEASE, "ttl_ms": 10_000}),
         json!({"type": "keep_alive", "lease": LEASE}),
         json!({"type": "echo", "echo": "hello"}),

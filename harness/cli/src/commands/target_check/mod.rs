@@ -138,6 +138,15 @@ impl Check<'_> {
 
     /// Tries the requests at a node, and then the faults.
     async fn try_all(&mut self, samples: &Samples) -> Result<(), RunError> {
+        if samples.in_order.is_empty() && !samples.has_own_workload {
+            let remedy = "a run with --faults none -t 2s shows whether the client works";
+            self.report(
+                "this check has no request for these operations, so it cannot try the client",
+                remedy,
+                Some(Verdict::Unknown),
+            );
+            return Ok(());
+        }
         let Some((node, mut client)) = self.serving(samples.update.as_ref()).await else { return Ok(()) };
         let client = client.as_mut();
         self.try_samples(node, client, samples).await?;
