@@ -62,6 +62,18 @@ def test_a_client_that_raises_at_the_end_is_not_held_against_the_server(ordalia_
     assert "AttributeError" in result.summary
 
 
+class Suspicious(counter.Client):
+    def invoke(self, op):
+        total = super().invoke(op)
+        assert total % 7, "seven is unlucky"
+        return total
+
+
+def test_a_failed_assertion_in_a_client_is_a_finding(ordalia_run):
+    result = ordalia_run(server("counts"), **TEST | dict(client=Suspicious), **FLAGS, liveness="2s", expect="invalid")
+    assert "client-assertion" in [finding["kind"] for finding in result.findings]
+
+
 def ends_early(rng):
     yield from [ordalia.Op("add", 1)] * 5
 

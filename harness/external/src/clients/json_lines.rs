@@ -4,10 +4,11 @@ use std::io::{self, ErrorKind};
 use std::time::Duration;
 
 use ordalia_generator::Reply;
-use ordalia_node::{Body, ErrorCode, Value};
+use ordalia_history::OpError;
+use ordalia_node::{Body, ErrorCode, Refusal, Value};
 use ordalia_runner::placement::LaunchSpec;
 use ordalia_runner::target::Async;
-use ordalia_store::record::Programs;
+use ordalia_store::record::{CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_EXCEPTION, Programs};
 use serde::Deserialize;
 use serde_json::json;
 use tokio::io::{AsyncWriteExt, BufReader};
@@ -62,8 +63,28 @@ fn reply_of_client(kind: &str, body: &Value) -> Result<Reply, String> {
     let has_result = body.get("value").or(body.get("messages")).is_some();
     match reply_of(kind, body)? {
         Reply::Answer(_) if kind == "read" && !has_result => Err("expected \"value\" in read_ok".to_owned()),
+        Reply::Refused(refusal) if body.get("cause").is_some() => {
+            caused_by_exception(refusal, &body["cause"])
+        }
         reply => Ok(reply),
     }
+}
+
+/// The reply for an error that the client did not get from the system, but has made from an exception of its own.
+fn caused_by_exception(refusal: Refusal, cause: &Value) -> Result<Reply, String> {
+    let kind = match cause.as_str() {
+        Some("assertion") => CLIENT_ASSERTION,
+        Some("connection") => CLIENT_CONNECTION,
+        Some("exception") => CLIENT_EXCEPTION,
+        _ => {
+            return Err(
+                "expected \"assertion\", \"connection\" or \"exception\" as the \"cause\" of an error"
+                    .to_owned(),
+            );
+        }
+    };
+    let error = OpError::with_text(kind, refusal.text);
+    Ok(if refusal.code.is_definite() { Reply::NotSent(error) } else { Reply::Lost(error) })
 }
 
 /// A connection to a node.

@@ -8,6 +8,7 @@ mod checker;
 mod model;
 mod protocol;
 mod stats;
+mod used_keys;
 mod workload;
 
 use std::collections::BTreeMap;

@@ -148,8 +148,10 @@ pub(super) enum Answer {
     Error {
         /// 11 or 14 if the operation has certainly had no effect, and 13 if that is unknown.
         code: u32,
-        /// The reason.
+        /// The reason. For an exception it is `TYPE: MESSAGE`.
         text: String,
+        /// If the client has caught an exception that it did not expect: `assertion`, `connection`, or `exception` for any other.
+        cause: Option<String>,
     },
     /// The transitions of a model.
     StepOk {

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ordalia_checker::{Budget, Checker, Judgement, Stats, View};
+use ordalia_checker::{Budget, Checker, Judgement, Stats, Verdict, View};
+use ordalia_history::verdict::judge_opaque_keys;
 
 /// A kind of operation that was invoked less often, such as a final read, cannot reach the usual number of answers.
 const FEW: usize = 30;
 
-/// Demands the usual number of answers for each frequent kind of operation, and one for each other kind. Whether anything was
+/// Demands the usual number of answers for each frequent kind of operation, and one for each other kind, on most keys. Whether anything was
 /// observed is for the model or the checker to say.
 pub(super) struct OwnStats {
     /// The kinds that need not succeed at all.
@@ -34,6 +35,10 @@ impl Checker for OwnStats {
             .iter()
             .filter(|(_, (invoked, is_answered))| has_frequent && *invoked < FEW && *is_answered);
         let rare = self.rare.iter().map(String::as_str);
-        Stats::default().sparing(spared.map(|(f, _)| *f).chain(rare)).judge(seen, budget)
+        let mut judgement = Stats::default().sparing(spared.map(|(f, _)| *f).chain(rare)).judge(seen, budget);
+        if judgement.valid == Verdict::Valid {
+            judge_opaque_keys(seen, &|f| self.requires(f), &mut judgement);
+        }
+        judgement
     }
 }

@@ -1,6 +1,6 @@
 //! A workload that is a program. A thread fetches its operations ahead, so that the clients never wait for it.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -9,13 +9,13 @@ use ordalia_checker::Checker;
 use ordalia_generator::{
     Completion, Context, Generator, Next, Op, Reply, Workload, WorkloadSettings, generators,
 };
-use ordalia_history::Value;
 use ordalia_node::Body;
 use ordalia_store::record::Programs;
 
 use super::channel::Channel;
 use super::protocol::{Answer, Invocation, Request};
 use super::stats::OwnStats;
+use super::used_keys::UsedKeys;
 use crate::lock;
 
 /// The most operations of one answer, and the number that is fetched ahead.
@@ -42,8 +42,8 @@ pub struct OwnWorkload {
 struct Source {
     channel: Arc<Mutex<Channel>>,
     ahead: Mutex<Receiver<Op>>,
-    /// The keys of the operations that the load has taken, in order and as a set.
-    keys: Mutex<(Vec<Value>, HashSet<Value>)>,
+    /// What the load has taken.
+    used: Mutex<UsedKeys>,
     final_operations: OnceLock<Vec<Op>>,
     failure: Arc<OnceLock<String>>,
 }
@@ -56,6 +56,15 @@ impl OwnWorkload {
 
     fn source(&self) -> Option<Arc<Source>> {
         lock(&self.source).clone()
+    }
+
+    /// The final operations of the program. If it has none, each key gets one of its operations again, so that data which a fault
+    /// has destroyed is noticed. That needs a model, because a checker may rely on the operations that the workload has chosen.
+    fn final_operations(&self, source: &Source) -> Result<Vec<Op>, String> {
+        let own = source.ask_for_final_operations()?;
+        let Some(model) = self.programs.model.as_ref().filter(|_| own.is_empty()) else { return Ok(own) };
+        let (_, ready) = Channel::start("model", model)?;
+        Ok(lock(&source.used).revisits(&ready.reads))
     }
 }
 
@@ -76,7 +85,7 @@ impl Source {
         Ok(Self {
             channel,
             ahead: ahead.into(),
-            keys: Mutex::default(),
+            used: Mutex::default(),
             final_operations: OnceLock::new(),
             failure,
         })
@@ -84,15 +93,15 @@ impl Source {
 
     fn take(&self) -> Option<Op> {
         let op = lock(&self.ahead).try_recv().ok()?;
-        let (keys, known) = &mut *lock(&self.keys);
-        keys.extend(op.key.clone().filter(|key| known.insert(key.clone())));
+        lock(&self.used).add(&op);
         Some(op)
     }
 
     fn ask_for_final_operations(&self) -> Result<Vec<Op>, String> {
-        let (mut channel, keys) = (lock(&self.channel), lock(&self.keys));
+        let mut channel = lock(&self.channel);
+        let keys = lock(&self.used).keys();
         let operations =
-            channel.ask(&Request::Final { keys: &keys.0 }, ("final_ok", LIMIT), |answer| match answer {
+            channel.ask(&Request::Final { keys: &keys }, ("final_ok", LIMIT), |answer| match answer {
                 Answer::FinalOk { operations } => Some(operations),
                 _ => None,
             })?;
@@ -187,9 +196,8 @@ impl Workload for OwnWorkload {
 
     fn final_phase(&self, _: u64) -> Box<dyn Generator> {
         let operations = self.source().map(|source| {
-            let ask = || {
-                source.ask_for_final_operations().map_err(|why| source.failure.set(why)).unwrap_or_default()
-            };
+            let ask =
+                || self.final_operations(&source).map_err(|why| source.failure.set(why)).unwrap_or_default();
             source.final_operations.get_or_init(ask).clone()
         });
         Box::new(generators::ops(operations.unwrap_or_default()))

@@ -7,9 +7,9 @@ use crate::verdict::{Judgement, message};
 use crate::{FaultWindow, Operation, Outcome, Value};
 
 /// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
-const ENOUGH_WRITES: usize = 5;
+pub(super) const ENOUGH_WRITES: usize = 5;
 /// Fewer keys without evidence can be chance too.
-const ENOUGH_KEYS: usize = 3;
+pub(super) const ENOUGH_KEYS: usize = 3;
 
 /// How to recognize writes, and reads that show one, among the operations with a key.
 #[derive(Clone, Copy)]
@@ -160,7 +160,7 @@ pub(super) fn update<T: Default>(keys: &mut HashMap<Value, T>, name: &Value, cha
 }
 
 /// Whether no fault was active during the operation.
-fn is_calm(one: &Operation, faults: &[FaultWindow]) -> bool {
+pub(super) fn is_calm(one: &Operation, faults: &[FaultWindow]) -> bool {
     !faults.iter().any(|fault| fault.overlaps(one.invoked_ns, one.completed_ns.unwrap_or(u64::MAX)))
 }
 

@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from . import _values
 from ._errors import OrdaliaError
 from ._operations import Op
 from ._recorder import Recorder
@@ -102,7 +103,11 @@ def check(
     else:
         with open(file := os.path.join(directory, "history.jsonl"), "w", encoding="utf-8") as lines:
             events = history.events() if isinstance(history, Recorder) else history
-            lines.writelines(json.dumps(event, allow_nan=False) + "\n" for event in events)
+            for event in events:
+                stored = {**event, "value": _values.encode(event.get("value"), keeps_order=not isinstance(model, str))}
+                if "key" in event:
+                    stored["key"] = _values.encode(event["key"], keeps_order=False)
+                lines.write(json.dumps(stored, allow_nan=False) + "\n")
     report = os.path.join(directory, "report.html")
     said = _program.call(["check", file, "--json", "--html", report, *parts.check_flags(), *_program.flags(flags)])
     return Result.of_check(said.stdout, file, report)

@@ -28,6 +28,10 @@ class _Unknown:
 
     __bool__ = __hash__ = __iter__ = __getitem__ = __len__ = __lt__ = __le__ = __gt__ = __ge__ = _refuse
 
+    # `str(op.result) == …` and `isinstance(op.result, int)` would otherwise say no, and the operation could never take effect.
+    __str__ = __format__ = _refuse
+    __class__ = property(_refuse)  # type: ignore[assignment]
+
 
 UNKNOWN: Any = _Unknown()
 """In a model, the `result` of an operation whose outcome is "info". A comparison with == tries both answers; any other use of it raises a TypeError."""

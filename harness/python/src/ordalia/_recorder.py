@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from . import _values
 from ._errors import DefiniteError
 
 
@@ -53,11 +54,12 @@ class Recorder:
     def _add(self, event: dict[str, Any], kind: str) -> None:
         with self._lock:
             # As a text, the event no longer changes with the objects in it.
-            self._lines.append(json.dumps({"time": time.monotonic_ns() - self._started_ns, "type": kind, **event}, allow_nan=False))
+            stored = {"time": time.monotonic_ns() - self._started_ns, "type": kind, **event, "value": _values.encode(event["value"])}
+            self._lines.append(json.dumps(stored, allow_nan=False))
             if kind in ("ok", "fail"):
                 self._idle.append(event["process"])
 
     def events(self) -> list[dict[str, Any]]:
         """The events so far, in the order in which they happened."""
         with self._lock:
-            return [json.loads(line) for line in self._lines]
+            return [_values.decode(line) for line in self._lines]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING, Any, NoReturn
 
+from . import _values
 from ._errors import OrdaliaError
 
 if TYPE_CHECKING:
@@ -76,7 +77,7 @@ class Result:
 
         lines = _program.call(["convert", str(self.history), "-", "--to", "jsonl"]).stdout.splitlines()
         operations, open_ones = [], {}
-        for event in map(json.loads, lines):
+        for event in map(_values.decode, lines):
             if not isinstance(process := event["process"], int):
                 continue
             if event["type"] == "invoke":

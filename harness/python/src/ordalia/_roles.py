@@ -38,6 +38,7 @@ class Client(ABC):
 
         A refusal because of the data, such as a failed condition, is a result too: return False, for example. Raise
         `DefiniteError` if the node was unable and certainly did nothing. After any other exception the outcome is unknown.
+        A failed `assert` is also a finding.
         """
 
     def close(self) -> None:
@@ -67,7 +68,8 @@ class Workload(ABC):
     def final(self, keys: Sequence[Any]) -> Iterable[Op]:
         """The operations that show the final state after all faults are healed. `keys` has each key that was used.
 
-        They may run at the same time, and one that fails is repeated.
+        They may run at the same time, and one that fails is repeated. If there are none and the test has a model, each key
+        gets one of its earlier operations again, a read if possible.
         """
         return ()
 

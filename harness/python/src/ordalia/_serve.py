@@ -13,6 +13,7 @@ import sys
 from collections.abc import Callable, Iterable, Sequence
 from typing import IO, Any, cast
 
+from . import _values
 from ._errors import DefiniteError, IndefiniteError
 from ._operations import Finding, Op, Operation
 from ._roles import Checker, Client, Model, Node, Workload
@@ -37,7 +38,7 @@ def serve(part: Any, arguments: Sequence[str] | None = None) -> None:
     faulthandler.register(signal.SIGQUIT, all_threads=False)
     ready, answer = _server(part() if isinstance(part, type) else part, sys.argv[1:] if arguments is None else arguments)
     encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
-    replies = (answer(_decode(line)) for line in requests)
+    replies = (answer(_values.decode(line)) for line in requests)
     for message in itertools.chain([{"type": "ready", "version": VERSION, **ready}], replies):
         answers.write(encode(message) + "\n")
         answers.flush()
@@ -51,12 +52,6 @@ def protect_output() -> tuple[IO[str], IO[str]]:
     os.dup2(2, 1)
     sys.stdout = sys.stderr
     return streams
-
-
-def _decode(line: str) -> Any:
-    if '"big-integer"' not in line:
-        return json.loads(line)
-    return json.loads(line, object_hook=lambda it: int(it["big-integer"]) if list(it) == ["big-integer"] else it)
 
 
 def _server(part: Any, arguments: Sequence[str]) -> Server:
@@ -136,7 +131,7 @@ class _Load:
     def fields(op: Op) -> Message:
         if not isinstance(op, Op):
             raise TypeError(f"expected an ordalia.Op from the workload, found {op!r}")
-        return op._asdict()
+        return op._replace(value=_values.encode(op.value))._asdict()
 
 
 class _Session:
@@ -162,13 +157,25 @@ class _Session:
         if not isinstance(error, (DefiniteError, IndefiniteError)) and type(error) not in self.shown:
             self.shown.add(type(error))
             sys.excepthook(type(error), error, error.__traceback__)
+        answer = {"type": "error", "code": code, "text": f"{type(error).__name__}: {error}"}
+        if cause := self.cause(error):
+            answer["cause"] = cause
         if self.is_open:
             self.is_open = False
             try:
                 self.client.close()
             except Exception:
                 pass  # The connection is broken already.
-        return {"type": "error", "code": code, "text": f"{type(error).__name__}: {error}"}
+        return answer
+
+    def cause(self, error: Exception) -> str | None:
+        """What an exception says about the node. None if the client has raised it to report an outcome."""
+        if isinstance(error, (DefiniteError, IndefiniteError)):
+            return None
+        # All exceptions of the library `requests` are an OSError, also that for a body which is no JSON.
+        if isinstance(error, OSError) and not isinstance(error, ValueError) or not self.is_open:
+            return "connection"
+        return "assertion" if isinstance(error, AssertionError) else "exception"
 
 
 def _operation(request: Message) -> Op:
@@ -190,7 +197,7 @@ def _success(kind: str, result: Any) -> Message:
         except (TypeError, ValueError) as error:
             # No answer has this type, so the run ends, and nothing is held against the system.
             return {"type": "mistake", "text": f"Client.invoke must return what JSON can express: {error}"}
-        return {"type": "invoke_ok", "result": result}
+        return {"type": "invoke_ok", "result": _values.encode(result)}
     if kind == "cas" and not isinstance(result, bool):
         return {"type": "mistake", "text": f"for a cas, Client.invoke must return True or False, not {result!r}"}
     if kind == "cas" and not result:

@@ -3,6 +3,7 @@
 States stay in this process, so they can be any object. Ordalia knows each by its `repr`, which is also what reports show.
 """
 
+import enum
 import marshal
 from typing import Any
 
@@ -30,7 +31,7 @@ class Steps:
             return name
         if repr(UNKNOWN) in name:
             raise TypeError(f"the state {name} contains a result that is unknown; test `op.result is ordalia.UNKNOWN` in step")
-        if type(state).__eq__ is object.__eq__:  # type: ignore[comparison-overlap]
+        if type(state).__eq__ is object.__eq__ and not isinstance(state, enum.Enum):  # type: ignore[comparison-overlap]
             raise TypeError(f"the state {name} has no __eq__; use a tuple, a dict or a dataclass")
         if known is not state and known != state:
             self.demand_unchanged([name])

@@ -1,5 +1,6 @@
 """The fixture `ordalia_run`, and the flags --ordalia-seed and --ordalia-results. pytest finds them by itself."""
 
+import os
 import shlex
 from collections.abc import Callable
 from typing import Any
@@ -30,8 +31,15 @@ def ordalia_run(request: pytest.FixtureRequest) -> Callable[..., Result]:
         else:
             if result.verdict == expect:
                 return result
-            repeat = shlex.join(["pytest", request.config.cwd_relative_nodeid(request.node.nodeid), f"--ordalia-seed={result.seed}"])
+            repeat = shlex.join(["pytest", _test_argument(request), f"--ordalia-seed={result.seed}"])
             problem = f"expected {expect}, found {result.verdict}\n\n{result.summary}\nrepeat      {repeat}"
         pytest.fail(problem, pytrace=False)
 
     return run_and_judge
+
+
+def _test_argument(request: pytest.FixtureRequest) -> str:
+    """The argument that selects this test, in the directory in which pytest was started. Its id is relative to the rootdir."""
+    file = os.path.relpath(request.path, request.config.invocation_params.dir)
+    _, separator, names = request.node.nodeid.partition("::")
+    return file + separator + names

@@ -13,6 +13,12 @@ pub const MALFORMED_ANSWER: &str = "malformed-answer";
 pub const ACCESS_DENIED: &str = "access-denied";
 /// The kind of error of an operation during which the client program of the user ended.
 pub const CLIENT_ENDED: &str = "client-ended";
+/// The kind of error of an operation whose answer has failed an assertion in the client program of the user.
+pub const CLIENT_ASSERTION: &str = "client-assertion";
+/// The kind of error of an operation for which the client program of the user has caught an exception of its connection.
+pub const CLIENT_CONNECTION: &str = "client-connection";
+/// The kind of error of an operation for which the client program of the user has caught any other unexpected exception.
+pub const CLIENT_EXCEPTION: &str = "client-exception";
 
 /// The only operation whose answer has two forms: a value, or that there is none.
 const READ: &str = "read";

@@ -63,12 +63,15 @@ pub use evidence::{NEVER_FIRED, judge_faults};
 pub use executable::{UNOPTIMISED_NOTE, binary_checksum, is_optimised};
 pub use experiment::{Control, Experiment, Repeats};
 pub use fault_records::read_fault_records;
-pub use fits::{ACCESS_DENIED, CLIENT_ENDED, Doubt, Fits, MALFORMED_ANSWER};
+pub use fits::{
+    ACCESS_DENIED, CLIENT_ASSERTION, CLIENT_CONNECTION, CLIENT_ENDED, CLIENT_EXCEPTION, Doubt, Fits,
+    MALFORMED_ANSWER,
+};
 pub use history::{history_file, read_history, type_processes};
 pub use info::{HealInfo, NodeDeath, Phase, Placed, PlacementKind, RunInfo, TargetSettings};
 pub use judge::{
-    ASSERTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED, REQUIRED_AVAILABILITY, Recorded,
-    STATUS, judge, judge_directory,
+    ASSERTIONS, CLIENTS, EXCEPTIONS, JUDGEMENTS, JudgeError, LEFT_OUT, LIVENESS, NOT_COMPARED,
+    REQUIRED_AVAILABILITY, Recorded, STATUS, judge, judge_directory,
 };
 pub use latest::link_latest;
 pub use lock::DirectoryLock;

@@ -9,7 +9,7 @@ use ordalia_node::ErrorCode;
 use super::final_phase::FinalPhase;
 use super::names::LIVENESS;
 use super::probe::{ERROR_LENGTH, judge_probe};
-use crate::record::{HealInfo, Programs, RunInfo};
+use crate::record::{CLIENT_ASSERTION, CLIENT_EXCEPTION, HealInfo, Programs, RunInfo};
 
 /// The kind of finding for a cluster that was not ready after the heal.
 pub(super) const NOT_SETTLED: &str = "not-settled";
@@ -62,8 +62,9 @@ fn may_be_mistake_of_client(info: &RunInfo, final_phase: &FinalPhase) -> bool {
     let attempts = info.probe.iter().flat_map(|probed| &probed.nodes).flat_map(|node| node.attempts.values());
     let mut errors =
         attempts.filter(|attempts| attempts.ok == 0).filter_map(|attempts| attempts.last_error.as_ref());
+    let of_client = [ErrorCode::Crash.name(), CLIENT_ASSERTION, CLIENT_EXCEPTION];
     info.workload == Programs::WORKLOAD
-        && (is_final_reported || errors.any(|error| error.kind == ErrorCode::Crash.name()))
+        && (is_final_reported || errors.any(|error| of_client.contains(&error.kind.as_str())))
 }
 
 /// Checks that the nodes were up in time, and agreed on a leader if they have one.

@@ -6,6 +6,7 @@
 
 mod answers;
 mod blame;
+mod clients;
 mod directory;
 mod early;
 mod final_phase;
@@ -20,10 +21,11 @@ mod status;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
+pub use clients::EXCEPTIONS;
 pub use directory::{JudgeError, judge_directory};
 use final_phase::FinalPhase;
 use names::ANSWERS;
-pub use names::{ASSERTIONS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
+pub use names::{ASSERTIONS, CLIENTS, JUDGEMENTS, LIVENESS, REQUIRED_AVAILABILITY, STATUS};
 use ordalia_history::verdict::{Budget, Checker, History, Judgement, Measured, Metric, TestVerdict, Verdict};
 use ordalia_node::Assertions;
 pub use recorded::Recorded;
@@ -55,12 +57,17 @@ fn conclude(
     }
     let mut verdict = TestVerdict::compose(judgements);
     let (mut malformed, mut final_phase) = (answers::Malformed::default(), FinalPhase::of(run.info));
+    let mut client_errors = clients::ClientErrors::default();
     run.history.each(&mut |one| {
+        client_errors.add(one);
         malformed.add(one);
         final_phase.add(one);
     });
     if let Some(judgement) = malformed.judge(run.history) {
         verdict.add(ANSWERS, judgement);
+    }
+    if let Some(judgement) = client_errors.judge(run.history, run.info.concurrency as u64) {
+        verdict.add(CLIENTS, judgement);
     }
     verdict.metrics = metrics(run.info, whole, checkers);
     let mut faults = judge_faults(run.info, run.schedule, run.faults);

@@ -1,8 +1,12 @@
 //! The names under which the judgements of every run appear in its verdict.
 
 /// The judgements of every run in addition to the checkers of its workload: the name in verdicts, and a description.
-pub const JUDGEMENTS: [(&str, &str); 6] = [
+pub const JUDGEMENTS: [(&str, &str); 7] = [
     (ANSWERS, "no answer of an external system is malformed, if others of its kind have fitted"),
+    (
+        CLIENTS,
+        "no assertion of a client program fails, and a fault explains each of its unexpected exceptions",
+    ),
     (
         ASSERTIONS,
         "what the code of the nodes asserts always holds, and what it calls unreachable is not reached",
@@ -27,6 +31,8 @@ pub const LIVENESS: &str = "liveness";
 
 /// The name of the judgement of malformed answers; only in runs that have some.
 pub(super) const ANSWERS: &str = "answers";
+/// The name of the judgement on the assertions and exceptions of a client program.
+pub const CLIENTS: &str = "clients";
 
 /// The property that a share of all requests is served; only in runs that violate it.
 pub const REQUIRED_AVAILABILITY: &str = "required-availability";

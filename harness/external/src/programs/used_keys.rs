@@ -1,0 +1,71 @@
+//! The keys that a workload program has used, and operations that visit each of them again.
+
+use std::collections::{BTreeSet, HashMap};
+
+use ordalia_generator::Op;
+use ordalia_history::Value;
+
+/// The keys of a load, each with its last operation of each kind. A load without keys has the one key `None`.
+#[derive(Default)]
+pub(super) struct UsedKeys {
+    /// The operations of each key, the latest last. The keys are in the order of their first use.
+    operations: Vec<Vec<Op>>,
+    positions: HashMap<Option<Value>, usize>,
+}
+
+impl UsedKeys {
+    pub fn add(&mut self, op: &Op) {
+        let position = *self.positions.entry(op.key.clone()).or_insert(self.operations.len());
+        if position == self.operations.len() {
+            self.operations.push(Vec::new());
+        }
+        self.operations[position].retain(|earlier| earlier.f != op.f);
+        self.operations[position].push(op.clone());
+    }
+
+    /// Each key once, in the order of their first use.
+    pub fn keys(&self) -> Vec<Value> {
+        self.operations.iter().filter_map(|operations| operations[0].key.clone()).collect()
+    }
+
+    /// One operation for each key. It is a read if the load had any, and otherwise preferably one without arguments, whose result
+    /// is the most likely to show the state.
+    pub fn revisits(&self, reads: &BTreeSet<String>) -> Vec<Op> {
+        let is_read = |op: &&Op| reads.contains(op.f);
+        // The arguments of a read may be meant for its own key alone.
+        let any_read = self.operations.iter().flatten().find(|op| is_read(op) && op.value.is_null());
+        let mut revisits = Vec::new();
+        for operations in &self.operations {
+            let own_read = operations.iter().rfind(is_read);
+            let without_arguments = operations.iter().rfind(|op| op.value.is_null());
+            if let Some(chosen) = own_read.or(any_read).or(without_arguments).or(operations.last()) {
+                revisits.push(Op { key: operations[0].key.clone(), ..chosen.clone() });
+            }
+        }
+        revisits
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn revisits(reads: &[&str]) -> Vec<String> {
+        let mut used = UsedKeys::default();
+        for (f, key, value) in [("get", "a", Value::Null), ("put", "a", 1.into()), ("put", "b", 2.into())] {
+            used.add(&Op { f, key: Some(key.into()), value });
+        }
+        let reads = reads.iter().map(|f| (*f).to_owned()).collect();
+        used.revisits(&reads).iter().map(|op| format!("{} {}", op.f, op.key.as_ref().unwrap())).collect()
+    }
+
+    #[test]
+    fn a_key_that_was_only_written_is_read() {
+        assert_eq!(revisits(&["get"]), [r#"get "a""#, r#"get "b""#]);
+    }
+
+    #[test]
+    fn without_known_reads_each_key_gets_an_operation_that_it_has_had() {
+        assert_eq!(revisits(&[]), [r#"get "a""#, r#"put "b""#]);
+    }
+}
