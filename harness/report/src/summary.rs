@@ -1,10 +1,10 @@
 //! The summary that the command line prints after a run.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ordalia_history::verdict::{TestVerdict, WriteCounts};
 use ordalia_store::record::{
-    ConfinedPath, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS, UNOPTIMISED_NOTE,
+    CLIENTS, ConfinedPath, EXCEPTIONS, LEFT_OUT, NEVER_FIRED, NOT_COMPARED, RunInfo, STATUS, UNOPTIMISED_NOTE,
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -22,6 +22,11 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     let unresponsive = loaded.info.iter().map(|info| &info.unresponsive).filter(|logs| !logs.is_empty());
     lines.extend(unresponsive.map(|logs| ordalia_store::record::NodeLog::describe_all(logs)));
     lines.extend(isolation(loaded));
+    // What a workload measures says more than its operations, of which it may have only a few.
+    for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
+        let head = if at == 0 { "metrics" } else { "" };
+        lines.push(format!("{head:12}{}: {}", one_line(&metric.title), metric.unit.text(metric.value)));
+    }
     let counts = loaded.statistics.clients.counts;
     lines.push(format!(
         "operations  {}: {} ok, {} fail, {} info",
@@ -33,6 +38,7 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     if 4 * counts.ok < counts.total() {
         lines.extend(commonest_error(loaded));
     }
+    lines.extend(loaded.verdict.as_ref().and_then(exceptions));
     lines.extend(loaded.verdict.as_ref().and_then(commits));
     latency(loaded, Basis::Invocation, "latency     ", &mut lines);
     latency(loaded, Basis::Intended, "  intended  ", &mut lines);
@@ -41,10 +47,6 @@ pub(crate) fn text(loaded: &Loaded, reporter: &crate::Reporter<'_>, report: &Con
     }
     lines.extend(recovery(loaded));
     lines.extend(messages(loaded));
-    for (at, metric) in loaded.verdict.iter().flat_map(|verdict| &verdict.metrics).enumerate() {
-        let head = if at == 0 { "metrics" } else { "" };
-        lines.push(format!("{head:12}{}: {}", one_line(&metric.title), metric.unit.text(metric.value)));
-    }
     lines.extend(loaded.info.as_ref().and_then(final_leaders));
     lines.extend(loaded.info.as_ref().and_then(|info| info.reads_aimed).map(aimed_reads));
     lines.extend(loaded.verdict.as_ref().and_then(never_fired));
@@ -107,6 +109,15 @@ fn aimed_reads(count: u64) -> String {
             .to_owned(),
         _ => format!("aimed       {count} of the reads went to a node that may have missed a write"),
     }
+}
+
+/// The exceptions that the client program has raised, by their type.
+fn exceptions(verdict: &TestVerdict) -> Option<String> {
+    let by_type =
+        BTreeMap::<String, u64>::deserialize(verdict.checkers.get(CLIENTS)?.details.get(EXCEPTIONS)?).ok()?;
+    let counts =
+        Vec::from_iter(by_type.iter().map(|(name, count)| format!("{} {name}", format::count(*count))));
+    Some(format!("exceptions  in the client: {}", one_line(&counts.join(", "))))
 }
 
 fn never_fired(verdict: &TestVerdict) -> Option<String> {
@@ -183,14 +194,26 @@ fn recovery(loaded: &Loaded) -> Option<String> {
     if recoveries.is_empty() {
         return None;
     }
-    let known: Vec<&Recovery> = recoveries.iter().filter(|recovery| recovery.recovery_ns.is_some()).collect();
-    let worst = known.iter().max_by_key(|recovery| recovery.recovery_ns);
-    let worst = worst.map(|worst| {
-        let taken = format::duration(worst.recovery_ns.unwrap_or(0));
-        format!(", the slowest in {taken} after {}", one_line(&worst.label))
-    });
-    let (known, all) = (known.len(), recoveries.len());
-    Some(format!("recovery    after {known} of {}{}", format::many(all, "fault"), worst.unwrap_or_default()))
+    let mut parts = Vec::new();
+    let measured = recoveries.iter().filter(|recovery| recovery.recovery_ns.is_some()).count();
+    if let Some(Recovery { recovery_ns: Some(slowest_ns), label, .. }) =
+        recoveries.iter().max_by_key(|it| it.recovery_ns)
+    {
+        let slowest = format::duration(*slowest_ns);
+        parts.push(format!(
+            "within {slowest} ({}), measured after {}",
+            one_line(label),
+            format::many(measured, "fault")
+        ));
+    }
+    let overlapped = recoveries.iter().filter(|it| it.recovery_ns.is_none() && it.is_interrupted).count();
+    if overlapped > 0 {
+        parts.push(format!("{} ran into the next fault", format::many(overlapped, "fault")));
+    }
+    if let failed @ 1.. = recoveries.len() - measured - overlapped {
+        parts.push(format!("none after {}", format::many(failed, "fault")));
+    }
+    Some(format!("recovery    {}", parts.join("; ")))
 }
 
 /// A recovery, from the details of the recovery checker.
@@ -202,6 +225,8 @@ pub(crate) struct Recovery {
     pub label: String,
     /// The time from the heal until each kind of operation worked again, in nanoseconds; `None` if that did not happen.
     pub recovery_ns: Option<u64>,
+    /// True if another fault began before the recovery could be measured.
+    pub is_interrupted: bool,
 }
 
 /// The recoveries in the verdict.
@@ -216,7 +241,8 @@ pub(crate) fn recoveries(verdict: &TestVerdict) -> Vec<Recovery> {
         let has_recovered = !unconfirmed.any(|kind| failing.is_some_and(|failing| failing.contains(kind)));
         let recovery_ns = number(value, "recovery_ns").filter(|_| has_recovered);
         let label = value.get("label").and_then(Value::as_str).unwrap_or("a fault").to_owned();
-        Some(Recovery { fault: number(value, "fault")?, label, recovery_ns })
+        let is_interrupted = number(value, "interrupted_by").is_some();
+        Some(Recovery { fault: number(value, "fault")?, label, recovery_ns, is_interrupted })
     };
     listed.into_iter().flatten().filter_map(read).collect()
 }

@@ -111,7 +111,7 @@ pub struct LoadArgs {
 #[command(next_help_heading = "Faults")]
 pub struct FaultArgs {
     /// Faults to inject, comma-separated, or none; see `list faults`
-    /// [default: kill,partition; simulated: random for each seed]
+    /// [default: kill,partition, and membership if the target can change its members; simulated: random for each seed]
     #[arg(long, alias = "nemesis", value_name = "NAMES")]
     pub faults: Option<String>,
     /// Mean time between faults [default: 1.5s; simulated: random for each seed]

@@ -173,7 +173,7 @@ fn the_summary_has_verdict_latency_recovery_and_report() {
         assert!(starts.contains(&line), "{text}");
     }
     // One of the seven faults had no effect.
-    assert!(text.contains("after 5 of 6 faults, the slowest in 224 ms"), "{text}");
+    assert!(text.contains("recovery    within 224 ms") && text.contains("measured after 5 faults"), "{text}");
     assert!(!starts.contains(&"minimal"), "{text}");
     fs::write(run.minimal(), "").unwrap();
     assert!(Reporter::default().summary(&run).contains("minimal.jsonl\nreport "));

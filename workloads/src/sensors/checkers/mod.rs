@@ -6,6 +6,7 @@ mod attendance;
 mod barrier_safety;
 mod configuration;
 mod means;
+mod metrics;
 mod node_events;
 mod one_leader;
 mod passes_counted;

@@ -17,6 +17,7 @@ use std::time::Duration;
 
 use ordalia_checker::wording::{at, listed, node};
 use ordalia_checker::{Budget, Checker, Findings, Judgement, Message, Scope, View, message};
+use ordalia_history::verdict::{Measured, Metric};
 use ordalia_history::{Operation, Outcome, fault_windows, nanos};
 
 use super::node_events::{Location, NodeEvents, Step};
@@ -44,6 +45,10 @@ type Reached = (u64, u64);
 impl Checker for Progress {
     fn name(&self) -> &str {
         "progress"
+    }
+
+    fn metrics(&self, run: &Measured<'_>) -> Vec<Metric> {
+        super::metrics::metrics(run)
     }
 
     fn is_about_time(&self, _: &ordalia_history::verdict::Finding) -> bool {

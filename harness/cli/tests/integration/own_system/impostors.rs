@@ -38,7 +38,7 @@ fn run(directory: &TempDir, defect: &str, flags: &str, status: i32, text: &str) 
 #[test]
 fn the_program_is_valid_without_a_defect() {
     let said = run(&directory(ALL), "none", "-w txn-list-append --schedule kill.json", 0, "commits ");
-    assert!(said.contains("after 1 of 1 fault"), "{said}");
+    assert!(said.contains("measured after 1 fault"), "{said}");
 }
 
 #[needs("python3")]
@@ -83,7 +83,7 @@ fn a_cluster_that_is_read_only_after_a_restart_has_not_recovered() {
     let (flags, text) =
         ("-w txn-list-append --schedule kill.json", "No writing txn operation succeeds any more");
     let said = run(&directory(ALL), "read-only-after-restart", flags, 1, text);
-    assert!(said.contains("after 0 of 1 fault"), "{said}");
+    assert!(said.contains("none after 1 fault"), "{said}");
 }
 
 #[needs("python3")]
