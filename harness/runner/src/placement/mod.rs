@@ -40,6 +40,7 @@ mod port;
 mod port_block;
 mod proc_stat;
 mod process;
+mod process_tree;
 mod reaper;
 mod running;
 mod site;

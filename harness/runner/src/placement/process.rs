@@ -51,17 +51,33 @@ impl NodeProcess {
         self.wait_for_end(begun, forced).await
     }
 
-    /// Sends SIGSTOP, and waits until all threads are stopped.
-    ///
-    /// The leader is stopped before its group. During a vfork it can stop only after its child has continued, which
-    /// would never happen if both were stopped at the same time.
+    /// Sends SIGSTOP to all that the process has started, and waits until all their threads are stopped.
     pub async fn pause(&self) -> Result<PauseEvidence, PlacementError> {
         let all_stopped = |states: &[char]| !states.is_empty() && states.iter().all(|state| *state == 'T');
         let begun = Instant::now();
         self.signal(Whom::Leader, Signal::SIGSTOP).await?;
-        let evidence = self.wait_for_state(begun, "stopped (T)", all_stopped).await?;
-        self.signal(Whom::Group, Signal::SIGSTOP).await?;
-        Ok(evidence)
+        self.stop_tree(begun).await?;
+        self.wait_for_state(begun, "stopped (T)", all_stopped).await
+    }
+
+    async fn stop_tree(&self, begun: Instant) -> Result<(), PlacementError> {
+        loop {
+            let pass = self.running.stop_next();
+            // A pass can miss a process that gets a new parent meanwhile, so it counts only if the next one is the same.
+            if pass.running.is_empty() && self.running.stop_next() == pass {
+                return Ok(());
+            }
+            if begun.elapsed() > EFFECT_DEADLINE {
+                return Err(PlacementError::NoEffect {
+                    node: self.node,
+                    pid: self.running.pid(),
+                    expected: "stopped (T)",
+                    within: EFFECT_DEADLINE,
+                    found: format!("the processes {:?} still running", pass.running),
+                });
+            }
+            sleep(POLL_INTERVAL).await;
+        }
     }
 
     /// Sends SIGCONT, and waits until no thread is stopped.

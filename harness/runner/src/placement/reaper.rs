@@ -19,6 +19,7 @@ use crate::lock;
 use crate::placement::Exit;
 use crate::placement::guard::Started;
 use crate::placement::proc_stat::thread_states;
+use crate::placement::process_tree::{Pass, ProcessTree};
 
 #[derive(Debug, Default)]
 struct Guarded {
@@ -35,7 +36,7 @@ type Shared = Arc<Mutex<Guarded>>;
 pub(crate) enum Whom {
     /// The started process.
     Leader,
-    /// The process and its descendants.
+    /// Its process group. When the process ends, its guard kills the descendants outside of that group.
     Group,
 }
 
@@ -43,6 +44,7 @@ pub(crate) enum Whom {
 #[derive(Debug)]
 pub(crate) struct Running {
     pid: Pid,
+    tree: ProcessTree,
     shared: Shared,
     exit: watch::Receiver<Option<Exit>>,
     reaper: Option<JoinHandle<()>>,
@@ -55,6 +57,7 @@ impl Running {
     pub fn watch(mut guard: Child, started: Started) -> io::Result<Self> {
         let (stdin, pid) = (guard.stdin.take(), started.node);
         let guard_pid = Pid::from_raw(i32::try_from(guard.id()).map_err(io::Error::other)?);
+        let tree = ProcessTree { guard: guard_pid, init: started.init };
         let shared = Shared::default();
         let (report, exit) = watch::channel(None);
         let for_reaper = Arc::clone(&shared);
@@ -62,7 +65,7 @@ impl Running {
             reap(guard_pid, started, &for_reaper, &report);
         });
         match reaper {
-            Ok(reaper) => Ok(Self { pid, shared, exit, reaper: Some(reaper), _stdin: stdin }),
+            Ok(reaper) => Ok(Self { pid, tree, shared, exit, reaper: Some(reaper), _stdin: stdin }),
             Err(error) => {
                 // Without the thread, the process would not be reaped.
                 let _ = killpg(pid, Signal::SIGKILL);
@@ -104,21 +107,20 @@ impl Running {
         }
         guarded.asked |= matches!(signal, Signal::SIGKILL | Signal::SIGTERM);
         match whom {
-            // Each backend of PostgreSQL has a group of its own.
-            Whom::Group if matches!(signal, Signal::SIGSTOP | Signal::SIGCONT) => {
-                killpg(self.pid, signal).map(|()| signal_descendants(self.pid, signal))
+            // Daemons and the backends of PostgreSQL have groups of their own.
+            Whom::Group if signal == Signal::SIGCONT => {
+                self.tree.resume();
+                Ok(())
             }
             Whom::Group => killpg(self.pid, signal),
             Whom::Leader => kill(self.pid, signal),
         }
     }
-}
 
-/// Parents come first, so that they start no further children. Those that have just ended need no signal.
-fn signal_descendants(parent: Pid, signal: Signal) {
-    for child in crate::placement::proc_stat::children(parent.as_raw()).into_iter().map(Pid::from_raw) {
-        let _ = kill(child, signal);
-        signal_descendants(child, signal);
+    /// Makes one [pass](ProcessTree::stop_next) to stop all that the process has started. It finds nothing after its end.
+    pub fn stop_next(&self) -> Pass {
+        let guarded = lock(&self.shared);
+        if guarded.reaped || has_ended(self.pid) { Pass::default() } else { self.tree.stop_next() }
     }
 }
 

@@ -8,7 +8,7 @@ use ordalia_node::NodeId;
 use ordalia_runner::placement::{Exit, LaunchSpec, Placement, PlacementError};
 
 use crate::placement::support;
-use crate::placement::support::{Cluster, eventually, numbers_in_log, one, runs, script};
+use crate::placement::support::{Cluster, eventually, is_stopped, numbers_in_log, one, runs, script};
 
 fn by_signal(signal: &str, asked: bool) -> Exit {
     Exit { code: None, signal: Some(signal.to_owned()), asked }
@@ -83,6 +83,20 @@ async fn pause_and_resume_are_visible_in_proc() {
     // A paused process can be killed.
     cluster.pause(node).await.unwrap();
     assert_eq!(cluster.kill(node).await.unwrap().exit, by_signal("SIGKILL", true));
+}
+
+#[tokio::test]
+async fn a_pause_reaches_a_daemon() {
+    let root = tempfile::tempdir().unwrap();
+    // Both numbers are in the log only when the daemon has its own session, and its parent has ended.
+    let (cluster, node) =
+        one(root.path(), "(setsid sh -c 'echo $$; exec sleep 1000' &); echo $$; exec sleep 1000");
+    cluster.start(node).await.unwrap();
+    let processes = numbers_in_log(&cluster, node, 2);
+    cluster.pause(node).await.unwrap();
+    assert!(processes.iter().all(|pid| is_stopped(*pid)));
+    cluster.resume(node).await.unwrap();
+    assert!(!processes.iter().any(|pid| is_stopped(*pid)));
 }
 
 #[tokio::test]

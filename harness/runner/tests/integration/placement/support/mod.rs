@@ -106,3 +106,9 @@ pub fn numbers_in_log(cluster: &Cluster, node: NodeId, count: usize) -> Vec<i32>
     });
     numbers
 }
+
+/// Whether a signal has stopped a process.
+pub fn is_stopped(pid: i32) -> bool {
+    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
+    stat.rsplit_once(") ").is_some_and(|(_, rest)| rest.starts_with('T'))
+}
