@@ -60,7 +60,6 @@ pub struct Local {
 struct Incarnation {
     number: u32,
     process: Arc<NodeProcess>,
-    has_own_network: bool,
 }
 
 impl Local {
@@ -147,9 +146,9 @@ impl Placement for Local {
                 None => PlacementError::Spawn { node, program: spec.program.clone(), source },
             };
             let running = self.spawner.spawn(command, spec, entrance).await.map_err(not_started)?;
-            let (pid, has_own_network) = (running.pid(), spec.network_namespace.is_some());
+            let pid = running.pid();
             let process = Arc::new(NodeProcess { node, running });
-            lock(&self.nodes).insert(node, Incarnation { number, process, has_own_network });
+            lock(&self.nodes).insert(node, Incarnation { number, process });
             tracing::debug!(%node, pid, incarnation = number, "started");
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })
@@ -216,9 +215,8 @@ impl Placement for Local {
     }
 
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
-        // The sockets of another network namespace are not visible.
-        let is_visible = lock(&self.nodes).get(&node).is_some_and(|latest| !latest.has_own_network);
-        Box::pin(async move { is_visible && has_running_listener(address) })
+        let process = self.pid(node);
+        Box::pin(async move { process.is_some_and(|process| has_running_listener(process, address)) })
     }
 
     fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {

@@ -7,11 +7,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use crate::lock;
+use crate::placement::proc_stat::thread_states;
 
 /// The loopback address that belongs to a reserved port.
 pub fn own_address(reserved: SocketAddr) -> Ipv4Addr {
@@ -53,10 +54,40 @@ impl Listeners {
 /// The process that listens on an address; `None` if there is none, or if it belongs to another user.
 fn listening_process(address: SocketAddrV4) -> Option<u32> {
     let table = fs::read_to_string("/proc/net/tcp").ok()?;
-    let socket = format!("socket:[{}]", listening_socket(&table, address)?);
-    let processes = fs::read_dir("/proc").ok()?.flatten();
-    let mut ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
-    ids.find(|id| {
+    holders(listening_socket(&table, address.into())?).next()
+}
+
+/// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses, in the network of a
+/// node's process. False if the listener belongs to another user.
+pub(crate) fn has_running_listener(node_process: i32, address: SocketAddr) -> bool {
+    let IpAddr::V4(own) = address.ip() else { return false };
+    // Go and Java serve IPv4 through sockets of IPv6.
+    let candidates: [(&str, IpAddr); 4] = [
+        ("tcp", own.into()),
+        ("tcp", Ipv4Addr::UNSPECIFIED.into()),
+        ("tcp6", own.to_ipv6_mapped().into()),
+        ("tcp6", Ipv6Addr::UNSPECIFIED.into()),
+    ];
+    for (name, ip) in candidates {
+        let table = fs::read_to_string(format!("/proc/{node_process}/net/{name}")).unwrap_or_default();
+        if let Some(socket) = listening_socket(&table, SocketAddr::new(ip, address.port())) {
+            return holders(socket).any(is_running);
+        }
+    }
+    false
+}
+
+fn is_running(process: u32) -> bool {
+    let states = thread_states(process as i32);
+    !states.is_empty() && !states.contains(&'T')
+}
+
+/// The processes that have the socket with this inode open.
+fn holders(inode: &str) -> impl Iterator<Item = u32> + use<> {
+    let socket = format!("socket:[{inode}]");
+    let processes = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let ids = processes.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
+    ids.filter(move |id| {
         // The process may have ended, or belong to another user.
         let Ok(files) = fs::read_dir(format!("/proc/{id}/fd")) else { return false };
         let mut targets = files.flatten().filter_map(|file| fs::read_link(file.path()).ok());
@@ -64,22 +95,18 @@ fn listening_process(address: SocketAddrV4) -> Option<u32> {
     })
 }
 
-/// Whether a process that is not paused listens on an IPv4 address, or on its port at all addresses. False if the listener
-/// belongs to another user.
-pub(crate) fn has_running_listener(address: SocketAddr) -> bool {
-    let SocketAddr::V4(address) = address else { return false };
-    let anywhere = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, address.port());
-    let listener = listening_process(address).or_else(|| listening_process(anywhere));
-    let states =
-        listener.and_then(|id| i32::try_from(id).ok()).map(crate::placement::proc_stat::thread_states);
-    states.is_some_and(|states| !states.is_empty() && !states.contains(&'T'))
-}
-
-/// The inode of the listening socket, from the table of sockets in /proc/net/tcp (see `proc_net_tcp` in the kernel
-/// documentation). Addresses are in the byte order of the machine, ports in network byte order; the state 0A is LISTEN.
-fn listening_socket(table: &str, address: SocketAddrV4) -> Option<&str> {
-    let bytes = u32::from_ne_bytes(address.ip().octets());
-    let wanted = format!("{bytes:08X}:{:04X}", address.port());
+/// The inode of the listening socket, from the table of sockets in /proc/net/tcp or tcp6 (see `proc_net_tcp` in the kernel
+/// documentation). Addresses are words in the byte order of the machine, ports in network byte order; the state 0A is LISTEN.
+fn listening_socket(table: &str, address: SocketAddr) -> Option<&str> {
+    let bytes = match address.ip() {
+        IpAddr::V4(ip) => ip.octets().to_vec(),
+        IpAddr::V6(ip) => ip.octets().to_vec(),
+    };
+    let mut wanted = String::new();
+    for word in bytes.as_chunks::<4>().0 {
+        wanted += &format!("{:08X}", u32::from_ne_bytes(*word));
+    }
+    wanted += &format!(":{:04X}", address.port());
     let mut rows = table.lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>());
     let row = rows.find(|row| row.get(1) == Some(&wanted.as_str()) && row.get(3) == Some(&"0A"))?;
     row.get(9).copied()
@@ -98,6 +125,14 @@ mod tests {
         assert_eq!(own.octets()[1..3], reserved.addr.port().to_be_bytes());
         let listener = TcpListener::bind((own, reserved.addr.port())).unwrap();
         assert_eq!(listener.local_addr().unwrap().ip(), own);
+    }
+
+    #[test]
+    fn a_socket_of_ipv6_is_found_by_its_mapped_address() {
+        let ip = if cfg!(target_endian = "little") { "FFFF00000100007F" } else { "0000FFFF7F000001" };
+        let table = format!("header\n0: 0000000000000000{ip}:0050 0:0 0A 0:0 0:0 0 0 0 4711");
+        let address = SocketAddr::new(Ipv4Addr::LOCALHOST.to_ipv6_mapped().into(), 80);
+        assert_eq!(listening_socket(&table, address), Some("4711"));
     }
 
     #[test]

@@ -13,7 +13,9 @@ use ordalia_node::NodeId;
 use ordalia_runner::placement::{LaunchSpec, Placement};
 use ordalia_tiers::{needs, second_tier};
 
-use crate::placement::support::{Cluster, DEADLINE, eventually, numbers_in_log, one, runs, script};
+use crate::placement::support::{
+    Cluster, DEADLINE, eventually, is_stopped, numbers_in_log, one, runs, script,
+};
 
 /// The environment variable with the directory, for the test executable as the controller.
 const ROOT: &str = "ORDALIA_TEST_ROOT";
@@ -142,6 +144,46 @@ async fn in_a_pid_namespace_faults_have_their_evidence_and_ids_differ() {
     assert_eq!(cluster.exit(n1).code, Some(3));
     cluster.specs.insert(n1, LaunchSpec { program: "/nowhere".into(), ..isolated(root.path(), n1).1 });
     assert!(cluster.start(n1).await.unwrap_err().to_string().contains("No such file"));
+}
+
+#[needs("namespaces")]
+#[tokio::test]
+async fn in_a_pid_namespace_a_pause_reaches_a_daemon() {
+    let root = tempfile::tempdir().unwrap();
+    let node = NodeId::new(1);
+    let cluster = Cluster::new([isolated(root.path(), node)].into());
+    cluster.start(node).await.unwrap();
+    let guard = numbers_in_log(&cluster, node, 1)[0];
+    let sleepers = || Vec::from_iter(descendants(guard).into_iter().filter(|pid| has_name(*pid, "sleep")));
+    eventually("the node and its daemon run", || sleepers().len() == 2);
+    cluster.pause(node).await.unwrap();
+    assert!(sleepers().into_iter().all(is_stopped));
+    cluster.resume(node).await.unwrap();
+    assert!(!sleepers().into_iter().any(is_stopped));
+}
+
+#[needs("namespaces nsenter python3")]
+#[tokio::test]
+async fn a_listener_that_a_pause_has_missed_is_seen_in_the_network_of_its_node() {
+    let root = tempfile::tempdir().unwrap();
+    let node = NodeId::new(1);
+    // This server has a network of its own, and another node joins it there.
+    let listens =
+        "import socket, time; s = socket.create_server(('', 0)); print(s.getsockname()[1]); time.sleep(1000)";
+    let (outsider, _) =
+        one(&root.path().join("outsider"), &format!("exec unshare -Urn python3 -ISuc \"{listens}\""));
+    let server = outsider.start(node).await.unwrap().pid;
+    let port = numbers_in_log(&outsider, node, 1)[0] as u16;
+    let joins =
+        format!("exec nsenter -t {server} -U -n --preserve-credentials sh -c 'echo 1; exec sleep 1000'");
+    let (cluster, _) = one(root.path(), &joins);
+    cluster.start(node).await.unwrap();
+    numbers_in_log(&cluster, node, 1);
+    cluster.pause(node).await.unwrap();
+    let address = ([10, 0, 0, 1], port).into();
+    assert!(cluster.has_running_listener(node, address).await);
+    outsider.pause(node).await.unwrap();
+    assert!(!cluster.has_running_listener(node, address).await);
 }
 
 #[test]
