@@ -2,45 +2,56 @@
 
 use nix::libc;
 
-use crate::Watched;
-use crate::clock::{self, Reading};
+use crate::clock::{self, Reading, Stat, Timer, Wait};
 use crate::seccomp::Notification;
+use crate::{Watched, interruptions};
 
 /// A system call for the filter.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Rule {
     pub number: i64,
-    /// A condition without which the call is not watched.
-    pub argument: Option<Argument>,
+    /// The call is watched only if all of these hold.
+    pub conditions: Vec<Condition>,
     /// Whether the call fails with `ENOSYS`, as on a kernel that does not have it.
     pub is_refused: bool,
 }
 
-/// The condition that some of the lower 32 bits of an argument have this value.
+impl Rule {
+    pub(crate) fn always(number: i64) -> Self {
+        Self { number, conditions: Vec::new(), is_refused: false }
+    }
+
+    pub(crate) fn only_if(mut self, condition: Condition) -> Self {
+        self.conditions.push(condition);
+        self
+    }
+}
+
+/// The condition that some of the lower 32 bits of an argument have this value, or that they do not.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Argument {
+pub(crate) struct Condition {
     pub index: u32,
     pub mask: u32,
     pub value: u32,
+    pub is_negated: bool,
 }
 
-impl Rule {
-    pub(crate) fn always(number: i64) -> Self {
-        Self { number, argument: None, is_refused: false }
+impl Condition {
+    pub(crate) fn equal(index: u32, value: i32) -> Self {
+        Self { index, mask: u32::MAX, value: value as u32, is_negated: false }
     }
 
-    pub(crate) fn if_equal(number: i64, index: u32, value: i32) -> Self {
-        Self {
-            argument: Some(Argument { index, mask: u32::MAX, value: value as u32 }),
-            ..Self::always(number)
-        }
+    pub(crate) fn not_zero(index: u32) -> Self {
+        Self { is_negated: true, ..Self::equal(index, 0) }
     }
 
-    fn if_set(number: i64, index: u32, flag: i32) -> Self {
-        Self {
-            argument: Some(Argument { index, mask: flag as u32, value: flag as u32 }),
-            ..Self::always(number)
-        }
+    pub(crate) fn has_flag(index: u32, flag: i32) -> Self {
+        Self { mask: flag as u32, ..Self::equal(index, flag) }
+    }
+
+    /// The same condition, whether or not the argument has this flag.
+    pub(crate) fn ignoring(self, flag: i32) -> Self {
+        Self { mask: self.mask & !(flag as u32), ..self }
     }
 }
 
@@ -62,12 +73,14 @@ pub(crate) const WRITES: [i64; 8] = [
 /// The rules for these things.
 pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
     let mut rules = if watched.clock { clock::rules() } else { Vec::new() };
+    rules.extend(interruptions::rules());
     if watched.files {
         let syncs = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_sync, libc::SYS_syncfs];
         rules.extend(WRITES.into_iter().chain(syncs).map(Rule::always));
         rules.extend([libc::SYS_fallocate, libc::SYS_ftruncate, libc::SYS_truncate].map(Rule::always));
-        rules.push(Rule::if_set(libc::SYS_msync, 2, libc::MS_SYNC));
-        rules.push(Rule::if_set(libc::SYS_mmap, 3, libc::MAP_SHARED));
+        rules.push(Rule::always(libc::SYS_msync).only_if(Condition::has_flag(2, libc::MS_SYNC)));
+        rules.push(Rule::always(libc::SYS_mmap).only_if(Condition::has_flag(3, libc::MAP_SHARED)));
+        rules.push(Rule::always(libc::SYS_mprotect).only_if(Condition::has_flag(2, libc::PROT_WRITE)));
         // These could sync a file without a system call. Programs that use them can do without on older kernels.
         let unseen = [libc::SYS_io_uring_setup, libc::SYS_io_setup];
         rules.extend(unseen.map(|number| Rule { is_refused: true, ..Rule::always(number) }));
@@ -86,9 +99,15 @@ pub(crate) enum Call {
     },
     /// A change of the length of some file.
     Resize,
-    /// A mapping through which a file can be written.
+    /// A shared mapping of a file.
     Map {
         descriptor: i32,
+        is_writable: bool,
+    },
+    /// The right to write at these addresses, where files may be mapped.
+    MakeWritable {
+        address: u64,
+        length: u64,
     },
     /// The sync of a file or a directory.
     Sync {
@@ -104,6 +123,18 @@ pub(crate) enum Call {
         may_fail: bool,
     },
     ReadClock(Reading),
+    Wait(Wait),
+    SetTimer(Timer),
+    Stat(Stat),
+    /// New times for a file, which are at this address.
+    SetFileTimes {
+        address: u64,
+    },
+    /// A new action for a signal, which is at this address.
+    SetSignalAction {
+        signal: i32,
+        address: u64,
+    },
     /// A program has just been executed.
     Start,
     /// Nothing that concerns the supervisor.
@@ -162,14 +193,18 @@ impl Call {
                 Self::Allocate { descriptor: a as i32, erases: b as i32 & !libc::FALLOC_FL_KEEP_SIZE != 0 }
             }
             libc::SYS_ftruncate | libc::SYS_truncate => Self::Resize,
-            libc::SYS_mmap if c as i32 & libc::PROT_WRITE != 0 && d as i32 & libc::MAP_ANONYMOUS == 0 => {
-                Self::Map { descriptor: e as i32 }
+            libc::SYS_mmap if d as i32 & libc::MAP_ANONYMOUS != 0 => Self::Other,
+            libc::SYS_mmap => {
+                Self::Map { descriptor: e as i32, is_writable: c as i32 & libc::PROT_WRITE != 0 }
             }
+            libc::SYS_mprotect => Self::MakeWritable { address: a, length: b },
             libc::SYS_fsync | libc::SYS_fdatasync => Self::Sync { descriptor: a as i32 },
             libc::SYS_msync => Self::SyncMemory { address: a, length: b },
             libc::SYS_sync => Self::SyncAll { may_fail: false },
             libc::SYS_syncfs => Self::SyncAll { may_fail: true },
-            number => clock::call(number, a, b),
+            libc::SYS_rt_sigaction => Self::SetSignalAction { signal: a as i32, address: b },
+            libc::SYS_exit_group => Self::Other,
+            number => clock::call(number, notification.arguments),
         }
     }
 }

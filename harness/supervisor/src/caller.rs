@@ -14,6 +14,9 @@ use crate::call::{Length, Offset, WRITES, Write};
 /// The kernel refuses a call with more vectors.
 const MOST_VECTORS: u64 = 1024;
 
+/// Memory is mapped in multiples of this size.
+const PAGE_BYTES: u64 = 4096;
+
 /// A thread, by its id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Caller(pub i32);
@@ -46,9 +49,31 @@ impl Caller {
                 .split(' ')
                 .next()
                 .and_then(|number| number.parse().ok())
-                .is_none_or(|number| WRITES.contains(&number)),
+                .is_none_or(|number| WRITES.contains(&number) || number == libc::SYS_fallocate),
             Err(error) => error.kind() != io::ErrorKind::NotFound,
         }
+    }
+
+    /// Whether a signal has come for a thread whose call the supervisor holds. The thread then goes on waiting, but its state
+    /// changes from interruptible to uninterruptible.
+    pub(crate) fn is_held_back_from_signal(self) -> bool {
+        let Ok(stat) = fs::read(self.entry("stat")) else { return false };
+        // The state follows the name, which is in parentheses and may contain some.
+        let after_name = stat.rsplit(|byte| *byte == b')').next().unwrap_or_default();
+        after_name.starts_with(b" D")
+    }
+
+    /// The signals for which the process has a handler. Bit 0 is for signal 1.
+    pub(crate) fn caught_signals(self) -> io::Result<u64> {
+        let status = fs::read(self.entry("status"))?;
+        let status = String::from_utf8_lossy(&status);
+        let mask = status.lines().find_map(|line| line.strip_prefix("SigCgt:")).unwrap_or_default();
+        u64::from_str_radix(mask.trim(), 16).map_err(io::Error::other)
+    }
+
+    pub(crate) fn is_open_for_writing(self, descriptor: i32) -> io::Result<bool> {
+        let (_, flags) = self.position_and_flags(descriptor)?;
+        Ok(flags & libc::O_ACCMODE != libc::O_RDONLY)
     }
 
     pub(crate) fn extent(self, write: Write) -> io::Result<Extent> {
@@ -91,11 +116,46 @@ impl Caller {
         Ok(String::from_utf8_lossy(&maps).lines().filter_map(|line| overlap(line, addresses)).collect())
     }
 
+    fn read(self, address: u64, bytes: &mut [u8]) -> io::Result<()> {
+        let remote = [RemoteIoVec { base: address as usize, len: bytes.len() }];
+        process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(bytes)], &remote)?;
+        Ok(())
+    }
+
     fn read_words(self, address: u64, count: usize) -> io::Result<Vec<u64>> {
         let mut words = vec![[0; 8]; count];
-        let remote = [RemoteIoVec { base: address as usize, len: 8 * count }];
-        process_vm_readv(Pid::from_raw(self.0), &mut [IoSliceMut::new(words.as_flattened_mut())], &remote)?;
+        self.read(address, words.as_flattened_mut())?;
         Ok(words.into_iter().map(u64::from_ne_bytes).collect())
+    }
+
+    /// Reads a structure that consists of words of 64 bits.
+    pub(crate) fn read_array<const N: usize>(self, address: u64) -> io::Result<[u64; N]> {
+        let mut words = [[0; 8]; N];
+        self.read(address, words.as_flattened_mut())?;
+        Ok(words.map(u64::from_ne_bytes))
+    }
+
+    pub(crate) fn read_u32(self, address: u64) -> io::Result<u32> {
+        let mut bytes = [0; 4];
+        self.read(address, &mut bytes)?;
+        Ok(u32::from_ne_bytes(bytes))
+    }
+
+    /// Reads a path, without the zero at its end.
+    pub(crate) fn read_path(self, address: u64) -> io::Result<Vec<u8>> {
+        let mut path = Vec::new();
+        while path.len() < libc::PATH_MAX as usize {
+            // The next page may not be mapped.
+            let position = address.saturating_add(path.len() as u64);
+            let mut rest_of_page = vec![0; (PAGE_BYTES - position % PAGE_BYTES) as usize];
+            self.read(position, &mut rest_of_page)?;
+            let end = rest_of_page.iter().position(|byte| *byte == 0);
+            path.extend_from_slice(&rest_of_page[..end.unwrap_or(rest_of_page.len())]);
+            if end.is_some() {
+                return Ok(path);
+            }
+        }
+        Err(io::ErrorKind::InvalidFilename.into())
     }
 
     pub(crate) fn write_words(self, address: u64, words: &[i64]) -> io::Result<()> {

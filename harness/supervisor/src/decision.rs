@@ -1,7 +1,6 @@
 //! What the supervisor answers to a call, given the faults that are in force.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::io;
 use std::time::{Duration, Instant};
 
@@ -10,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::call::{Call, Write};
 use crate::caller::Caller;
-use crate::clock::{Patch, Reading, Skew};
-use crate::data::Inode;
+use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
+use crate::interruptions::Interruptions;
 use crate::seccomp::{Answer, Notification};
 use crate::unsynced::Unsynced;
 use crate::{DataDirectory, SupervisorError, Watched};
@@ -34,7 +33,7 @@ pub enum Disturbance {
 /// What a [`Disturbance`] has done.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Effect {
-    /// The number of calls that were delayed, that failed, or that read a wrong time.
+    /// The number of calls that were delayed, that failed, or that read a wrong time or timed out by it.
     pub calls: u64,
     /// The last wrong time that the node has read, in milliseconds since 1970.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -49,6 +48,16 @@ struct InForce {
     disturbance: Disturbance,
     since: Instant,
     effect: Effect,
+}
+
+impl InForce {
+    /// How far this fault sets the wall clock ahead now, in nanoseconds.
+    fn ahead_ns(&self) -> i64 {
+        match self.disturbance {
+            Disturbance::Clock(skew) => skew.ahead_ns(self.since.elapsed()),
+            _ => 0,
+        }
+    }
 }
 
 pub(crate) enum Decision {
@@ -74,12 +83,15 @@ enum Access {
 #[derive(Debug)]
 pub(crate) struct State {
     pub unsynced: Unsynced,
-    data: DataDirectory,
+    pub interruptions: Interruptions,
     faults: BTreeMap<u64, InForce>,
     /// Present if the clock is watched.
     patch: Option<Patch>,
     /// Why the clock of a process could not be changed.
     unpatched: Option<String>,
+    file_times: FileTimes,
+    /// What the node has given a deadline that follows only the true clock.
+    true_timer: Option<&'static str>,
     /// Why the thread has ended.
     pub failure: Option<String>,
     pub is_over: bool,
@@ -89,16 +101,21 @@ impl State {
     pub(crate) fn new(data: &DataDirectory, watched: Watched) -> Result<Self, SupervisorError> {
         Ok(Self {
             unsynced: Unsynced::new(data, watched.directories),
-            data: data.clone(),
+            interruptions: Interruptions::default(),
             faults: BTreeMap::new(),
             patch: watched.clock.then(Patch::new).transpose()?,
             unpatched: None,
+            file_times: FileTimes::default(),
+            true_timer: None,
             failure: None,
             is_over: false,
         })
     }
 
     pub(crate) fn begin(&mut self, fault: u64, disturbance: Disturbance) {
+        if let Disturbance::Clock(skew) = disturbance {
+            self.file_times.begin(fault, skew);
+        }
         self.faults.insert(fault, InForce { disturbance, since: Instant::now(), effect: Effect::default() });
     }
 
@@ -107,12 +124,28 @@ impl State {
     }
 
     pub(crate) fn end(&mut self, fault: u64) -> Result<Effect, SupervisorError> {
-        match (self.faults.remove(&fault), &self.failure, &self.unpatched) {
-            (_, Some(why), _) => Err(SupervisorError::Ended(why.clone())),
-            (Some(InForce { disturbance: Disturbance::Clock(_), .. }), _, Some(why)) => {
-                Err(SupervisorError::Clock(why.clone()))
+        self.file_times.end(fault);
+        let ended = self.faults.remove(&fault);
+        if let Some(why) = &self.failure {
+            return Err(SupervisorError::Ended(why.clone()));
+        }
+        let Some(ended) = ended else { return Ok(Effect::default()) };
+        if matches!(ended.disturbance, Disturbance::Clock(_)) {
+            if let Some(why) = &self.unpatched {
+                return Err(SupervisorError::Clock(why.clone()));
             }
-            (ended, ..) => Ok(ended.map(|ended| ended.effect).unwrap_or_default()),
+            if let Some(name) = self.true_timer {
+                return Err(SupervisorError::Deadline(name));
+            }
+        }
+        Ok(ended.effect)
+    }
+
+    /// See [`Supervisor::interference`](crate::Supervisor::interference).
+    pub(crate) fn interference(&self) -> Option<String> {
+        match self.true_timer {
+            Some(name) if self.file_times.has_periods() => Some(SupervisorError::Deadline(name).to_string()),
+            _ => self.interruptions.describe(),
         }
     }
 
@@ -131,7 +164,8 @@ impl State {
                 self.unsynced.note_lengths();
                 Ok(CONTINUE)
             }
-            Call::Map { descriptor } => self.map(caller, descriptor),
+            Call::Map { descriptor, is_writable } => self.map(caller, descriptor, is_writable),
+            Call::MakeWritable { address, length } => self.make_writable(caller, address, length),
             Call::Sync { descriptor } => self.sync(caller, descriptor, since),
             Call::SyncMemory { address, length } => self.sync_memory(caller, address, length, since),
             Call::SyncAll { may_fail } => {
@@ -139,6 +173,22 @@ impl State {
                 Ok(self.disturb(access, since).unwrap_or_else(|| self.sync_all()))
             }
             Call::ReadClock(reading) => Ok(self.read_clock(caller, reading)),
+            Call::Wait(wait) => Ok(self.wait(caller, wait, since)),
+            Call::SetTimer(timer) => {
+                if timer.is_of_wall_clock(caller) {
+                    self.true_timer = Some(timer.name);
+                }
+                Ok(CONTINUE)
+            }
+            Call::Stat(stat) => Ok(self.stat(caller, stat)),
+            Call::SetFileTimes { address } => {
+                self.file_times.note_given(caller, address);
+                Ok(CONTINUE)
+            }
+            Call::SetSignalAction { signal, address } => {
+                self.interruptions.note_action(caller, signal, address);
+                Ok(CONTINUE)
+            }
             Call::Start => self.patch.iter().try_for_each(|patch| patch.apply(caller)).map(|()| CONTINUE),
             Call::Other => Ok(CONTINUE),
         }
@@ -161,52 +211,64 @@ impl State {
         CONTINUE
     }
 
-    /// The file or directory of a descriptor, if it belongs to the data.
-    fn of_data(&self, caller: Caller, descriptor: i32) -> io::Result<Option<fs::Metadata>> {
-        let link = caller.link(descriptor);
-        let metadata = fs::metadata(&link)?;
-        // A known file may have been opened through a hard link from elsewhere.
-        let is_ours = (metadata.is_file() || metadata.is_dir())
-            && (self.unsynced.knows(Inode::of(&metadata)) || self.data.holds(&fs::read_link(link)?));
-        Ok(is_ours.then_some(metadata))
-    }
-
     fn write(&mut self, caller: Caller, write: Write, since: Option<Instant>) -> io::Result<Decision> {
-        let Some(file) = self.of_data(caller, write.descriptor)?.filter(fs::Metadata::is_file) else {
-            return Ok(CONTINUE);
-        };
+        let opened = self.unsynced.look_up(caller.link(write.descriptor))?;
+        let Some(file) = opened.filter(|opened| opened.metadata.is_file()) else { return Ok(CONTINUE) };
         let extent = caller.extent(write)?;
-        if let Some(decision) =
-            self.disturb(if extent.is_durable { Access::DurableWrite } else { Access::Write }, since)
+        let access = if extent.is_durable { Access::DurableWrite } else { Access::Write };
+        if file.is_data
+            && let Some(decision) = self.disturb(access, since)
         {
             return Ok(decision);
         }
-        self.unsynced.write(caller, write.descriptor, &file, extent);
+        self.unsynced.write(caller, &file, extent);
         Ok(CONTINUE)
     }
 
     fn allocate(&mut self, caller: Caller, descriptor: i32, erases: bool) -> io::Result<Decision> {
-        let Some(file) = self.of_data(caller, descriptor)? else { return Ok(CONTINUE) };
+        let Some(file) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        if file.is_data
+            && let Some(decision) = self.disturb(Access::Allocation, None)
+        {
+            return Ok(decision);
+        }
         self.unsynced.note_lengths();
         if erases {
-            self.unsynced.forget(Inode::of(&file));
+            self.unsynced.erase(caller, &file);
         }
-        Ok(self.disturb(Access::Allocation, None).unwrap_or(CONTINUE))
+        Ok(CONTINUE)
     }
 
-    fn map(&mut self, caller: Caller, descriptor: i32) -> io::Result<Decision> {
-        if let Some(file) = self.of_data(caller, descriptor)?.filter(fs::Metadata::is_file) {
-            self.unsynced.map(&caller.link(descriptor), &file);
+    fn map(&mut self, caller: Caller, descriptor: i32, is_writable: bool) -> io::Result<Decision> {
+        let opened = self.unsynced.look_up(caller.link(descriptor))?;
+        let Some(file) = opened.filter(|opened| opened.metadata.is_file()) else { return Ok(CONTINUE) };
+        if is_writable {
+            self.unsynced.map(&file);
+        } else if caller.is_open_for_writing(descriptor)? {
+            self.unsynced.map_for_reading(&file);
+        }
+        Ok(CONTINUE)
+    }
+
+    fn make_writable(&mut self, caller: Caller, address: u64, length: u64) -> io::Result<Decision> {
+        // Allocators make this call often, and the list of mappings is long.
+        if self.unsynced.has_mappings_for_reading() {
+            for (inode, _) in caller.mapped_at(&(address..address.saturating_add(length)))? {
+                self.unsynced.make_writable(inode)?;
+            }
         }
         Ok(CONTINUE)
     }
 
     fn sync(&mut self, caller: Caller, descriptor: i32, since: Option<Instant>) -> io::Result<Decision> {
-        let Some(metadata) = self.of_data(caller, descriptor)? else { return Ok(CONTINUE) };
-        Ok(self.disturb_sync(&[Inode::of(&metadata).number], since).unwrap_or_else(|| {
-            self.unsynced.sync(&caller.link(descriptor), &metadata);
-            CONTINUE
-        }))
+        let Some(opened) = self.unsynced.look_up(caller.link(descriptor))? else { return Ok(CONTINUE) };
+        if opened.is_data
+            && let Some(decision) = self.disturb_sync(&[opened.inode().number], since)
+        {
+            return Ok(decision);
+        }
+        self.unsynced.sync(&opened);
+        Ok(CONTINUE)
     }
 
     fn sync_memory(
@@ -216,10 +278,10 @@ impl State {
         length: u64,
         since: Option<Instant>,
     ) -> io::Result<Decision> {
-        let mut parts = caller.mapped_at(&(address..address.saturating_add(length)))?;
-        parts.retain(|(inode, _)| self.unsynced.knows_number(*inode));
-        let inodes = Vec::from_iter(parts.iter().map(|(inode, _)| *inode));
-        if !parts.is_empty()
+        let parts = caller.mapped_at(&(address..address.saturating_add(length)))?;
+        let mut inodes = Vec::from_iter(parts.iter().map(|(inode, _)| *inode));
+        inodes.retain(|inode| self.unsynced.is_mapped_data(*inode));
+        if !inodes.is_empty()
             && let Some(decision) = self.disturb_sync(&inodes, since)
         {
             return Ok(decision);
@@ -263,20 +325,53 @@ impl State {
         since.unwrap_or(now).checked_add(delay).filter(|until| *until > now).map(Decision::Wait)
     }
 
-    fn read_clock(&mut self, caller: Caller, reading: Reading) -> Decision {
-        let ahead_ns = |fault: &InForce| match fault.disturbance {
-            Disturbance::Clock(skew) => skew.ahead_ns(fault.since.elapsed()),
-            _ => 0,
-        };
-        let total_ns = self.faults.values().map(ahead_ns).fold(0, i64::saturating_add);
-        // After an error the kernel answers, so that a wrong address fails as usual.
-        let Some(Ok((read_ns, result))) = (total_ns != 0).then(|| reading.answer(caller, total_ns)) else {
-            return CONTINUE;
-        };
-        for fault in self.faults.values_mut().filter(|fault| ahead_ns(fault) != 0) {
-            let (read_ms, ahead_ms) = (Some(read_ns / 1_000_000), Some(total_ns / 1_000_000));
-            fault.effect = Effect { calls: fault.effect.calls + 1, read_ms, ahead_ms };
+    /// How far the wall clock of the node is ahead now, in nanoseconds.
+    fn ahead_ns(&self) -> i64 {
+        self.faults.values().map(InForce::ahead_ns).fold(0, i64::saturating_add)
+    }
+
+    /// Notes that a call has met this time of a clock that is so far ahead.
+    fn note_wrong_time(&mut self, time_ns: i64, ahead_ns: i64) {
+        for fault in self.faults.values_mut().filter(|fault| fault.ahead_ns() != 0) {
+            fault.effect.calls += 1;
+            fault.effect.read_ms = Some(time_ns / 1_000_000);
+            fault.effect.ahead_ms = Some(ahead_ns / 1_000_000);
         }
+    }
+
+    fn read_clock(&mut self, caller: Caller, reading: Reading) -> Decision {
+        let ahead_ns = self.ahead_ns();
+        if ahead_ns == 0 {
+            return CONTINUE;
+        }
+        // After an error the kernel answers, so that a wrong address fails as usual.
+        let Ok((read_ns, result)) = reading.answer(caller, ahead_ns) else { return CONTINUE };
+        self.note_wrong_time(read_ns, ahead_ns);
         Decision::Answer(Answer::Return(result))
+    }
+
+    /// A wait is held even while the clock is right, because it may jump before the deadline.
+    fn wait(&mut self, caller: Caller, wait: Wait, since: Option<Instant>) -> Decision {
+        let ahead_ns = self.ahead_ns();
+        let now_ns = true_time_ns().saturating_add(ahead_ns);
+        let waited = since.map_or(Duration::ZERO, |since| since.elapsed());
+        match wait.progress(caller, now_ns, waited) {
+            Ok(Progress::Due(answer)) => {
+                self.note_wrong_time(now_ns, ahead_ns);
+                Decision::Answer(answer)
+            }
+            Ok(Progress::Ended(answer)) => Decision::Answer(answer),
+            Ok(Progress::Waiting(interval)) => Decision::Wait(Instant::now() + interval),
+            // The kernel answers, so that a wrong address fails as usual.
+            Err(_) => CONTINUE,
+        }
+    }
+
+    fn stat(&self, caller: Caller, stat: Stat) -> Decision {
+        // After an error the kernel answers, so that a missing file is reported as usual.
+        if self.file_times.has_periods() && stat.answer(caller, &self.file_times).unwrap_or(false) {
+            return Decision::Answer(Answer::Return(0));
+        }
+        CONTINUE
     }
 }

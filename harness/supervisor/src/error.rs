@@ -49,6 +49,9 @@ pub enum SupervisorError {
     /// The clock functions of a process cannot be replaced.
     #[error("the clock of a process cannot be changed, because its vDSO cannot be patched: {0}")]
     Clock(String),
+    /// A process has a deadline that does not follow its wrong clock.
+    #[error("it has used {0} with a deadline on the wall clock, and only the true clock can end that wait")]
+    Deadline(&'static str),
     /// The thread of the supervisor has ended.
     #[error("the supervisor has failed: {0}")]
     Ended(String),

@@ -11,6 +11,7 @@
 //! | `service`, `decision` | the thread, and what it answers |
 //! | `unsynced` | what a power loss may undo |
 //! | `clock` | the wall clock of the node |
+//! | `interruptions` | whether a signal may have made a watched call fail |
 //! | `data`, `damage` | the directory of a node, and changes to it while the node is down |
 //!
 //! Nothing outside of the [`DataDirectory`] is ever changed.
@@ -22,6 +23,7 @@ mod damage;
 mod data;
 mod decision;
 mod error;
+mod interruptions;
 mod seccomp;
 mod service;
 mod unsynced;
@@ -49,7 +51,7 @@ pub struct Watched {
     pub files: bool,
     /// Also the entries of its directories. This keeps a descriptor open for each of its files.
     pub directories: bool,
-    /// The readings of the wall clock.
+    /// The readings of the wall clock, the waits for its times, and the times of files.
     pub clock: bool,
 }
 
@@ -99,6 +101,22 @@ impl Supervisor {
         lock(&self.state).unsynced.is_ready = true;
     }
 
+    /// Notes that the harness is about to pause or end the node, so that its signals are not taken for those of the node.
+    pub fn note_stop(&self) {
+        lock(&self.state).interruptions.note_stop();
+    }
+
+    /// Notes that the harness is about to continue a paused node.
+    pub fn note_resume(&self) {
+        lock(&self.state).interruptions.note_run();
+    }
+
+    /// Says how the supervisor may have treated the node as no real machine does. If so, the node is not to blame for what it
+    /// has done.
+    pub fn interference(&self) -> Option<String> {
+        lock(&self.state).interference()
+    }
+
     /// Begins a fault with this number. Several faults add up, and they outlast a restart of the node.
     pub fn begin(&self, fault: u64, disturbance: Disturbance) {
         lock(&self.state).begin(fault, disturbance);
@@ -119,7 +137,7 @@ impl Supervisor {
         effect
     }
 
-    /// Undoes writes that were not synced. What remains is durable. No process of the node may run.
+    /// Undoes writes that were not synced, and with `directories` also changes of names. What remains is durable. No process of the node may run.
     ///
     /// # Errors
     /// Fails if a file cannot be changed.

@@ -10,11 +10,12 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
+use crate::caller::Caller;
 use crate::decision::{Decision, State};
 use crate::lock;
 use crate::seccomp::{Listener, Notification};
 
-/// A call that a fault holds back.
+/// A call that a fault holds back, or that waits for a time of the wall clock.
 struct Delayed {
     listener: Rc<Listener>,
     call: Notification,
@@ -50,20 +51,30 @@ impl Service<'_> {
             if events.contains(PollFlags::POLLIN)
                 && let Some(call) = listener.receive()?
             {
+                lock(self.state).interruptions.note_call(Caller(call.thread), call.follows_gap);
                 self.decide(&listener, call, None)?;
             }
             self.listeners.extend((!events.contains(PollFlags::POLLHUP)).then_some(listener));
         }
         if is_woken {
-            let started = Listener::accept(self.entrance)?;
-            lock(self.state).unsynced.is_ready &= started.is_none();
-            self.listeners.extend(started.map(Rc::new));
+            self.accept()?;
         }
         let is_due = |delayed: &mut Delayed| is_woken || delayed.until <= Instant::now();
         for Delayed { listener, call, since, .. } in Vec::from_iter(self.delayed.extract_if(.., is_due)) {
             if listener.is_waiting(&call) {
                 self.decide(&listener, call, Some(since))?;
             }
+        }
+        Ok(())
+    }
+
+    /// Takes the listener of a new incarnation, if that is why the thread was woken.
+    fn accept(&mut self) -> io::Result<()> {
+        if let Some(listener) = Listener::accept(self.entrance)? {
+            let mut state = lock(self.state);
+            state.unsynced.is_ready = false;
+            state.interruptions.note_run();
+            self.listeners.push(Rc::new(listener));
         }
         Ok(())
     }

@@ -3,17 +3,26 @@
 //! Programs read the time in the vDSO, without a system call. So each new program gets a [`Patch`] that makes the call after
 //! all, and the supervisor answers it. The clock of the machine is never changed, and neither is the monotonic clock of the
 //! node: the kernel compares deadlines with its own.
+//!
+//! A program also meets the wall clock when it waits for a [`deadline`], and in the [`file_times`]. These follow the wrong clock
+//! too. Otherwise the node would have two clocks that disagree, which no real machine has.
 
+mod deadline;
+mod file_times;
+mod stat;
 mod vdso;
 
 use std::io;
 use std::time::{Duration, SystemTime};
 
+pub(crate) use deadline::{Progress, Timer, Wait};
+pub(crate) use file_times::FileTimes;
 use nix::libc;
 use serde::{Deserialize, Serialize};
+pub(crate) use stat::Stat;
 pub(crate) use vdso::Patch;
 
-use crate::call::{Call, Rule};
+use crate::call::{Call, Condition, Rule};
 use crate::caller::Caller;
 
 /// The numbers of system calls on x86-64, the only processor with a [`Patch`].
@@ -61,8 +70,7 @@ pub(crate) enum Reading {
 impl Reading {
     /// Gives the caller a time that is so far ahead. Returns that time in nanoseconds since 1970, and the result of the call.
     pub(crate) fn answer(self, caller: Caller, ahead_ns: i64) -> io::Result<(i64, i64)> {
-        let true_ns = SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_nanos() as i64;
-        let time_ns = true_ns.saturating_add(ahead_ns).max(0);
+        let time_ns = true_time_ns().saturating_add(ahead_ns).max(0);
         let (seconds, nanos) = (time_ns / BILLION, time_ns % BILLION);
         let result = match self {
             Self::Timespec(address) => caller.write_words(address, &[seconds, nanos]).map(|()| 0),
@@ -74,24 +82,34 @@ impl Reading {
     }
 }
 
-pub(crate) fn rules() -> Vec<Rule> {
-    vec![
-        Rule::if_equal(CLOCK_GETTIME, 0, libc::CLOCK_REALTIME),
-        Rule::if_equal(CLOCK_GETTIME, 0, libc::CLOCK_REALTIME_COARSE),
-        Rule::always(GETTIMEOFDAY),
-        Rule::always(TIME),
-        Rule::if_equal(ARCH_PRCTL, 0, ARCH_SET_FS),
-    ]
+/// The time of the machine, in nanoseconds since 1970.
+pub(crate) fn true_time_ns() -> i64 {
+    SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_nanos() as i64
 }
 
-/// What a call of the [`rules`] asks for, from its first two arguments.
-pub(crate) fn call(number: i64, first: u64, second: u64) -> Call {
+pub(crate) fn rules() -> Vec<Rule> {
+    let mut rules = vec![
+        Rule::always(CLOCK_GETTIME).only_if(Condition::equal(0, libc::CLOCK_REALTIME)),
+        Rule::always(CLOCK_GETTIME).only_if(Condition::equal(0, libc::CLOCK_REALTIME_COARSE)),
+        Rule::always(GETTIMEOFDAY),
+        Rule::always(TIME),
+        Rule::always(ARCH_PRCTL).only_if(Condition::equal(0, ARCH_SET_FS)),
+    ];
+    rules.extend(deadline::rules());
+    rules.extend(stat::rules());
+    rules
+}
+
+/// What a call of the [`rules`] asks for.
+pub(crate) fn call(number: i64, arguments: [u64; 6]) -> Call {
     match number {
-        CLOCK_GETTIME => Call::ReadClock(Reading::Timespec(second)),
-        GETTIMEOFDAY => Call::ReadClock(Reading::Timeval(first)),
-        TIME => Call::ReadClock(Reading::Seconds(first)),
+        CLOCK_GETTIME => Call::ReadClock(Reading::Timespec(arguments[1])),
+        GETTIMEOFDAY => Call::ReadClock(Reading::Timeval(arguments[0])),
+        TIME => Call::ReadClock(Reading::Seconds(arguments[0])),
         ARCH_PRCTL => Call::Start,
-        _ => Call::Other,
+        _ => {
+            deadline::call(number, arguments).or_else(|| stat::call(number, arguments)).unwrap_or(Call::Other)
+        }
     }
 }
 

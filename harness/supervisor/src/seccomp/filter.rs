@@ -2,7 +2,7 @@
 
 use nix::libc::{self, BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, BPF_W, sock_filter};
 
-use crate::call::{Argument, Rule};
+use crate::call::{Condition, Rule};
 
 /// The value of `seccomp_data::arch` for the calls whose numbers we know (`AUDIT_ARCH_*`).
 pub(super) const ARCHITECTURE: Option<u32> = match () {
@@ -21,24 +21,30 @@ pub(super) fn compile(architecture: u32, rules: &[Rule]) -> Vec<sock_filter> {
     let allow = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
     let mut program = vec![load(ARCH), sock_filter { jt: 1, ..skip_unless(architecture, 0) }, allow];
     for rule in rules {
-        let mut body = Vec::new();
-        if let Some(Argument { index, mask, value }) = rule.argument {
-            body.extend([
-                load(ARGUMENTS + 8 * index),
-                statement(BPF_ALU | BPF_AND, mask),
-                skip_unless(value, 1),
-            ]);
-        }
         let action = match rule.is_refused {
             true => libc::SECCOMP_RET_ERRNO | libc::ENOSYS as u32,
             false => libc::SECCOMP_RET_USER_NOTIF,
         };
-        body.push(statement(BPF_RET, action));
+        // The body is built from its end, because a condition that fails skips all that follows it.
+        let mut body = vec![statement(BPF_RET, action)];
+        for condition in rule.conditions.iter().rev() {
+            body.splice(..0, check(*condition, body.len() as u8));
+        }
         program.extend([load(NUMBER), skip_unless(rule.number as u32, body.len() as u8)]);
         program.extend(body);
     }
     program.push(allow);
     program
+}
+
+/// Skips so many instructions unless a condition holds.
+fn check(condition: Condition, instructions: u8) -> [sock_filter; 3] {
+    let jump = if condition.is_negated {
+        sock_filter { jt: instructions, ..skip_unless(condition.value, 0) }
+    } else {
+        skip_unless(condition.value, instructions)
+    };
+    [load(ARGUMENTS + 8 * condition.index), statement(BPF_ALU | BPF_AND, condition.mask), jump]
 }
 
 fn statement(code: u32, k: u32) -> sock_filter {

@@ -2,6 +2,7 @@
 
 #![expect(unsafe_code, reason = "the ioctls of seccomp: see the SAFETY comments")]
 
+use std::cell::Cell;
 use std::io::{self, IoSliceMut};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
 use std::os::unix::net::UnixDatagram;
@@ -18,6 +19,8 @@ pub(crate) struct Notification {
     pub thread: i32,
     pub number: i64,
     pub arguments: [u64; 6],
+    /// Whether a signal has ended another call since the last one was received.
+    pub follows_gap: bool,
 }
 
 /// What becomes of a system call.
@@ -30,7 +33,11 @@ pub(crate) enum Answer {
 }
 
 #[derive(Debug)]
-pub(crate) struct Listener(OwnedFd);
+pub(crate) struct Listener {
+    descriptor: OwnedFd,
+    /// The id of the last call. The kernel counts them from a random number on.
+    last_id: Cell<Option<u64>>,
+}
 
 impl Listener {
     /// Takes the next message from the [`Entrance`](super::Entrance). `None` if it was only meant to wake the thread.
@@ -45,7 +52,8 @@ impl Listener {
         // SAFETY: the kernel has just made this descriptor for us.
         // It gets no `SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP`: with that flag a busy server kept 0.65 of its throughput, and
         // without it 0.77.
-        Ok(descriptors.first().map(|&descriptor| Self(unsafe { OwnedFd::from_raw_fd(descriptor) })))
+        let descriptor = descriptors.first().map(|&descriptor| unsafe { OwnedFd::from_raw_fd(descriptor) });
+        Ok(descriptor.map(|descriptor| Self { descriptor, last_id: Cell::new(None) }))
     }
 
     /// The call that has made the descriptor readable. `None` if a signal has ended it in the meantime.
@@ -53,7 +61,10 @@ impl Listener {
         // SAFETY: the kernel demands a structure of zeros, which is valid, and fills it in.
         let (result, libc::seccomp_notif { id, pid, data, .. }) = unsafe {
             let mut received: libc::seccomp_notif = std::mem::zeroed();
-            (libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut received), received)
+            (
+                libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_RECV, &raw mut received),
+                received,
+            )
         };
         match Errno::result(result) {
             Ok(_) => Ok(Some(Notification {
@@ -61,6 +72,7 @@ impl Listener {
                 thread: pid as i32,
                 number: data.nr.into(),
                 arguments: data.args,
+                follows_gap: self.last_id.replace(Some(id)).is_some_and(|last| id != last.wrapping_add(1)),
             })),
             Err(Errno::ENOENT | Errno::EINTR) => Ok(None),
             Err(errno) => Err(errno.into()),
@@ -71,7 +83,8 @@ impl Listener {
     pub(crate) fn is_waiting(&self, call: &Notification) -> bool {
         // SAFETY: the kernel only reads the id.
         unsafe {
-            libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_ID_VALID, &raw const call.id) == 0
+            libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_ID_VALID, &raw const call.id)
+                == 0
         }
     }
 
@@ -86,7 +99,7 @@ impl Listener {
         loop {
             // SAFETY: the kernel only reads the response.
             let result = unsafe {
-                libc::ioctl(self.0.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND, &raw const response)
+                libc::ioctl(self.descriptor.as_raw_fd(), libc::SECCOMP_IOCTL_NOTIF_SEND, &raw const response)
             };
             match Errno::result(result) {
                 Ok(_) | Err(Errno::ENOENT) => return Ok(()),
@@ -99,6 +112,6 @@ impl Listener {
 
 impl AsFd for Listener {
     fn as_fd(&self) -> BorrowedFd<'_> {
-        self.0.as_fd()
+        self.descriptor.as_fd()
     }
 }

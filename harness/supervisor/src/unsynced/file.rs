@@ -4,23 +4,18 @@ use std::fs::{File, Metadata, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::ops::Range;
-use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
+use std::path::PathBuf;
 
+use super::attributes;
+use super::disk::{Disk, IsLost};
+use super::image::{Image, MAX_COPIED_BYTES};
+use super::synced_parts::SyncedParts;
 use crate::caller::Extent;
 use crate::data::path_of;
 
-/// Disks write so many bytes atomically, and systems rely on that.
-const SECTOR: u64 = 512;
-
-/// The kernel writes back so many bytes together.
-const BLOCK: u64 = 4096;
-
-/// The size of the largest pages of any processor. `msync` covers whole pages.
-const LARGEST_PAGE: u64 = if cfg!(target_arch = "x86_64") { 4096 } else { 1 << 16 };
-
-/// Stores through a mapping cannot be seen, so a mapped file is copied at each sync. A larger file than this keeps them all.
-/// A single write may replace as much.
-pub(super) const MOST_COPIED: u64 = 16 << 20;
+/// The size of the largest pages of any processor. A sync of a part of a file covers whole pages.
+const MAX_PAGE_BYTES: u64 = if cfg!(target_arch = "x86_64") { 4096 } else { 1 << 16 };
 
 /// What is undone in a file.
 #[derive(Clone, Copy, Debug)]
@@ -34,14 +29,15 @@ pub(super) enum Undo {
     Blocks(u64),
 }
 
+/// A write that was not synced.
 #[derive(Debug)]
-struct Write {
+pub(super) struct Write {
     /// The position among all writes of the node.
-    number: u64,
-    offsets: Range<u64>,
-    length_before: u64,
+    pub number: u64,
+    pub offsets: Range<u64>,
+    pub length_before: u64,
     /// The bytes that it has replaced. There are none beyond `length_before`.
-    replaced: Vec<u8>,
+    pub replaced: Vec<u8>,
 }
 
 #[derive(Debug)]
@@ -50,28 +46,49 @@ pub(super) struct UnsyncedFile {
     file: File,
     writes: Vec<Write>,
     write_bytes: usize,
-    /// For a file that was mapped for writing: its contents then, or at a later sync. Beyond them it had none.
-    image: Option<Vec<u8>>,
+    /// What was synced after some of these writes.
+    synced: SyncedParts,
+    /// For a file that was mapped for writing: its contents then, or at a later sync.
+    image: Option<Image>,
     /// Whether its last sync has failed.
     pub has_failed: bool,
+    /// Whether it was in the data directory at one of the calls in this log.
+    pub is_data: bool,
 }
 
 impl UnsyncedFile {
-    pub(super) fn new(file: File) -> Self {
-        Self { file, writes: Vec::new(), write_bytes: 0, image: None, has_failed: false }
+    pub(super) fn new(file: File, is_data: bool) -> Self {
+        Self {
+            file,
+            writes: Vec::new(),
+            write_bytes: 0,
+            synced: SyncedParts::default(),
+            image: None,
+            has_failed: false,
+            is_data,
+        }
     }
 
     pub(super) fn metadata(&self) -> io::Result<Metadata> {
         self.file.metadata()
     }
 
+    /// A path at which the file can be opened while this log exists.
+    pub(super) fn path(&self) -> PathBuf {
+        path_of(&self.file)
+    }
+
+    pub(super) fn has_name(&self) -> bool {
+        self.metadata().is_ok_and(|metadata| metadata.nlink() > 0)
+    }
+
     /// The memory of the log.
     pub(super) fn bytes(&self) -> usize {
-        self.write_bytes + self.image.as_ref().map_or(0, Vec::len)
+        self.write_bytes + self.synced.bytes() + self.image.as_ref().map_or(0, Image::bytes)
     }
 
     /// The numbers of the unsynced writes, in order.
-    pub(super) fn writes(&self) -> impl Iterator<Item = u64> {
+    pub(super) fn writes(&self) -> impl DoubleEndedIterator<Item = u64> {
         self.writes.iter().map(|write| write.number)
     }
 
@@ -79,61 +96,84 @@ impl UnsyncedFile {
         self.image.is_some()
     }
 
+    /// Whether the file may have unsynced changes.
+    pub(super) fn has_changes(&self) -> bool {
+        self.is_mapped() || !self.writes.is_empty()
+    }
+
+    /// Whether the kernel syncs each write to this file.
+    pub(super) fn syncs_writes(&self) -> bool {
+        attributes::syncs_writes(&self.file)
+    }
+
     /// Keeps what a write is about to replace.
     pub(super) fn note(&mut self, number: u64, length_before: u64, extent: Extent) -> io::Result<()> {
-        self.image.iter_mut().for_each(|image| image.truncate(length_before as usize));
+        self.note_length(length_before);
         let start = extent.offset.unwrap_or(length_before);
         let offsets = start..start.saturating_add(extent.length);
+        if offsets.is_empty() {
+            return Ok(());
+        }
         let replaced = self.read(start..offsets.end.min(length_before))?;
         self.write_bytes += size_of::<Write>() + replaced.len();
-        self.writes.extend((!offsets.is_empty()).then_some(Write {
-            number,
-            offsets,
-            length_before,
-            replaced,
-        }));
+        self.writes.push(Write { number, offsets, length_before, replaced });
         Ok(())
     }
 
     /// Takes the image if there is none. Otherwise it loses what the file has lost by a truncation.
     pub(super) fn map(&mut self) -> io::Result<()> {
         let length = self.metadata()?.len();
-        match &mut self.image {
-            Some(image) => image.truncate(length as usize),
-            None => self.image = self.read(0..length).ok(),
+        self.note_length(length);
+        if self.image.is_none() {
+            self.image.insert(Image::default()).update(&self.file, &(0..length))?;
         }
         Ok(())
     }
 
-    /// Takes a part of a mapped file as durable, and all that has changed its length. The writes are forgotten wherever
-    /// they were.
-    pub(super) fn sync_mapped(&mut self, offsets: &Range<u64>) -> io::Result<()> {
-        (self.writes, self.write_bytes, self.has_failed) = (Vec::new(), 0, false);
-        let (mut image, length) = (self.image.take().unwrap_or_default(), self.metadata()?.len());
-        if length > MOST_COPIED {
-            return Err(io::ErrorKind::FileTooLarge.into());
+    /// Takes the pages with these offsets as durable.
+    pub(super) fn sync(&mut self, offsets: &Range<u64>) -> io::Result<()> {
+        let length = self.metadata()?.len();
+        self.note_length(length);
+        self.has_failed = false;
+        let start = offsets.start - offsets.start % MAX_PAGE_BYTES;
+        let end = offsets.end.min(length).next_multiple_of(MAX_PAGE_BYTES).min(length);
+        if start == 0 && end == length {
+            self.writes.clear();
+            self.write_bytes = 0;
+            self.synced = SyncedParts::default();
+        } else if let Some(last) = self.writes.last() {
+            self.synced.add(&(start..end), last.number);
         }
-        image.truncate(length as usize);
-        image.extend(self.read(image.len() as u64..length)?);
-        let end = offsets.end.min(length).next_multiple_of(LARGEST_PAGE).min(length);
-        let start = offsets.start.min(end);
-        self.file.read_exact_at(&mut image[start as usize..end as usize], start)?;
-        self.image = Some(image);
-        Ok(())
+        match &mut self.image {
+            Some(image) => image.update(&self.file, &(start..end)),
+            None => Ok(()),
+        }
+    }
+
+    /// Forgets what is beyond the present length, because a truncation stays.
+    fn note_length(&mut self, length: u64) {
+        self.synced.length = self.synced.length.min(length);
+        if let Some(image) = &mut self.image {
+            image.truncate(length);
+        }
     }
 
     fn read(&self, offsets: Range<u64>) -> io::Result<Vec<u8>> {
         let length = offsets.end.saturating_sub(offsets.start);
-        if length > MOST_COPIED {
-            return Err(io::ErrorKind::FileTooLarge.into());
+        if length > MAX_COPIED_BYTES {
+            let why = format!("one write has replaced more than {} MiB of it", MAX_COPIED_BYTES >> 20);
+            return Err(io::Error::other(why));
         }
         let mut bytes = vec![0; length as usize];
-        self.file.read_exact_at(&mut bytes, offsets.start).map(|()| bytes)
+        // Another thread may have truncated the file in the meantime.
+        let found = self.file.read_at(&mut bytes, offsets.start)?;
+        bytes.truncate(found);
+        Ok(bytes)
     }
 
     /// The node may have made the file read-only.
-    fn open_for_writing(&self) -> io::Result<Disk> {
-        let open = || File::options().read(true).write(true).open(path_of(&self.file)).map(Disk);
+    fn open_for_writing(&self) -> io::Result<File> {
+        let open = || File::options().read(true).write(true).open(self.path());
         open().or_else(|_| {
             let former = self.metadata()?.permissions();
             self.file.set_permissions(Permissions::from_mode(former.mode() | 0o600))?;
@@ -144,96 +184,43 @@ impl UnsyncedFile {
 
     /// Changes the file, and returns the number of bytes that it has lost.
     pub(super) fn undo(&self, undo: Undo) -> io::Result<u64> {
-        let (disk, latest_first, mut image) =
-            (self.open_for_writing()?, self.writes.iter().rev(), Vec::new());
-        if let Some(synced) = &self.image {
-            image.clone_from(synced);
-            image.resize(disk.length()?.min(MOST_COPIED) as usize, 0);
-        }
-        let image = image.as_slice();
-        match undo {
+        let disk = Disk { file: self.open_for_writing()?, synced: &self.synced };
+        let undo_stores = |is_lost: IsLost<'_>| match &self.image {
+            Some(image) => disk.restore_image(image, is_lost),
+            None => Ok(0),
+        };
+        let mut lost = 0;
+        match (undo, self.writes.last()) {
             // The order of stores through a mapping is not known.
-            Undo::From(_) | Undo::Torn(_) if self.writes.is_empty() => {
-                disk.restore_blocks(image, 0, &|_| true)
+            (Undo::From(_) | Undo::Torn(_), None) => lost += undo_stores(&|_| true)?,
+            (Undo::Everything, _) => {
+                lost += undo_stores(&|_| true)?;
+                lost += self.undo_writes(&disk, 0)?;
             }
-            Undo::Everything => Ok(disk.restore_blocks(image, 0, &|_| true)? + disk.undo_all(latest_first)?),
-            Undo::From(first) => disk.undo_all(latest_first.take_while(|write| write.number >= first)),
-            Undo::Torn(random) => latest_first.take(1).map(|write| disk.tear(write, random)).sum(),
-            Undo::Blocks(random) => {
+            (Undo::From(first), Some(_)) => lost += self.undo_writes(&disk, first)?,
+            (Undo::Torn(random), Some(last)) => lost += disk.tear(last, random)?,
+            (Undo::Blocks(random), _) => {
                 let is_lost = |block: u64| {
                     let mut hasher = DefaultHasher::new();
                     (random, block).hash(&mut hasher);
                     hasher.finish().is_multiple_of(2)
                 };
-                let of_image = disk.restore_blocks(image, 0, &is_lost)?;
-                Ok(of_image
-                    + latest_first.map(|write| disk.undo_blocks(write, &is_lost)).sum::<io::Result<u64>>()?)
+                lost += undo_stores(&is_lost)?;
+                for write in self.writes.iter().rev() {
+                    lost += disk.undo_blocks(write, &is_lost)?;
+                }
             }
         }
-    }
-}
-
-/// A file that is open for writing. It never grows, so a truncation after a write stays. All methods return the number of bytes
-/// that they have changed or removed.
-struct Disk(File);
-
-impl Disk {
-    fn length(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(lost)
     }
 
-    fn undo_all<'a>(&self, latest_first: impl Iterator<Item = &'a Write>) -> io::Result<u64> {
-        latest_first.map(|write| self.undo_from(write, write.offsets.start)).sum()
-    }
-
-    /// Undoes a write from an offset on.
-    fn undo_from(&self, write: &Write, from: u64) -> io::Result<u64> {
-        let replaced = write.replaced.get((from - write.offsets.start) as usize..).unwrap_or_default();
-        let (changed, length) = (self.restore_blocks(replaced, from, &|_| true)?, self.length()?);
-        let kept =
-            if from == write.offsets.start { write.length_before } else { write.length_before.max(from) };
-        if write.offsets.end <= write.length_before || length <= kept {
-            return Ok(changed);
+    /// Undoes the writes from a number on, the latest first.
+    fn undo_writes(&self, disk: &Disk<'_>, first: u64) -> io::Result<u64> {
+        let mut lost = 0;
+        for write in self.writes.iter().rev().take_while(|write| write.number >= first) {
+            lost += disk.undo_from(write, write.offsets.start)?;
         }
-        self.0.set_len(kept)?;
-        Ok(changed + length.min(write.offsets.end) - kept)
-    }
-
-    /// A write within one sector is lost as a whole.
-    fn tear(&self, write: &Write, random: u64) -> io::Result<u64> {
-        let (first, end) =
-            (write.offsets.start / SECTOR + 1, write.offsets.end.min(self.length()?).div_ceil(SECTOR));
-        let boundary = random.checked_rem(end.saturating_sub(first)).map(|later| (first + later) * SECTOR);
-        self.undo_from(write, boundary.unwrap_or(write.offsets.start))
-    }
-
-    fn undo_blocks(&self, write: &Write, is_lost: &dyn Fn(u64) -> bool) -> io::Result<u64> {
-        let mut before = write.replaced.clone();
-        let length = write.offsets.end.min(self.length()?).saturating_sub(write.offsets.start);
-        before.resize(length.min(MOST_COPIED) as usize, 0);
-        self.restore_blocks(&before, write.offsets.start, is_lost)
-    }
-
-    /// Puts former bytes back at an offset, in the blocks that are lost.
-    fn restore_blocks(
-        &self,
-        mut former: &[u8],
-        mut offset: u64,
-        is_lost: &dyn Fn(u64) -> bool,
-    ) -> io::Result<u64> {
-        former = &former[..former.len().min(self.length()?.saturating_sub(offset) as usize)];
-        let (mut changed, mut buffer) = (0, [0; BLOCK as usize]);
-        while !former.is_empty() {
-            let (part, rest) = former.split_at(former.len().min((BLOCK - offset % BLOCK) as usize));
-            let present = &mut buffer[..part.len()];
-            self.0.read_exact_at(present, offset)?;
-            if present != part && is_lost(offset / BLOCK) {
-                changed += present.iter().zip(part).filter(|(now, before)| now != before).count() as u64;
-                self.0.write_all_at(part, offset)?;
-            }
-            (former, offset) = (rest, offset + part.len() as u64);
-        }
-        Ok(changed)
+        Ok(lost)
     }
 }
 
@@ -247,7 +234,7 @@ mod tests {
     fn after(writes: &[Range<u64>], undo: Undo) -> Vec<u8> {
         let file = tempfile::NamedTempFile::new().unwrap();
         fs::write(&file, [1; 1000]).unwrap();
-        let mut log = UnsyncedFile::new(File::open(&file).unwrap());
+        let mut log = UnsyncedFile::new(File::open(&file).unwrap(), true);
         for (number, offsets) in (0..).zip(writes) {
             let extent = Extent {
                 offset: Some(offsets.start),

@@ -1,86 +1,91 @@
 //! What a power loss may undo: all that a node has written since the last sync of the same file.
 //!
 //! This is an undo log. Before a write, the bytes that it will replace are kept, and a sync forgets them. So whatever is not
-//! seen or not understood stays on the disk, and every doubt is resolved by forgetting. That can hide a bug, but it cannot
-//! lose what POSIX calls durable. The cost depends on what is written, and not on what is stored.
+//! seen or not understood stays on the disk, and every doubt is resolved by forgetting. That cannot lose what POSIX calls
+//! durable. It could hide a bug, so a power loss names the files that it could not follow. The cost depends on what is
+//! written, and not on what is stored.
 //!
-//! Files are known by their inodes, so renames, hard links and other processes need no care. A truncation or a removal is never
-//! undone: a disk may carry out at once what it need not carry out yet.
+//! Files are known by their inodes, so renames, hard links and other processes need no care. Files outside of the data have a
+//! log too if they could be moved there, but they are changed only after that. A truncation is never undone: a disk may carry
+//! out at once what it need not carry out yet.
 
+mod attributes;
+mod disk;
 mod file;
+mod held;
+mod image;
 mod names;
+mod power_loss;
+mod synced_parts;
+mod unfollowed;
 
 use std::collections::{BTreeMap, HashMap};
-use std::fs::{File, Metadata};
+use std::fs::{self, File, Metadata};
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::PathBuf;
 
-use file::{Undo, UnsyncedFile};
+use file::UnsyncedFile;
+use held::Held;
 use names::Names;
-use rand::seq::IndexedRandom;
-use rand::{RngExt, SeedableRng};
-use rand_chacha::ChaCha8Rng;
-use serde::{Deserialize, Serialize};
+pub use power_loss::{Loss, Lost};
+use unfollowed::Unfollowed;
 
 use crate::DataDirectory;
 use crate::caller::{Caller, Extent};
-use crate::data::Inode;
+use crate::data::{Inode, path_of};
 
-/// The most memory for the log of one node, and the most files in it. Beyond that, the oldest data counts as written back.
-const MOST_BYTES: usize = 128 << 20;
-const MOST_FILES: usize = 1024;
+/// The most memory for the log of one node. Beyond it, the oldest data counts as written back.
+const MAX_BYTES: usize = 256 << 20;
 
-/// The most files that [`Lost`] names.
-const NAMED: usize = 8;
+/// The most files in the log of one node. Beyond it, the oldest data counts as written back.
+const MAX_FILES: usize = 1024;
 
-/// Which of the unsynced data a power loss takes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Loss {
-    /// All of it.
-    Everything,
-    /// All writes from a random one on.
-    Suffix,
-    /// The last write to each file, from a random boundary of 512 bytes on.
-    Torn,
-    /// Each block of 4096 bytes with a probability of one half. A lost block at the end of a file has zeros.
-    Blocks,
-    /// All of it in the files whose last sync has failed. Linux does not try to write such data again.
-    OfFailedSyncs,
+/// The most memory for the writes to one file outside of the data. Most such files are logs, which are never synced.
+const MAX_OUTSIDE_BYTES: usize = 16 << 20;
+
+const WHOLE_FILE: Range<u64> = 0..u64::MAX;
+
+/// The file or the directory that a call concerns.
+#[derive(Debug)]
+pub(crate) struct Opened {
+    /// A path at which it can be opened while the call waits.
+    link: PathBuf,
+    pub metadata: Metadata,
+    /// Whether it is in the data directory. Otherwise it could be moved there.
+    pub is_data: bool,
 }
 
-/// What a power loss has taken.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Lost {
-    /// The number of written bytes that were lost.
-    pub bytes: u64,
-    /// The number of files that have lost some.
-    pub files: usize,
-    /// The bytes of those files that have lost the most, by their paths in the data directory.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub largest: BTreeMap<String, u64>,
-    /// The number of creations and renames that were undone.
-    pub names: usize,
-    /// The number of writes that were seen while the node was [ready](crate::Supervisor::note_ready), and of the files that it
-    /// has mapped now. With none, it has its data elsewhere.
-    pub writes_seen: u64,
-    /// Why a call since the last power loss could not be inspected. It has counted as a sync of everything.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub unseen: Option<String>,
+impl Opened {
+    pub(crate) fn inode(&self) -> Inode {
+        Inode::of(&self.metadata)
+    }
+}
+
+/// A call that makes a part of a file durable, and that may not have been carried out yet.
+#[derive(Debug)]
+struct Syncing {
+    inode: Inode,
+    offsets: Range<u64>,
 }
 
 #[derive(Debug)]
 pub(crate) struct Unsynced {
     data: DataDirectory,
+    /// The file system of the data. No file can be moved there from another one.
+    device: Option<u64>,
     files: BTreeMap<Inode, UnsyncedFile>,
     /// The memory of their logs.
     bytes: usize,
-    /// The threads whose last call was a write that syncs. It may not have been carried out yet, so the present contents of
-    /// its file must not be taken for the durable ones.
-    syncing: HashMap<Caller, Inode>,
-    /// The number of all writes, and of those while the node was ready. A file with its process id proves nothing.
+    unfollowed: Unfollowed,
+    /// The files with a mapping that `mprotect` could make writable.
+    mapped_for_reading: BTreeMap<Inode, Held>,
+    /// The threads whose last call was a write that syncs. Its part of the file is taken as durable when it has returned.
+    syncing: HashMap<Caller, Syncing>,
+    /// The number of all writes.
     writes: u64,
+    /// The number of writes to the data while the node was ready. A file with its process id proves nothing.
     writes_when_ready: u64,
     pub is_ready: bool,
     unseen: Option<String>,
@@ -89,180 +94,241 @@ pub(crate) struct Unsynced {
 
 impl Unsynced {
     pub(crate) fn new(data: &DataDirectory, with_names: bool) -> Self {
-        let names = with_names.then(|| Names::of(data));
         Self {
             data: data.clone(),
+            device: data.path().metadata().ok().map(|metadata| metadata.dev()),
             files: BTreeMap::new(),
             bytes: 0,
+            unfollowed: Unfollowed::default(),
+            mapped_for_reading: BTreeMap::new(),
             syncing: HashMap::new(),
             writes: 0,
             writes_when_ready: 0,
             is_ready: false,
             unseen: None,
-            names,
+            names: with_names.then(|| Names::of(data)),
         }
     }
 
-    pub(crate) fn knows(&self, inode: Inode) -> bool {
-        self.files.contains_key(&inode)
+    /// The file or the directory at a link, if it is in the data directory or could be moved there.
+    pub(crate) fn look_up(&self, link: PathBuf) -> io::Result<Option<Opened>> {
+        let metadata = fs::metadata(&link)?;
+        if !metadata.is_file() && !metadata.is_dir() {
+            return Ok(None);
+        }
+        // A known file may have been opened through a hard link from elsewhere.
+        let is_known = self.files.get(&Inode::of(&metadata)).is_some_and(|file| file.is_data);
+        let is_data = is_known || self.data.holds(&fs::read_link(&link)?);
+        let is_followed = is_data || self.device == Some(metadata.dev());
+        Ok(is_followed.then_some(Opened { link, metadata, is_data }))
     }
 
-    /// On some file systems a mapping shows another device than its file, so only the number of the inode is compared.
-    pub(crate) fn knows_number(&self, number: u64) -> bool {
-        self.files.keys().any(|inode| inode.number == number)
+    /// Whether a mapping belongs to the data. On some file systems a mapping shows another device than its file, so only the
+    /// number of the inode is compared.
+    pub(crate) fn is_mapped_data(&self, number: u64) -> bool {
+        self.files.iter().any(|(inode, file)| inode.number == number && file.is_data)
+            || self.unfollowed.is_mapped(number)
     }
 
     /// A thread makes another call, so its last one has returned.
     pub(crate) fn note_return(&mut self, caller: Caller) {
-        self.syncing.remove(&caller);
+        if let Some(Syncing { inode, offsets }) = self.syncing.remove(&caller) {
+            self.sync_file(inode, &offsets);
+        }
     }
 
     /// A write is about to be carried out.
-    pub(crate) fn write(&mut self, caller: Caller, descriptor: i32, metadata: &Metadata, extent: Extent) {
-        let (inode, number) = (Inode::of(metadata), self.writes);
+    pub(crate) fn write(&mut self, caller: Caller, opened: &Opened, extent: Extent) {
+        let inode = opened.inode();
+        let number = self.writes;
         self.writes += 1;
-        self.writes_when_ready += u64::from(self.is_ready);
-        if extent.is_durable {
-            self.syncing.insert(caller, inode);
-            return self.forget(inode);
+        self.writes_when_ready += u64::from(self.is_ready && opened.is_data);
+        let has_syncing_threads = self.note_returns_from(inode);
+        // One of those writes may have been carried out since the call was inspected.
+        let length = fs::metadata(&opened.link).map_or(opened.metadata.len(), |metadata| metadata.len());
+        if !extent.is_durable {
+            self.open(opened, false);
         }
-        self.change(&caller.link(descriptor), inode, |file| file.note(number, metadata.len(), extent));
+        if extent.is_durable || self.files.get(&inode).is_some_and(UnsyncedFile::syncs_writes) {
+            let offsets = match extent.offset {
+                Some(offset) if !has_syncing_threads => offset..offset.saturating_add(extent.length),
+                // Other writes can come first, and move this one towards the end.
+                offset => offset.unwrap_or(opened.metadata.len())..u64::MAX,
+            };
+            self.begin_syncing(caller, Syncing { inode, offsets });
+        } else {
+            self.change(inode, |file| file.note(number, length, extent));
+        }
+    }
+
+    /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
+    pub(crate) fn erase(&mut self, caller: Caller, opened: &Opened) {
+        self.begin_syncing(caller, Syncing { inode: opened.inode(), offsets: WHOLE_FILE });
     }
 
     /// A file may be about to grow. A truncation can be seen only until then, because it has many ways.
     pub(crate) fn note_lengths(&mut self) {
-        let mapped =
-            Vec::from_iter(self.files.iter().filter(|(_, file)| file.is_mapped()).map(|(inode, _)| *inode));
-        mapped.into_iter().for_each(|inode| self.change(Path::new(""), inode, UnsyncedFile::map));
+        let mapped = self.files.iter().filter(|(_, file)| file.is_mapped());
+        for inode in Vec::from_iter(mapped.map(|(inode, _)| *inode)) {
+            self.change(inode, UnsyncedFile::map);
+        }
     }
 
     /// A file is about to be mapped for writing.
-    pub(crate) fn map(&mut self, link: &Path, metadata: &Metadata) {
-        // A file that is too large to be copied is not known as mapped later.
-        self.writes_when_ready += u64::from(metadata.len() > file::MOST_COPIED);
-        self.change(link, Inode::of(metadata), UnsyncedFile::map);
+    pub(crate) fn map(&mut self, opened: &Opened) {
+        self.note_returns_from(opened.inode());
+        self.open(opened, true);
+        self.change(opened.inode(), UnsyncedFile::map);
+    }
+
+    /// A file that is open for writing is about to be mapped only for reading.
+    pub(crate) fn map_for_reading(&mut self, opened: &Opened) {
+        let exists = |held: &Held| held.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
+        self.mapped_for_reading.retain(|_, held| exists(held));
+        if let Ok(held) = Held::new(&opened.link) {
+            self.mapped_for_reading.insert(held.inode, held);
+        }
+    }
+
+    /// Whether [`Unsynced::make_writable`] could have something to do.
+    pub(crate) fn has_mappings_for_reading(&self) -> bool {
+        !self.mapped_for_reading.is_empty()
+    }
+
+    /// A mapping of the inode with this number is about to become writable.
+    pub(crate) fn make_writable(&mut self, number: u64) -> io::Result<()> {
+        let inode = self.mapped_for_reading.keys().copied().find(|inode| inode.number == number);
+        if let Some(held) = inode.and_then(|inode| self.mapped_for_reading.remove(&inode))
+            && let Some(opened) = self.look_up(path_of(&held.handle))?
+        {
+            self.map(&opened);
+        }
+        Ok(())
     }
 
     /// A file or a directory is about to be synced.
-    pub(crate) fn sync(&mut self, link: &Path, metadata: &Metadata) {
-        match &mut self.names {
-            Some(names) if metadata.is_dir() => names.sync(link, Inode::of(metadata)),
-            _ => self.sync_file(Inode::of(metadata), &(0..u64::MAX)),
+    pub(crate) fn sync(&mut self, opened: &Opened) {
+        let inode = opened.inode();
+        if opened.metadata.is_file() {
+            self.unfollowed.sync(inode);
+            self.sync_file(inode, &WHOLE_FILE);
+        } else if let Some(names) = &mut self.names {
+            if opened.is_data {
+                names.sync(&opened.link, inode);
+            } else {
+                names.sync_outside(&self.data, &opened.link, inode);
+            }
         }
     }
 
     /// A part of a mapped file is about to be synced.
     pub(crate) fn sync_part(&mut self, number: u64, offsets: &Range<u64>) {
-        let inodes = Vec::from_iter(self.files.keys().copied().filter(|inode| inode.number == number));
-        inodes.into_iter().for_each(|inode| self.sync_file(inode, offsets));
+        for inode in Vec::from_iter(self.files.keys().copied().filter(|inode| inode.number == number)) {
+            self.sync_file(inode, offsets);
+        }
     }
 
     /// A sync of the inodes with these numbers fails.
     pub(crate) fn note_failed_sync(&mut self, numbers: &[u64]) {
-        self.files.iter_mut().for_each(|(inode, file)| file.has_failed |= numbers.contains(&inode.number));
+        for (inode, file) in &mut self.files {
+            file.has_failed |= numbers.contains(&inode.number);
+        }
     }
 
     /// A call is about to be carried out that may make anything durable.
     pub(crate) fn sync_unseen(&mut self, why: &io::Error) {
-        (self.files, self.bytes) = (BTreeMap::new(), 0);
+        self.files.clear();
+        self.bytes = 0;
         self.unseen = Some(why.to_string());
         self.sync_all();
     }
 
     pub(crate) fn sync_all(&mut self) {
-        Vec::from_iter(self.files.keys().copied())
-            .into_iter()
-            .for_each(|inode| self.sync_file(inode, &(0..u64::MAX)));
-        self.names.iter_mut().for_each(|names| *names = Names::of(&self.data));
+        for inode in Vec::from_iter(self.files.keys().copied()) {
+            self.sync_file(inode, &WHOLE_FILE);
+        }
+        self.unfollowed.sync_all();
+        if let Some(names) = &mut self.names {
+            *names = Names::of(&self.data);
+        }
+    }
+
+    /// Notes which of the threads that sync a part of a file have returned. True if some may not have.
+    fn note_returns_from(&mut self, inode: Inode) -> bool {
+        let of_file = self.syncing.iter().filter(|(_, syncing)| syncing.inode == inode);
+        let mut has_syncing_threads = false;
+        for caller in Vec::from_iter(of_file.map(|(caller, _)| *caller)) {
+            if caller.may_be_writing() {
+                has_syncing_threads = true;
+            } else {
+                self.note_return(caller);
+            }
+        }
+        has_syncing_threads
+    }
+
+    fn begin_syncing(&mut self, caller: Caller, syncing: Syncing) {
+        // Threads that share a descriptor can overtake each other, so the earlier calls may end up further back too.
+        for earlier in self.syncing.values_mut().filter(|earlier| earlier.inode == syncing.inode) {
+            earlier.offsets.end = u64::MAX;
+        }
+        self.syncing.insert(caller, syncing);
     }
 
     fn sync_file(&mut self, inode: Inode, offsets: &Range<u64>) {
-        match self.files.get(&inode).is_some_and(UnsyncedFile::is_mapped) {
-            true => self.change(Path::new(""), inode, |file| file.sync_mapped(offsets)),
-            false => self.forget(inode),
+        self.change(inode, |file| file.sync(offsets));
+    }
+
+    /// Gives a file an empty log if it has none.
+    fn open(&mut self, opened: &Opened, is_mapped: bool) {
+        if let Some(file) = self.files.get_mut(&opened.inode()) {
+            file.is_data |= opened.is_data;
+            return;
+        }
+        match File::open(&opened.link) {
+            Ok(file) => {
+                self.files.insert(opened.inode(), UnsyncedFile::new(file, opened.is_data));
+            }
+            Err(error) => self.unfollowed.add(&opened.link, is_mapped, format!("it cannot be read: {error}")),
         }
     }
 
-    /// Changes the log of a file. If it has none yet, the file is opened at the link.
-    fn change(
-        &mut self,
-        link: &Path,
-        inode: Inode,
-        change: impl FnOnce(&mut UnsyncedFile) -> io::Result<()>,
-    ) {
-        let known = self.files.remove(&inode).inspect(|file| self.bytes -= file.bytes());
-        self.syncing.retain(|thread, other| *other != inode || thread.may_be_writing());
-        if self.syncing.values().any(|other| *other == inode) {
+    /// Changes the log of a file, if it has one. If that fails, the file is no longer followed.
+    fn change(&mut self, inode: Inode, change: impl FnOnce(&mut UnsyncedFile) -> io::Result<()>) {
+        let Some(mut file) = self.take(inode) else { return };
+        if let Err(error) = change(&mut file) {
+            self.unfollowed.add(&file.path(), file.is_mapped(), error.to_string());
             return;
         }
-        let Some(mut file) = known.or_else(|| File::open(link).ok().map(UnsyncedFile::new)) else { return };
-        if change(&mut file).is_ok() {
+        let is_long_log = !file.is_data && !file.is_mapped() && file.bytes() > MAX_OUTSIDE_BYTES;
+        if file.has_changes() && !is_long_log {
             self.bytes += file.bytes();
             self.files.insert(inode, file);
         }
-        while self.bytes > MOST_BYTES || self.files.len() > MOST_FILES {
-            let Some((&oldest, _)) = self.files.iter().min_by_key(|(_, file)| file.writes().last()) else {
-                break;
-            };
-            self.forget(oldest);
+        while self.bytes > MAX_BYTES || self.files.len() > MAX_FILES {
+            self.make_room();
         }
     }
 
-    /// Takes all of a file as durable.
-    pub(crate) fn forget(&mut self, inode: Inode) {
-        self.bytes -= self.files.remove(&inode).map_or(0, |file| file.bytes());
+    /// Drops the log of the file that was written longest ago. A later write begins a new log, but a later store does not.
+    /// So mapped files go only if they take more than half of the room.
+    fn make_room(&mut self) {
+        let mapped = Vec::from_iter(self.files.values().filter(|file| file.is_mapped()));
+        let mapped_bytes: usize = mapped.iter().map(|file| file.bytes()).sum();
+        let drops_mapped = mapped.len() > MAX_FILES / 2 || mapped_bytes > MAX_BYTES / 2;
+        let candidates = self.files.iter().filter(|(_, file)| file.is_mapped() == drops_mapped);
+        let oldest = candidates.min_by_key(|(_, file)| (file.has_name(), file.writes().next_back()));
+        if let Some(inode) = oldest.map(|(inode, _)| *inode)
+            && let Some(file) = self.take(inode)
+            && file.is_mapped()
+        {
+            self.unfollowed.add(&file.path(), true, "it is one of too many mapped files".to_owned());
+        }
     }
 
-    /// See [`Supervisor::lose_power`](crate::Supervisor::lose_power).
-    pub(crate) fn lose(&mut self, loss: Loss, with_names: bool, seed: u64) -> io::Result<Lost> {
-        // After a failed sync the power stays on, so the other files remain unsynced.
-        let is_power_loss = loss != Loss::OfFailedSyncs;
-        let files;
-        (files, self.files) = std::mem::take(&mut self.files)
-            .into_iter()
-            .partition(|(_, file)| is_power_loss || file.has_failed);
-        (self.bytes, self.syncing) = (self.files.values().map(UnsyncedFile::bytes).sum(), HashMap::new());
-        let entries = self.data.entries()?;
-        let mut paths = HashMap::<Inode, Vec<&Path>>::new();
-        entries
-            .iter()
-            .for_each(|entry| paths.entry(Inode::of(&entry.metadata)).or_default().push(&entry.path));
-        let rng = &mut ChaCha8Rng::seed_from_u64(seed);
-        let first =
-            Vec::from_iter(files.values().flat_map(UnsyncedFile::writes)).choose(rng).copied().unwrap_or(0);
-        let mut lost = Vec::new();
-        for (inode, file) in &files {
-            let paths = paths.get(inode).map_or(&[][..], Vec::as_slice);
-            // A file that has a name outside of the data is not ours to change.
-            if file.metadata()?.nlink() == paths.len() as u64 {
-                let bytes = file.undo(match loss {
-                    Loss::Everything | Loss::OfFailedSyncs => Undo::Everything,
-                    Loss::Suffix => Undo::From(first),
-                    Loss::Torn => Undo::Torn(rng.random()),
-                    Loss::Blocks => Undo::Blocks(rng.random()),
-                })?;
-                lost.extend(
-                    paths.first().filter(|_| bytes > 0).map(|path| (bytes, path.display().to_string())),
-                );
-            }
-        }
-        let names = self
-            .names
-            .as_ref()
-            .filter(|_| with_names)
-            .map_or(Ok(0), |names| names.undo(&self.data, &entries));
-        if is_power_loss {
-            self.sync_all();
-        }
-        lost.sort_by(|one, other| other.cmp(one));
-        Ok(Lost {
-            bytes: lost.iter().map(|(bytes, _)| bytes).sum(),
-            files: lost.len(),
-            largest: lost.into_iter().take(NAMED).map(|(bytes, path)| (path, bytes)).collect(),
-            names: names?,
-            writes_seen: self.writes_when_ready
-                + files.values().filter(|file| file.is_mapped()).count() as u64,
-            unseen: self.unseen.take_if(|_| is_power_loss),
-        })
+    fn take(&mut self, inode: Inode) -> Option<UnsyncedFile> {
+        let file = self.files.remove(&inode)?;
+        self.bytes -= file.bytes();
+        Some(file)
     }
 }

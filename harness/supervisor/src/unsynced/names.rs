@@ -1,41 +1,40 @@
-//! The names that a power loss may undo. POSIX makes a creation or a rename durable only with a sync of its directory.
+//! The names that a power loss may undo. POSIX makes a creation, a rename or a removal durable only with a sync of its directory.
 //!
 //! Each sync of a directory lists it. The durable tree consists of the listings that can be reached from the top. A file that
-//! has a place in that tree goes back there, and one that has none is removed. A file that a rename has replaced comes back.
+//! has a place in that tree goes back there, and one that has none is removed. A file that was replaced or removed comes back.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
+use std::os::unix::fs::{DirEntryExt, MetadataExt};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
-use nix::libc;
-
+use super::attributes;
+use super::held::Held;
 use crate::DataDirectory;
-use crate::data::{Entry, Inode, copy, path_of};
+use crate::data::{Entry, Inode, path_of};
 
 /// Where entries wait while they change places.
 const WAITING_ROOM: &str = ".ordalia-renames";
 
-/// An open inode. Its number is not used again, and its contents outlive its names.
-#[derive(Debug)]
-struct Held {
-    inode: Inode,
-    handle: File,
-}
+/// A directory that changes during so many attempts to list it is given up.
+const MAX_ATTEMPTS: usize = 8;
 
 #[derive(Debug)]
 struct Listing {
-    directory: File,
+    directory: Held,
     entries: BTreeMap<OsString, Held>,
 }
 
 /// A place in the tree: a directory, and a name in it.
 type Place<'a> = (Inode, &'a OsStr);
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Names {
+    /// The time at which all names were durable.
+    since: SystemTime,
     listings: HashMap<Inode, Listing>,
     /// What has left a directory that was synced afterwards. Its old name is gone for good, so it keeps its new one.
     moved: Vec<Held>,
@@ -43,24 +42,15 @@ pub(super) struct Names {
     pub doubt: Option<String>,
 }
 
-fn hold(path: &Path, flags: i32) -> io::Result<Held> {
-    let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
-    Ok(Held { inode: Inode::of(&handle.metadata()?), handle })
-}
-
 impl Listing {
     /// A listing can miss an entry that is renamed meanwhile, so it counts only if the next one is the same.
-    fn of(directory: &Path) -> io::Result<Self> {
-        let entry = |entry: io::Result<fs::DirEntry>| {
-            entry.and_then(|it| Ok((it.file_name(), hold(&it.path(), libc::O_NOFOLLOW)?)))
-        };
-        let list = || fs::read_dir(directory)?.map(entry).collect::<io::Result<BTreeMap<_, _>>>();
-        let inodes = |entries: &BTreeMap<_, Held>| Vec::from_iter(entries.values().map(|held| held.inode));
+    fn new(directory: &Path, former: Option<&Self>) -> io::Result<Self> {
         let mut outcome = Err(io::Error::other("it changes all the time"));
-        for _ in 0..8 {
-            match list().and_then(|one| Ok((one, list()?))) {
-                Ok((one, entries)) if inodes(&one) == inodes(&entries) => {
-                    return Ok(Self { directory: hold(directory, 0)?.handle, entries });
+        for _ in 0..MAX_ATTEMPTS {
+            let first = list(directory)?;
+            match hold_all(directory, &first, former) {
+                Ok(entries) if list(directory)? == first => {
+                    return Ok(Self { directory: Held::new(directory)?, entries });
                 }
                 Ok(_) => {}
                 Err(error) => outcome = Err(error),
@@ -70,38 +60,93 @@ impl Listing {
     }
 }
 
+/// The names in a directory, each with the number of its inode.
+fn list(directory: &Path) -> io::Result<Vec<(OsString, u64)>> {
+    let mut names = Vec::new();
+    for entry in fs::read_dir(directory)? {
+        let entry = entry?;
+        names.push((entry.file_name(), entry.ino()));
+    }
+    Ok(names)
+}
+
+/// Holds these entries of a directory. Only those are opened that have changed since its former listing.
+fn hold_all(
+    directory: &Path,
+    names: &[(OsString, u64)],
+    former: Option<&Listing>,
+) -> io::Result<BTreeMap<OsString, Held>> {
+    let mut entries = Vec::new();
+    for (name, number) in names {
+        let held = match former.and_then(|former| former.entries.get(name)) {
+            Some(held) if held.inode.number == *number => held.clone(),
+            _ => Held::of_entry(&directory.join(name))?,
+        };
+        entries.push((name.clone(), held));
+    }
+    Ok(BTreeMap::from_iter(entries))
+}
+
 impl Names {
     /// The names of a directory in which all are durable.
     pub(super) fn of(data: &DataDirectory) -> Self {
-        let (mut names, mut directories) = (Self::default(), Vec::from_iter(hold(data.path(), 0)));
+        let mut names =
+            Self { since: SystemTime::now(), listings: HashMap::new(), moved: Vec::new(), doubt: None };
+        let mut directories = Vec::from_iter(Held::new(data.path()));
         names.doubt = directories.is_empty().then(|| "it cannot be opened".to_owned());
         while let Some(Held { inode, handle }) = directories.pop() {
             names.sync(&path_of(&handle), inode);
             let entries = names.listings.get(&inode).into_iter().flat_map(|listing| listing.entries.values());
             let inner = entries.filter(|held| held.handle.metadata().is_ok_and(|metadata| metadata.is_dir()));
-            match inner.map(|held| hold(&path_of(&held.handle), 0)).collect::<io::Result<Vec<_>>>() {
-                Ok(inner) => directories.extend(inner),
-                Err(error) => names.doubt = Some(error.to_string()),
-            }
+            directories.extend(inner.cloned());
         }
         names
     }
 
-    /// A directory is about to be synced.
+    /// A directory of the data is about to be synced.
     pub(super) fn sync(&mut self, directory: &Path, inode: Inode) {
-        let listing = match Listing::of(directory) {
-            Ok(listing) => listing,
-            // The thread was killed in its sync.
-            Err(_) if !directory.exists() => return,
-            Err(error) => return self.doubt = Some(error.to_string()),
-        };
+        // If the path is gone, the thread was killed in its sync.
+        if let Err(error) = self.list_again(directory, inode)
+            && directory.exists()
+        {
+            self.doubt = Some(error.to_string());
+        }
+    }
+
+    /// A directory is about to be synced that may be moved into the data later.
+    pub(super) fn sync_outside(&mut self, data: &DataDirectory, link: &Path, inode: Inode) {
+        // Those above the data cannot be moved there, and may be large.
+        if fs::read_link(link).is_ok_and(|path| !data.path().starts_with(path)) {
+            // A directory that others change all the time is not one that the node will move.
+            let _ = self.list_again(link, inode);
+        }
+    }
+
+    fn list_again(&mut self, directory: &Path, inode: Inode) -> io::Result<()> {
+        let listing = Listing::new(directory, self.listings.get(&inode))?;
         let staying: HashSet<Inode> = listing.entries.values().map(|held| held.inode).collect();
-        let former =
-            self.listings.insert(inode, listing).into_iter().flat_map(|former| former.entries.into_values());
-        self.moved.extend(former.filter(|held| !staying.contains(&held.inode)));
+        let Some(former) = self.listings.insert(inode, listing) else { return Ok(()) };
+        self.moved.extend(former.entries.into_values().filter(|held| !staying.contains(&held.inode)));
         let exists = |handle: &File| handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0);
         self.moved.retain(|held| exists(&held.handle));
-        self.listings.retain(|_, listing| exists(&listing.directory));
+        self.listings.retain(|_, listing| exists(&listing.directory.handle));
+        Ok(())
+    }
+
+    /// Lists the directories whose names are durable although no sync was seen: those that the kernel syncs by itself, and old
+    /// ones that were moved here.
+    fn sync_implicitly(&mut self, data: &DataDirectory, top: Inode, entries: &[Entry]) {
+        if attributes::syncs_names(data.path()) {
+            self.sync(data.path(), top);
+        }
+        for entry in entries.iter().filter(|entry| entry.metadata.is_dir()) {
+            let inode = Inode::of(&entry.metadata);
+            let path = data.path().join(&entry.path);
+            let is_old = entry.metadata.created().is_ok_and(|created| created < self.since);
+            if is_old && !self.listings.contains_key(&inode) || attributes::syncs_names(&path) {
+                self.sync(&path, inode);
+            }
+        }
     }
 
     /// What is at each place of the durable tree. It also grows from the directories that are kept wherever they are.
@@ -118,14 +163,16 @@ impl Names {
         tree
     }
 
-    /// Undoes the creations and renames that are not durable, and returns their number. `entries` are the present ones.
-    pub(super) fn undo(&self, data: &DataDirectory, entries: &[Entry]) -> io::Result<usize> {
+    /// Undoes the changes of names that are not durable, and returns their number. `entries` are the present ones.
+    pub(super) fn undo(&mut self, data: &DataDirectory, entries: &[Entry]) -> io::Result<usize> {
+        let top = Inode::of(&data.path().metadata()?);
+        self.sync_implicitly(data, top, entries);
         if let Some(why) = &self.doubt {
             return Err(io::Error::other(format!(
                 "no name was undone, because a directory could not be listed: {why}"
             )));
         }
-        let (top, room) = (Inode::of(&data.path().metadata()?), data.path().join(WAITING_ROOM));
+        let room = data.path().join(WAITING_ROOM);
         let plan = Plan::settled(self, top, entries);
         fs::create_dir(&room)?;
         let (mut returning, mut vacated) = (Vec::new(), Vec::new());
@@ -150,17 +197,44 @@ impl Names {
             vacated.iter().filter_map(|place| Some((self.path(*place), plan.tree.get(place)?)))
         {
             if path.symlink_metadata().is_err() && !plan.was_renamed(held.inode) {
-                copy(&path_of(&held.handle), &held.handle.metadata()?, &path)?;
+                held.copy_to(&path)?;
             }
         }
-        Ok(vacated.len())
+        Ok(vacated.len() + self.undo_removals(&plan)?)
+    }
+
+    /// Brings back the files whose removal is not durable, and returns their number. A removed directory stays away.
+    fn undo_removals(&self, plan: &Plan<'_>) -> io::Result<usize> {
+        let mut count = 0;
+        for (place, held) in &plan.tree {
+            let has_directory = place.0 == plan.top || plan.first.contains_key(&place.0);
+            if !has_directory || plan.present.contains_key(place) || !held.can_be_copied() {
+                continue;
+            }
+            let path = self.path(*place);
+            if self.was_removed_at(*place, held)? && path.symlink_metadata().is_err() {
+                held.copy_to(&path)?;
+                count += 1;
+            }
+        }
+        Ok(count)
+    }
+
+    /// Whether a file had its last name at this place. If it was moved first, a sync elsewhere may have made its end durable.
+    fn was_removed_at(&self, (directory, name): Place<'_>, held: &Held) -> io::Result<bool> {
+        let Some(listing) = self.listings.get(&directory) else { return Ok(false) };
+        // The kernel shows the last path of an open file, with a remark.
+        let mut expected = fs::read_link(path_of(&listing.directory.handle))?.join(name).into_os_string();
+        expected.push(" (deleted)");
+        let last_path = fs::read_link(path_of(&held.handle))?.into_os_string();
+        Ok(held.handle.metadata()?.nlink() == 0 && last_path == expected)
     }
 
     /// The path of a place in the durable tree, wherever its directory is now.
     fn path(&self, (directory, name): Place<'_>) -> PathBuf {
         self.listings
             .get(&directory)
-            .map(|listing| path_of(&listing.directory).join(name))
+            .map(|listing| path_of(&listing.directory.handle).join(name))
             .unwrap_or_default()
     }
 }
@@ -234,8 +308,7 @@ impl<'a> Plan<'a> {
     /// Whatever cannot be undone in a simple way stays, which a disk may do too.
     fn fate(&self, entry: &Entry) -> Fate<'a> {
         let inode = Inode::of(&entry.metadata);
-        let is_file = |held: &Held| held.handle.metadata().is_ok_and(|metadata| metadata.is_file());
-        if self.tree.get(&place(entry)).is_some_and(|held| held.inode == inode || !is_file(held)) {
+        if self.tree.get(&place(entry)).is_some_and(|held| held.inode == inode || !held.can_be_copied()) {
             return Fate::Stays;
         }
         let Some(&home) = self.homes.get(&inode) else {

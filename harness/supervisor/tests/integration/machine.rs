@@ -4,11 +4,20 @@ use std::fs;
 use std::io::{BufRead, BufReader, Lines, Write};
 use std::path::PathBuf;
 use std::process::{Child, ChildStdout, Command, Stdio};
+use std::sync::LazyLock;
 
-use ordalia_supervisor::{Loss, Lost, Supervisor, Watched};
+use ordalia_supervisor::{Disturbance, Loss, Lost, Skew, Supervisor, Watched};
+use rustix::fs::{IFlags, ioctl_getflags, ioctl_setflags};
 use tempfile::TempDir;
 
 const IMPORTS: &str = "import ctypes, errno, mmap, os, subprocess, sys, threading, time\nfrom os import *\n";
+
+/// The path of the interpreter itself. `python3` may be a script of a version manager, which is slow under a supervisor.
+static PYTHON: LazyLock<String> = LazyLock::new(|| {
+    let output =
+        Command::new("python3").args(["-ISc", "import sys; print(sys.executable)"]).output().unwrap();
+    String::from_utf8(output.stdout).unwrap().trim().to_owned()
+});
 
 pub struct Machine {
     pub supervisor: Supervisor,
@@ -45,12 +54,12 @@ impl Machine {
     /// Runs a script that has all names of the module `os`.
     #[track_caller]
     pub fn python(&self, script: &str) -> String {
-        self.run(&["python3", "-ISc", &format!("{IMPORTS}{script}")])
+        self.run(&[PYTHON.as_str(), "-ISc", &format!("{IMPORTS}{script}")])
     }
 
     /// Starts such a script, or a program, for a dialogue in lines.
     pub fn talk_to_python(&self, script: &str) -> Dialogue {
-        self.talk_to(&["python3", "-ISuc", &format!("{IMPORTS}{script}")])
+        self.talk_to(&[PYTHON.as_str(), "-ISuc", &format!("{IMPORTS}{script}")])
     }
 
     pub fn talk_to(&self, words: &[&str]) -> Dialogue {
@@ -71,6 +80,17 @@ impl Machine {
                 .success()
         );
         self.top.path().join("main").display().to_string()
+    }
+
+    /// Gives a file an attribute, as `chattr` does. False if its file system does not have it.
+    pub fn set_attribute(&self, name: &str, attribute: IFlags) -> bool {
+        let file = fs::File::open(self.path(name)).unwrap();
+        ioctl_getflags(&file).and_then(|flags| ioctl_setflags(&file, flags | attribute)).is_ok()
+    }
+
+    /// Begins the fault 0, which sets the wall clock so many seconds ahead.
+    pub fn set_clock_ahead(&self, seconds: i64) {
+        self.supervisor.begin(0, Disturbance::Clock(Skew { offset_ms: seconds * 1000, ..Skew::default() }));
     }
 
     pub fn lose_everything(&self) -> Lost {

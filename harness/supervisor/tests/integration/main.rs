@@ -4,8 +4,14 @@
 
 #[cfg(target_arch = "x86_64")]
 mod clocks;
+#[cfg(target_arch = "x86_64")]
+mod deadlines;
 mod disks;
 mod durability;
+#[cfg(target_arch = "x86_64")]
+mod file_times;
+mod hidden_writes;
 mod machine;
 mod names;
+mod signals;
 mod sqlite;

@@ -1,9 +1,10 @@
-//! Creations and renames are durable only after a sync of their directory.
+//! Creations, renames and removals are durable only after a sync of their directory.
 
 use std::fs;
 
 use ordalia_supervisor::Loss;
 use ordalia_tiers::needs;
+use rustix::fs::IFlags;
 
 use crate::machine::Machine;
 
@@ -13,7 +14,7 @@ def flush(name): fsync(open(name, O_RDONLY))
 ";
 
 /// What a script leaves after a power loss. Before it, `a` and `d/b` are durable, and contain their names.
-const CASES: [(&str, &str); 19] = [
+const CASES: [(&str, &str); 25] = [
     ("put('new', 'x')", "a=a d/b=b"),
     ("put('new', 'x'); flush('.')", "a=a d/b=b new=x"),
     ("put('new', 'x'); sync()", "a=a d/b=b new=x"),
@@ -23,7 +24,13 @@ const CASES: [(&str, &str); 19] = [
     ("rename('a', 'a.1'); put('a', 'x')", "a=a d/b=b"),
     ("link('a', 'c'); unlink('a')", "a=a d/b=b"),
     ("link('a', 'c')", "a=a d/b=b"),
-    ("unlink('a')", "d/b=b"),
+    ("unlink('a')", "a=a d/b=b"),
+    ("unlink('a'); flush('.')", "d/b=b"),
+    ("rename('a', 'd/a'); unlink('d/a'); flush('d')", "d/b=b"),
+    ("unlink('d/b'); rmdir('d')", "a=a"),
+    ("put('../x', 'x'); rename('../x', 'x')", "a=a d/b=b"),
+    ("mkdir('../e'); put('../e/f', 'x'); flush('../e'); rename('../e', 'e'); flush('.')", "a=a d/b=b e/f=x"),
+    ("mkdir('../e'); put('../e/f', 'x'); sync(); rename('../e', 'e'); flush('.')", "a=a d/b=b e/f=x"),
     ("rename('a', 'd/a'); flush('d')", "d/a=a d/b=b"),
     ("rename('a', 'd/a'); flush('.')", "d/a=a d/b=b"),
     ("mkdir('e'); put('e/f', 'x'); rename('a', 'e/a'); flush('e')", "a=a d/b=b"),
@@ -60,4 +67,25 @@ fn names_stay_unless_the_fault_asks_for_them() {
     let machine = Machine::new();
     machine.python(&format!("{PRELUDE}put('new', 'x')"));
     assert_eq!((machine.lose_everything().names, machine.read("new")), (0, "x".to_owned()));
+}
+
+#[needs("python3")]
+#[test]
+fn a_replaced_symbolic_link_comes_back() {
+    let machine = Machine::new();
+    machine.python(&format!(
+        "{PRELUDE}symlink('old', 'link'); flush('.'); symlink('new', 'tmp'); rename('tmp', 'link')"
+    ));
+    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    assert_eq!(fs::read_link(machine.path("link")).unwrap().to_str(), Some("old"));
+}
+
+#[needs("python3")]
+#[test]
+fn a_directory_that_the_kernel_syncs_keeps_its_names() {
+    let machine = Machine::new();
+    let has_attribute = machine.set_attribute(".", IFlags::DIRSYNC);
+    machine.python(&format!("{PRELUDE}put('new', 'x')"));
+    machine.supervisor.lose_power(Loss::Everything, true, 0).unwrap();
+    assert_eq!(machine.read("new"), if has_attribute { "x" } else { "absent" });
 }

@@ -1,0 +1,51 @@
+//! An inode that is kept open.
+
+use std::fs::File;
+use std::io;
+use std::os::unix::fs::{OpenOptionsExt, symlink};
+use std::path::Path;
+use std::sync::Arc;
+
+use nix::fcntl::readlinkat;
+use nix::libc;
+
+use crate::data::{Inode, copy, path_of};
+
+/// An open inode. Its number is not used again, and its contents outlive its names.
+#[derive(Clone, Debug)]
+pub(super) struct Held {
+    pub inode: Inode,
+    pub handle: Arc<File>,
+}
+
+impl Held {
+    /// Holds what a path leads to.
+    pub(super) fn new(path: &Path) -> io::Result<Self> {
+        Self::open(path, 0)
+    }
+
+    /// Holds an entry of a directory, even if it is a symbolic link.
+    pub(super) fn of_entry(path: &Path) -> io::Result<Self> {
+        Self::open(path, libc::O_NOFOLLOW)
+    }
+
+    fn open(path: &Path, flags: i32) -> io::Result<Self> {
+        let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
+        Ok(Self { inode: Inode::of(&handle.metadata()?), handle: Arc::new(handle) })
+    }
+
+    /// Whether [`Held::copy_to`] can bring it back.
+    pub(super) fn can_be_copied(&self) -> bool {
+        self.handle.metadata().is_ok_and(|metadata| metadata.is_file() || metadata.is_symlink())
+    }
+
+    /// Makes a copy at a path that does not exist.
+    pub(super) fn copy_to(&self, path: &Path) -> io::Result<()> {
+        let metadata = self.handle.metadata()?;
+        if metadata.is_symlink() {
+            // The path of the handle is a link too, so the target must be read through the handle itself.
+            return symlink(readlinkat(&*self.handle, "")?, path);
+        }
+        copy(&path_of(&self.handle), &metadata, path)
+    }
+}

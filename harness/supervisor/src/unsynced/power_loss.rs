@@ -1,0 +1,166 @@
+//! Carries out a power loss: undoes what the log has, and says what was lost.
+
+use std::collections::{BTreeMap, HashMap};
+use std::io;
+use std::os::unix::fs::MetadataExt;
+
+use rand::seq::IndexedRandom;
+use rand::{RngExt, SeedableRng};
+use rand_chacha::ChaCha8Rng;
+use serde::{Deserialize, Serialize};
+
+use super::Unsynced;
+use super::file::{Undo, UnsyncedFile};
+use crate::data::{Entry, Inode};
+
+/// The most files that [`Lost`] names in each of its lists.
+const MAX_NAMED: usize = 8;
+
+/// Which of the unsynced data a power loss takes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Loss {
+    /// All of it.
+    Everything,
+    /// All writes from a random one on.
+    Suffix,
+    /// The last write to each file, from a random boundary of 512 bytes on.
+    Torn,
+    /// Each block of 4096 bytes with a probability of one half. A lost block at the end of a file has zeros.
+    Blocks,
+    /// All of it in the files whose last sync has failed. Linux does not try to write such data again.
+    OfFailedSyncs,
+}
+
+/// What a power loss has taken.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lost {
+    /// The number of written bytes that were lost.
+    pub bytes: u64,
+    /// The number of files that have lost some.
+    pub files: usize,
+    /// The bytes of those files that have lost the most, by their paths in the data directory.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub largest: BTreeMap<String, u64>,
+    /// The number of creations, renames and removals that were undone.
+    pub names: usize,
+    /// The number of writes that were seen while the node was [ready](crate::Supervisor::note_ready), and of the files that it
+    /// has mapped now or has moved here. With none, it has its data elsewhere.
+    pub writes_seen: u64,
+    /// Why a call since the last power loss could not be inspected. It has counted as a sync of everything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unseen: Option<String>,
+    /// The files that may have kept unsynced data, by their paths in the data directory. Each has a sentence that says why.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unfollowed: BTreeMap<String, String>,
+}
+
+impl Lost {
+    fn add_unfollowed(&mut self, path: &str, why: &str) {
+        if self.unfollowed.len() < MAX_NAMED {
+            self.unfollowed.insert(path.to_owned(), why.to_owned());
+        }
+    }
+}
+
+/// The paths of each inode in the data directory.
+type Paths = HashMap<Inode, Vec<String>>;
+
+/// A file that a power loss may change, with one of its paths. A removed file has none, but it may come back.
+type Victim<'a> = (UnsyncedFile, Option<&'a String>);
+
+impl Unsynced {
+    /// See [`Supervisor::lose_power`](crate::Supervisor::lose_power).
+    pub(crate) fn lose(&mut self, loss: Loss, with_names: bool, seed: u64) -> io::Result<Lost> {
+        // No process runs, so all writes have returned.
+        for caller in Vec::from_iter(self.syncing.keys().copied()) {
+            self.note_return(caller);
+        }
+        let entries = self.data.entries()?;
+        let paths = paths_of(&entries);
+        let mut lost = Lost { writes_seen: self.writes_when_ready, ..Lost::default() };
+        let victims = self.take_victims(loss, &paths, &mut lost)?;
+        undo(&victims, loss, seed, &mut lost)?;
+        // After a failed sync the power stays on, so all else remains unsynced.
+        if loss == Loss::OfFailedSyncs {
+            return Ok(lost);
+        }
+        for (inode, why) in self.unfollowed.take() {
+            if let Some(path) = paths.get(&inode).and_then(|paths| paths.first()) {
+                lost.writes_seen += 1;
+                lost.add_unfollowed(path, &why);
+            }
+        }
+        lost.unseen = self.unseen.take();
+        let names = match &mut self.names {
+            Some(names) if with_names => names.undo(&self.data, &entries),
+            _ => Ok(0),
+        };
+        self.mapped_for_reading.clear();
+        self.sync_all();
+        lost.names = names?;
+        Ok(lost)
+    }
+
+    /// Removes the logs that a loss concerns, and returns those of the files that belong to the node alone.
+    fn take_victims<'a>(
+        &mut self,
+        loss: Loss,
+        paths: &'a Paths,
+        lost: &mut Lost,
+    ) -> io::Result<Vec<Victim<'a>>> {
+        let mut victims = Vec::new();
+        for (inode, file) in std::mem::take(&mut self.files) {
+            if loss == Loss::OfFailedSyncs && !file.has_failed {
+                self.files.insert(inode, file);
+                continue;
+            }
+            self.bytes -= file.bytes();
+            let names = paths.get(&inode).map_or(&[][..], Vec::as_slice);
+            if !file.has_changes() || names.is_empty() && !file.is_data {
+                continue;
+            }
+            // Stores cannot be counted, and writes outside of the data were not.
+            lost.writes_seen += u64::from(file.is_mapped() || !file.is_data);
+            if file.metadata()?.nlink() == names.len() as u64 {
+                victims.push((file, names.first()));
+            } else if let Some(path) = names.first() {
+                lost.add_unfollowed(path, "it also has a name outside of the data directory");
+            }
+        }
+        Ok(victims)
+    }
+}
+
+fn paths_of(entries: &[Entry]) -> Paths {
+    let mut paths = Paths::new();
+    for entry in entries {
+        paths.entry(Inode::of(&entry.metadata)).or_default().push(entry.path.display().to_string());
+    }
+    paths
+}
+
+/// Changes the files, and adds their losses to the record.
+fn undo(victims: &[Victim<'_>], loss: Loss, seed: u64, lost: &mut Lost) -> io::Result<()> {
+    let mut rng = ChaCha8Rng::seed_from_u64(seed);
+    let writes = Vec::from_iter(victims.iter().flat_map(|(file, _)| file.writes()));
+    let first_lost = writes.choose(&mut rng).copied().unwrap_or(0);
+    let mut losses = Vec::new();
+    for (file, path) in victims {
+        let bytes = file.undo(match loss {
+            Loss::Everything | Loss::OfFailedSyncs => Undo::Everything,
+            Loss::Suffix => Undo::From(first_lost),
+            Loss::Torn => Undo::Torn(rng.random()),
+            Loss::Blocks => Undo::Blocks(rng.random()),
+        })?;
+        if bytes > 0
+            && let Some(path) = *path
+        {
+            losses.push((bytes, path));
+        }
+    }
+    losses.sort_by(|one, other| other.cmp(one));
+    lost.bytes = losses.iter().map(|(bytes, _)| bytes).sum();
+    lost.files = losses.len();
+    lost.largest = losses.into_iter().take(MAX_NAMED).map(|(bytes, path)| (path.clone(), bytes)).collect();
+    Ok(())
+}

@@ -1,0 +1,39 @@
+//! The parts of a file that were synced without the rest: by `msync`, or by a write with `O_DSYNC`.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+/// The kernel writes back so many bytes together.
+pub(super) const BLOCK: u64 = 4096;
+
+/// What the undoing of earlier writes must spare.
+#[derive(Debug, Default)]
+pub(super) struct SyncedParts {
+    /// For each synced block, the number of the last write to the file before that sync.
+    blocks: BTreeMap<u64, u64>,
+    /// The file is at least so long after a power loss, because synced data must be readable.
+    pub length: u64,
+}
+
+impl SyncedParts {
+    /// Notes that these offsets are durable with all writes up to this number.
+    pub(super) fn add(&mut self, offsets: &Range<u64>, last_write: u64) {
+        if offsets.is_empty() {
+            return;
+        }
+        for block in offsets.start / BLOCK..offsets.end.div_ceil(BLOCK) {
+            self.blocks.insert(block, last_write);
+        }
+        self.length = self.length.max(offsets.end);
+    }
+
+    /// Whether a block was synced after the write with this number.
+    pub(super) fn covers(&self, write: u64, block: u64) -> bool {
+        self.blocks.get(&block).is_some_and(|last_write| write <= *last_write)
+    }
+
+    /// The memory of these notes.
+    pub(super) fn bytes(&self) -> usize {
+        self.blocks.len() * size_of::<(u64, u64)>()
+    }
+}

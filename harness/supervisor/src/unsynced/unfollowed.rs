@@ -1,0 +1,52 @@
+//! The files of which a power loss cannot undo all unsynced changes. A test that has one proves nothing about it.
+
+use std::collections::BTreeMap;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use super::held::Held;
+use crate::data::Inode;
+
+#[derive(Debug)]
+struct Reason {
+    /// It keeps the number of the inode from being used for another file.
+    held: Held,
+    why: String,
+    /// A sync does not help a mapped file, because the next store is not seen either.
+    is_mapped: bool,
+}
+
+/// The files that have no undo log although they need one.
+#[derive(Debug, Default)]
+pub(super) struct Unfollowed(BTreeMap<Inode, Reason>);
+
+impl Unfollowed {
+    /// Adds the file at a path. `why` is a sentence about "it".
+    pub(super) fn add(&mut self, path: &Path, is_mapped: bool, why: String) {
+        self.0.retain(|_, reason| reason.held.handle.metadata().is_ok_and(|metadata| metadata.nlink() > 0));
+        // If the path is gone, its thread was killed before the call was carried out.
+        let Ok(held) = Held::new(path) else { return };
+        let is_mapped = is_mapped || self.is_mapped(held.inode.number);
+        self.0.insert(held.inode, Reason { held, why, is_mapped });
+    }
+
+    /// Whether the inode with this number is among them, and mapped.
+    pub(super) fn is_mapped(&self, number: u64) -> bool {
+        self.0.iter().any(|(inode, reason)| inode.number == number && reason.is_mapped)
+    }
+
+    /// Notes that a whole file is synced.
+    pub(super) fn sync(&mut self, synced: Inode) {
+        self.0.retain(|inode, reason| *inode != synced || reason.is_mapped);
+    }
+
+    /// Notes that all files are synced.
+    pub(super) fn sync_all(&mut self) {
+        self.0.retain(|_, reason| reason.is_mapped);
+    }
+
+    /// Removes all files, and returns each with its reason.
+    pub(super) fn take(&mut self) -> Vec<(Inode, String)> {
+        std::mem::take(&mut self.0).into_iter().map(|(inode, reason)| (inode, reason.why)).collect()
+    }
+}
