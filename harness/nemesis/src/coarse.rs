@@ -9,7 +9,7 @@ const PARTS: &str = "keep a part of the unsynced data; its power losses lose eve
 pub(crate) fn fit(fault: &mut Fault) {
     match fault {
         Fault::Partition(partition) => partition.mode = CutMode::Drop,
-        Fault::PowerLoss(loss) => (loss.loses, loss.directories) = (Unsynced::Everything, true),
+        Fault::PowerLoss(loss) => (loss.loses, loss.directories) = (Unsynced::Everything, Some(true)),
         _ => {}
     }
 }

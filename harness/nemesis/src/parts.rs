@@ -110,8 +110,9 @@ pub enum Injection {
         nodes: Vec<NodeId>,
         /// Which of the unsynced data is lost.
         loses: Unsynced,
-        /// Whether unsynced creations and renames are lost too.
-        directories: bool,
+        /// Whether unsynced creations, renames and removals are lost too. If this is absent, the target decides.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        directories: Option<bool>,
     },
     /// Make these nodes Byzantine. After the end they are honest.
     Byzantine {

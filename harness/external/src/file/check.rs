@@ -248,6 +248,7 @@ impl Check<'_> {
                     "durable" | "disk" | "membership" | "upgrade" | "network" | "pid_namespace"
                     | "not_as_root" | "upload",
                 ]
+                | ["power_loss", ..]
                 | ["node" | "roles", "command" | "files" | "data" | "log"]
                 | ["client", "stdio"] => false,
                 ["node" | "roles", "reset" | "env" | "working_directory"] => running.is_some(),

@@ -40,6 +40,14 @@ pub(crate) struct DiskSpec {
     pub damaged_nodes: Option<u16>,
 }
 
+/// What a system assumes of its file system.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct PowerLossSpec {
+    /// `false` if it relies on a file system that saves names without a sync of their directory.
+    pub directories: Option<bool>,
+}
+
 /// How nodes leave and join. The commands have the placeholders of that node, and as `peer_…` those of the member that is asked.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]

@@ -14,7 +14,7 @@ use std::time::Duration;
 
 pub(crate) use client::{ClientSpec, Errors, Pattern, Protocol, RequestSpec, Secret, TlsSpec};
 pub(crate) use elsewhere::{ComposeSpec, RunningSpec};
-pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, UpgradeSpec};
+pub(crate) use faults::{CustomSpec, DiskSpec, Faults, MembershipSpec, PowerLossSpec, UpgradeSpec};
 use ordalia_node::NodeId;
 use ordalia_runner::target::Timing;
 use ordalia_store::record::{Programs, Reported};
@@ -50,6 +50,8 @@ pub(crate) struct Description {
     pub triggers: BTreeMap<String, Probe>,
     #[serde(default)]
     pub durable: bool,
+    #[serde(default)]
+    pub power_loss: PowerLossSpec,
     pub disk: Option<DiskSpec>,
     pub membership: Option<MembershipSpec>,
     pub upgrade: Option<UpgradeSpec>,

@@ -111,6 +111,7 @@ impl External {
             data: DataInfo {
                 damaged_files: file.disk.as_ref().map(|disk| disk.files.clone()).unwrap_or_default(),
                 foreign: vec![system.directory.clone()],
+                keeps_names: file.power_loss.directories == Some(false),
             },
             wiring: Wiring {
                 transport: transport.unwrap_or_default(),

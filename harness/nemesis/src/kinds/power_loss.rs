@@ -21,9 +21,10 @@ pub struct PowerLoss {
     /// Which of the unsynced data is lost.
     #[serde(default)]
     pub loses: Unsynced,
-    /// Whether creations and renames are lost too, unless their directory was synced.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub directories: bool,
+    /// Whether creations, renames and removals are lost too, unless their directory was synced. If this is absent they are,
+    /// unless the target turns that off.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub directories: Option<bool>,
 }
 
 /// A part of the data that was not synced.
@@ -58,7 +59,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         Variant::new(
             "directories",
             1,
-            "all nodes also lose unsynced creations and renames; only if it is named",
+            "all nodes, with unsynced names even if the target file keeps them; only if it is named",
         ),
     ],
     table: &[
@@ -83,7 +84,7 @@ pub(crate) const INFO: KindInfo = KindInfo {
         // A write is lost only if all its copies are, in whichever group of nodes they are.
         let is_all = selection == Selection::All && draw.groups.len() > 1;
         let targets = if is_all { Targets::Nodes(draw.nodes.clone()) } else { draw.targets(selection) };
-        PowerLoss { targets, loses, directories: variant == "directories" }.into()
+        PowerLoss { targets, loses, directories: (variant == "directories").then_some(true) }.into()
     },
 };
 
@@ -101,14 +102,16 @@ impl Definition for PowerLoss {
             Unsynced::Torn => Some("torn writes"),
             Unsynced::Blocks => Some("random blocks"),
         };
-        let details =
-            Vec::from_iter(part.into_iter().chain(self.directories.then_some("directories"))).join(", ");
+        let names = self.directories.map(|are_lost| if are_lost { "directories" } else { "names stay" });
+        let details = Vec::from_iter(part.into_iter().chain(names)).join(", ");
         let details = if details.is_empty() { details } else { format!(" ({details})") };
         format!("power loss of {}{details}", targets_label(&self.targets, resolved))
     }
 
     fn simpler(&self) -> Vec<Fault> {
-        let plain = Self { targets: self.targets.clone(), loses: Unsynced::Everything, directories: false };
+        // A fault that keeps the names must go on keeping them, or the simpler one could find something else.
+        let directories = self.directories.filter(|are_lost| !are_lost);
+        let plain = Self { targets: self.targets.clone(), loses: Unsynced::Everything, directories };
         if plain == *self { Vec::new() } else { vec![plain.into()] }
     }
 }

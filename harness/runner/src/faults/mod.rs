@@ -32,6 +32,7 @@ use ordalia_node::NodeId;
 use ordalia_node::byzantine::Order;
 use ordalia_supervisor::{Disturbance, Skew};
 use processes::Processes;
+pub(crate) use supervised::keeps_names;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 pub(crate) use watchdog::watchdog;
@@ -57,7 +58,7 @@ pub(crate) async fn prepare(world: &mut World<'_>, schedule: &Schedule) -> Resul
     if has(schedule, |fault| matches!(fault, Fault::Upgrade(Upgrade { to: Some(_), .. }))) {
         upgrades::check(world).await?;
     }
-    let watched = supervised::watched(schedule, world.is_external());
+    let watched = supervised::watched(schedule, world);
     let clears_data = world.target.administrator().is_some()
         && has(schedule, |fault| matches!(fault, Fault::Membership(_)));
     if clears_data || watched.is_some_and(|watched| watched.files) {
@@ -286,7 +287,8 @@ impl<'a> Driver<'a> {
                 self.world.network.change_links(fault, links, *change).await
             }
             Injection::PowerLoss { nodes, loses, directories } => {
-                supervised::cut_power(&self.processes, fault, nodes, (*loses, *directories)).await
+                let directories = supervised::loses_names(*directories, &self.world.info.data);
+                supervised::cut_power(&self.processes, fault, nodes, (*loses, directories)).await
             }
             Injection::Disk { nodes, fault: what } => {
                 disks::begin(&self.processes, fault, nodes, *what).await

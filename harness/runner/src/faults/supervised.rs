@@ -5,15 +5,16 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use ordalia_history::FaultEffect;
-use ordalia_nemesis::{Fault, Outcome, PowerLoss, Schedule, Unsynced};
+use ordalia_nemesis::{Fault, Outcome, Schedule, Unsynced};
 use ordalia_node::NodeId;
-use ordalia_supervisor::{Disturbance, Loss, Watched};
+use ordalia_supervisor::{Disturbance, Loss, Lost, Watched};
 use serde::Serialize;
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::processes::Processes;
 use crate::placement::{Order, Report};
+use crate::target::DataInfo;
 use crate::world::{POLL_INTERVAL, World};
 
 /// Before a power loss no sync returns, as a disk may do. The power goes so long after the first sync has begun to wait. Then a
@@ -28,16 +29,29 @@ const FOR_GOOD: Duration = Duration::from_secs(3600);
 
 /// What the faults of a schedule need to be watched; `None` if the nodes need no supervisor. A built-in node changes its
 /// clock itself.
-pub(super) fn watched(schedule: &Schedule, is_external: bool) -> Option<Watched> {
+pub(super) fn watched(schedule: &Schedule, world: &World<'_>) -> Option<Watched> {
     let faults = || schedule.faults.iter().map(|timed| &timed.fault);
     let has = |effect| faults().any(|fault| fault.kind().effects().contains(&effect));
     let watched = Watched {
         files: has(FaultEffect::LosesUnsyncedData) || has(FaultEffect::DisturbsDisk),
-        directories: faults()
-            .any(|fault| matches!(fault, Fault::PowerLoss(PowerLoss { directories: true, .. }))),
-        clock: is_external && has(FaultEffect::MovesClock),
+        directories: faults().any(
+            |fault| matches!(fault, Fault::PowerLoss(loss) if loses_names(loss.directories, &world.info.data)),
+        ),
+        clock: world.is_external() && has(FaultEffect::MovesClock),
     };
     (watched != Watched::default()).then_some(watched)
+}
+
+/// Whether a power loss also takes the unsynced names in directories. `directories` is what the fault itself says.
+pub(super) fn loses_names(directories: Option<bool>, data: &DataInfo) -> bool {
+    directories.unwrap_or(!data.keeps_names)
+}
+
+/// Whether a power loss of a schedule keeps these names only because the target asks for that.
+pub(crate) fn keeps_names(schedule: &Schedule, data: &DataInfo) -> bool {
+    let leaves_it_open =
+        |fault: &Fault| matches!(fault, Fault::PowerLoss(loss) if loss.directories.is_none());
+    data.keeps_names && super::has(schedule, leaves_it_open)
 }
 
 /// Has something done on the machine of a node. The error is the outcome of the fault that needs it.
@@ -153,11 +167,24 @@ async fn lose(
     let Report::Lost(lost) = order(world, node, Order::LosePower { loss, directories, seed }).await? else {
         return Ok(Outcome::default());
     };
-    Ok(match &lost.unseen {
-        None => shown(node, lost.writes_seen > 0, &json!({ "lost": lost })),
-        Some(why) => Outcome::failed(&format!(
+    let outcome = shown(node, lost.writes_seen > 0, &json!({ "lost": lost }));
+    Ok(match shortcoming(node, &lost) {
+        Some(why) => Outcome { effective: Some(false), error: Some(why), ..outcome },
+        None => outcome,
+    })
+}
+
+/// Why a power loss may have kept unsynced data of a node. Then it does not show that the node syncs what it must.
+fn shortcoming(node: NodeId, lost: &Lost) -> Option<String> {
+    if let Some(why) = &lost.unseen {
+        return Some(format!(
             "a system call of {node} could not be inspected, and counted as a sync: {why}; a process that is not dumpable \
              can be watched only by root"
-        )),
-    })
+        ));
+    }
+    let mut sentences = Vec::new();
+    for (path, why) in &lost.unfollowed {
+        sentences.push(format!("the file {path} of {node} keeps its unsynced data, because {why}"));
+    }
+    (!sentences.is_empty()).then(|| sentences.join("; "))
 }

@@ -62,6 +62,8 @@ pub struct DataInfo {
     pub damaged_files: FilePatterns,
     /// Paths that no data directory may contain, because they are no data.
     pub foreign: Vec<PathBuf>,
+    /// Whether a power loss keeps the unsynced names in directories, unless its fault says otherwise.
+    pub keeps_names: bool,
 }
 
 /// How long the nodes of a target may take.

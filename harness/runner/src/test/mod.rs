@@ -84,6 +84,11 @@ pub async fn run_test(
     observer.directory(directory.root());
     info.placed.iter().for_each(|placed| observer.note(&placed.to_string()));
     not_drawn(&info, settings).inspect(|note| observer.note(note));
+    if crate::faults::keeps_names(&settings.schedule, &target.info().data) {
+        observer.note(
+            "not tested, because the target file turns it off: the loss of unsynced names in directories",
+        );
+    }
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
     let node_events = NodeEventsInfo::default();
