@@ -15,7 +15,7 @@ use crate::store::named;
 use crate::test::info_of;
 
 /// The settings that differ between any two runs.
-const ALWAYS_DIFFERENT: [&str; 17] = [
+const ALWAYS_DIFFERENT: [&str; 18] = [
     "assertions",
     "invariants",
     "command",
@@ -27,6 +27,7 @@ const ALWAYS_DIFFERENT: [&str; 17] = [
     "stalls",
     "retries",
     "survivors",
+    "interference",
     "damaged",
     "unresponsive",
     "findings",

@@ -96,6 +96,13 @@ impl Local {
         process.ok_or(PlacementError::NotRunning { node, exit: None })
     }
 
+    /// Tells the supervisor of a node, if it has one, of a signal that the node is about to get.
+    fn announce(&self, node: NodeId, note: fn(&Supervisor)) {
+        if let Some(supervised) = lock(&self.supervisors).get(&node) {
+            note(&supervised.supervisor);
+        }
+    }
+
     /// The latest process of each node, whether or not it has ended.
     fn processes(&self) -> Vec<Arc<NodeProcess>> {
         lock(&self.nodes).values().map(|latest| Arc::clone(&latest.process)).collect()
@@ -171,6 +178,7 @@ impl Placement for Local {
     fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.kill().await
         })
     }
@@ -179,6 +187,7 @@ impl Placement for Local {
         Box::pin(async move {
             // Other nodes may start during the grace period.
             drop(self.starting.read().await);
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.terminate(grace).await
         })
     }
@@ -186,6 +195,7 @@ impl Placement for Local {
     fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.pause().await
         })
     }
@@ -193,6 +203,7 @@ impl Placement for Local {
     fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_resume);
             self.process(node)?.resume().await
         })
     }

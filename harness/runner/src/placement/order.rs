@@ -27,11 +27,13 @@ pub enum Order {
     Observe(u64),
     /// Ends that fault, and reports its [`Report::Effect`].
     End(u64),
+    /// Reports the [`Report::Interference`] of the supervisor, if there was any.
+    AskInterference,
     /// Undoes unsynced writes of a node that is down, and reports them as [`Report::Lost`].
     LosePower {
         /// Which writes are lost.
         loss: Loss,
-        /// Whether creations and renames may be lost too.
+        /// Whether creations, renames and removals may be lost too.
         directories: bool,
         /// The seed of the random choices.
         seed: u64,
@@ -86,6 +88,8 @@ pub enum Report {
     Effect(Effect),
     /// What a power loss has taken.
     Lost(Lost),
+    /// How the supervisor may have treated the node as no real machine does.
+    Interference(String),
     /// What was damaged.
     Damaged {
         /// The file, relative to the data directory; absent if the damage concerns all of them.
@@ -154,6 +158,9 @@ impl Supervised {
             Order::Disturb(fault, disturbance) => supervisor.begin(fault, disturbance),
             Order::Observe(fault) => return Ok(Report::Effect(supervisor.effect(fault))),
             Order::End(fault) => return supervisor.end(fault).map(Report::Effect).map_err(io::Error::other),
+            Order::AskInterference => {
+                return Ok(supervisor.interference().map_or(Report::Done, Report::Interference));
+            }
             Order::LosePower { loss, directories, seed } => {
                 return supervisor.lose_power(loss, directories, seed).map(Report::Lost);
             }

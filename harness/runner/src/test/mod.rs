@@ -166,6 +166,7 @@ impl Test<'_> {
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         self.info.damaged = world.damaged_nodes();
+        self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
         let deaths = if world.info.has_watchdog { &mut self.info.restarts } else { &mut self.info.deaths };
         *deaths = world.deaths(recorder.start()).await;

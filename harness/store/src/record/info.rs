@@ -250,6 +250,9 @@ pub struct RunInfo {
     /// The names of the nodes that still had damaged data at the end. They may rightly stop, or refuse requests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub damaged: Vec<String>,
+    /// The nodes that their supervisors may have treated as no real machine does, by name. Each has a sentence that says how.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub interference: BTreeMap<String, String>,
     /// The logs of the nodes that accept connections and never answer, if the cluster never worked. Those with a traceback
     /// come first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

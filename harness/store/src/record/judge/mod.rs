@@ -9,6 +9,7 @@ mod blame;
 mod directory;
 mod early;
 mod final_phase;
+mod interference;
 mod liveness;
 mod names;
 mod online;
@@ -79,6 +80,7 @@ fn conclude(
     add_findings(run.info, &mut verdict);
     blame::withdraw_explained(run, checkers, &mut verdict);
     early::account_for_live_check(run.info, checkers, &mut verdict);
+    interference::doubt_violations(run.info, &mut verdict);
     mark_expected(run.info, &mut verdict);
     add_context(run, &mut verdict);
     verdict
