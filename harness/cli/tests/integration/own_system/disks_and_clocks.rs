@@ -80,6 +80,27 @@ fn an_answer_before_the_sync_has_returned_is_found() {
 
 #[needs("python3")]
 #[test]
+fn a_forgotten_sync_of_a_directory_is_found_unless_the_file_turns_that_off() {
+    let keeper = Keeper::under_repeated(r#""kind":"power-loss""#, &[(300, 100), (1700, 100)]);
+    keeper.run("--flaw rolls-over", 1, "lost");
+    keeper.change_file("client.protocol", "power_loss.directories = false\nclient.protocol");
+    keeper.run("--flaw rolls-over", 0, "not tested, because the target file turns it off");
+}
+
+#[needs("python3")]
+#[test]
+fn a_file_that_a_power_loss_cannot_follow_makes_the_run_unknown() {
+    Keeper::under(r#""kind":"power-loss""#).run("--flaw shares-index", 2, "the file index of n1");
+}
+
+#[needs("python3")]
+#[test]
+fn a_node_is_not_blamed_for_an_interrupted_call_of_its_supervisor() {
+    Keeper::under(r#""kind":"power-loss""#).run("--flaw has-timer", 2, "EINTR");
+}
+
+#[needs("python3")]
+#[test]
 fn a_node_may_end_on_an_error_of_its_disk_but_not_ignore_it() {
     let keeper = Keeper::under(r#""kind":"disk","fault":"full""#);
     keeper.run("--flaw ignores-errors", 1, "lost");

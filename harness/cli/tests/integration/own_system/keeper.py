@@ -1,5 +1,5 @@
 """A store with a log, and a source of ids. Usage: LISTEN DIRECTORY FLAW"""
-import http.server, json, os, sys, threading, time, zlib
+import ctypes, http.server, json, mmap, os, signal, sys, threading, time, zlib
 
 listen, directory, flaw = sys.argv[1:]
 log = open(os.path.join(directory, "log"), "a+b", buffering=0)
@@ -15,7 +15,43 @@ for checksum, _, record in (line.partition(b" ") for line in lines):
     elif flaw != "skips-damage":
         sys.exit("the log is damaged")
 
+def roll_over():
+    """Replaces the log by a synced copy, but does not sync the directory."""
+    global log
+    log.seek(0)
+    copy = open(os.path.join(directory, "copy"), "a+b", buffering=0)
+    copy.write(log.read())
+    os.fsync(copy.fileno())
+    os.rename(copy.name, os.path.join(directory, "log"))
+    log = copy
+
+def share_index():
+    """Maps a file of the data that also has a name outside of it."""
+    name = os.path.join(directory, "index")
+    with open(name, "w+b") as file:
+        file.truncate(1)
+        os.link(name, f"{directory}-index-{time.time_ns()}")
+        return mmap.mmap(file.fileno(), 0)
+
+def write_until_interrupted():
+    """Ends the process at an error that such a write never has. The writes of Python itself would be repeated."""
+    sink, write = os.open(os.devnull, os.O_WRONLY), ctypes.CDLL(None).write
+    signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGALRM])
+    signal.setitimer(signal.ITIMER_REAL, 0.001, 0.001)
+    while write(sink, b"x", 1) == 1:
+        pass
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    os._exit(1)
+
+if flaw == "shares-index":
+    index = share_index()
+if flaw == "has-timer":
+    signal.signal(signal.SIGALRM, lambda *_: None)
+    signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGALRM])
+
 def put(key, value):
+    if flaw == "rolls-over" and not values:
+        roll_over()
     try:
         log.write(b"%d %s %s\n" % (zlib.crc32(key + b" " + value), key, value))
         if flaw == "syncs-later":
@@ -26,6 +62,8 @@ def put(key, value):
         if flaw != "ignores-errors":
             os._exit(1)
     values[key] = value
+    if flaw == "has-timer" and not lines:
+        write_until_interrupted()
 
 def new_id():
     tenths = int(time.time() * 10)
