@@ -60,7 +60,6 @@ pub struct Local {
 struct Incarnation {
     number: u32,
     process: Arc<NodeProcess>,
-    has_own_network: bool,
 }
 
 impl Local {
@@ -95,6 +94,13 @@ impl Local {
     fn process(&self, node: NodeId) -> Result<Arc<NodeProcess>, PlacementError> {
         let process = lock(&self.nodes).get(&node).map(|latest| Arc::clone(&latest.process));
         process.ok_or(PlacementError::NotRunning { node, exit: None })
+    }
+
+    /// Tells the supervisor of a node, if it has one, of a signal that the node is about to get.
+    fn announce(&self, node: NodeId, note: fn(&Supervisor)) {
+        if let Some(supervised) = lock(&self.supervisors).get(&node) {
+            note(&supervised.supervisor);
+        }
     }
 
     /// The latest process of each node, whether or not it has ended.
@@ -147,9 +153,9 @@ impl Placement for Local {
                 None => PlacementError::Spawn { node, program: spec.program.clone(), source },
             };
             let running = self.spawner.spawn(command, spec, entrance).await.map_err(not_started)?;
-            let (pid, has_own_network) = (running.pid(), spec.network_namespace.is_some());
+            let pid = running.pid();
             let process = Arc::new(NodeProcess { node, running });
-            lock(&self.nodes).insert(node, Incarnation { number, process, has_own_network });
+            lock(&self.nodes).insert(node, Incarnation { number, process });
             tracing::debug!(%node, pid, incarnation = number, "started");
             Ok((StartEvidence { node, pid, incarnation: number }, pipes))
         })
@@ -172,6 +178,7 @@ impl Placement for Local {
     fn kill(&self, node: NodeId) -> Async<'_, Result<StopEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.kill().await
         })
     }
@@ -180,6 +187,7 @@ impl Placement for Local {
         Box::pin(async move {
             // Other nodes may start during the grace period.
             drop(self.starting.read().await);
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.terminate(grace).await
         })
     }
@@ -187,6 +195,7 @@ impl Placement for Local {
     fn pause(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_stop);
             self.process(node)?.pause().await
         })
     }
@@ -194,6 +203,7 @@ impl Placement for Local {
     fn resume(&self, node: NodeId) -> Async<'_, Result<PauseEvidence, PlacementError>> {
         Box::pin(async move {
             let _no_start = self.starting.read().await;
+            self.announce(node, Supervisor::note_resume);
             self.process(node)?.resume().await
         })
     }
@@ -216,9 +226,8 @@ impl Placement for Local {
     }
 
     fn has_running_listener(&self, node: NodeId, address: SocketAddr) -> Async<'_, bool> {
-        // The sockets of another network namespace are not visible.
-        let is_visible = lock(&self.nodes).get(&node).is_some_and(|latest| !latest.has_own_network);
-        Box::pin(async move { is_visible && has_running_listener(address) })
+        let process = self.pid(node);
+        Box::pin(async move { process.is_some_and(|process| has_running_listener(process, address)) })
     }
 
     fn order(&self, node: NodeId, order: Order) -> Async<'_, io::Result<Report>> {

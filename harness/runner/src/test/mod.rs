@@ -87,6 +87,11 @@ pub async fn run_test(
         observer.note(&note);
     }
     not_drawn(&info, settings).inspect(|note| observer.note(note));
+    if crate::faults::keeps_names(&settings.schedule, &target.info().data) {
+        observer.note(
+            "not tested, because the target file turns it off: the loss of unsynced names in directories",
+        );
+    }
     directory.write_info(&info)?;
     write_json(&directory.schedule(), &settings.schedule)?;
     let node_events = NodeEventsInfo::default();
@@ -164,6 +169,7 @@ impl Test<'_> {
         self.info.live_violation = self.live_check.take().and_then(|check| check.borrow().violation.clone());
         (self.info.stalls, self.info.survivors) = (stalls.finish(), world.stopped.survivors());
         self.info.damaged = world.damaged_nodes();
+        self.info.interference = world.interference().await;
         recorder.sync().map_err(recording(&path))?;
         for death in world.deaths(recorder.start()).await {
             if world.is_restart_expected(&death) {
