@@ -14,7 +14,7 @@ use ordalia_history::verdict::{Message, message};
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::EverHeld;
-use super::words::{ParseContext, brief};
+use super::words::{ParseContext, brief, returned_false};
 use crate::linearizable::{
     Call, DecisionProcedure, Dependency, Guide, Limit, MemoryReservation, Model, Parsed, Reachable, Task,
     Unsupported, ValueId, Values,
@@ -109,7 +109,7 @@ impl<D: Discipline> Buffer<D> {
         if operation.input.is_null() {
             return Err(ParseContext { model: D::NAME, operation }.input("a value other than null"));
         }
-        if operation.outcome == Outcome::Ok && operation.output == false && operation.input != false {
+        if returned_false(operation) {
             return Ok(Parsed::Ignored);
         }
         let put = BufferOp::Put(values.intern(&operation.input));

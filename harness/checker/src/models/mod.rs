@@ -37,6 +37,7 @@ pub use set::{Elements, Set, SetOp};
 pub use stack::{Lifo, Stack};
 pub use unordered_queue::{Bag, Unordered, UnorderedQueue};
 pub use versioned_register::{Versioned, VersionedOp, VersionedRegister};
+pub(crate) use words::returned_false;
 
 use crate::linearizable::{ModelInfo, barrier};
 
@@ -45,6 +46,7 @@ pub static MODELS: &[ModelInfo] = &[
     register::INFO,
     register::CAS_INFO,
     versioned_register::INFO,
+    versioned_register::KV_INFO,
     revision_register::INFO,
     set::INFO,
     fifo_queue::INFO,

@@ -2,12 +2,12 @@
 //!
 //! `read` completes with the value, `write` is invoked with it, and `cas` is invoked with `[from, to]`. `swap`
 //! is a write that completes with the value that it has replaced. A register holds nil (JSON null) until it is written,
-//! unless an initial value is given.
+//! unless an initial value is given. A cas that completes with false was refused.
 
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::{EverHeld, ValueSet};
-use super::words::is_contradicted;
+use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
@@ -132,6 +132,7 @@ impl Model for Register {
                 let (from, to) = self.parse_cas(operation, values)?;
                 match outcome {
                     Outcome::Fail => Ok(refused(operation, from, to)),
+                    _ if returned_false(operation) => Ok(Parsed::Required(RegisterOp::Refused(from, to))),
                     _ => Ok(effect(RegisterOp::Cas(from, to))),
                 }
             }

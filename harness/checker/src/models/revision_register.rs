@@ -12,7 +12,7 @@
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::EverHeld;
-use super::words::ParseContext;
+use super::words::{ParseContext, returned_false};
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
     DecisionProcedure, Dependency, Model, Parsed, Reachable, RevisionOrder, Unsupported, ValueId, Values,
@@ -124,6 +124,7 @@ fn cas(context: &ParseContext<'_>, values: &mut Values) -> Result<Parsed<Revisio
         Outcome::Fail if operation.has_error("precondition-failed") => {
             Parsed::Required(RevisionOp::Refused(at))
         }
+        Outcome::Ok if returned_false(operation) => Parsed::Required(RevisionOp::Refused(at)),
         Outcome::Fail if operation.has_error("key-does-not-exist") => {
             Parsed::Required(RevisionOp::Read(None))
         }

@@ -6,14 +6,17 @@
 //! each later one the next number. If a cas failed with `precondition-failed`, the version was another one;
 //! with `key-does-not-exist`, nothing was written yet. A write or cas may complete without a version.
 //!
+//! `versioned-kv` is the store of the labs of MIT 6.5840. A missing key has the version 0, so it is a register that begins
+//! with the empty string. `put-if-version` is its cas, `get-with-version` and `get` are its read, and `put` is its write.
+//!
 //! Not supported: deletes, after which versions start again at 0.
 
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::value_set::ValueSet;
-use super::words::ParseContext;
+use super::words::{ParseContext, returned_false};
 use crate::Checker;
-use crate::linearizable::model_info::{ModelInfo, any, checker};
+use crate::linearizable::model_info::{ModelInfo, any, checker, nothing};
 use crate::linearizable::{
     DecisionProcedure, Linearizable, Model, Parsed, Reachable, Unsupported, ValueId, Values, VersionRules,
 };
@@ -26,7 +29,20 @@ pub(super) const INFO: ModelInfo = ModelInfo {
     fits: |_| false,
 };
 
-/// The model `versioned-register`.
+/// The entry of the model `versioned-kv` in the list of models.
+pub(super) const KV_INFO: ModelInfo = ModelInfo {
+    name: "versioned-kv",
+    about: "versioned-register whose missing keys have version 0: get-with-version, put-if-version",
+    make: |initial, algorithm| {
+        checker(nothing("versioned-kv", initial, VersionedRegister { initial: "".into() })?, algorithm)
+    },
+    fits: |words| {
+        words.has(&["put-if-version"], &["get-with-version", "get", "read", "put", "write"])
+            || words.has(&["get-with-version"], &["get"])
+    },
+};
+
+/// The model `versioned-register`, also known as `versioned-kv` where it begins with the empty string.
 #[derive(Clone, Debug, Default)]
 pub struct VersionedRegister {
     /// The initial value, which has version 0; null if the register is empty at first.
@@ -55,12 +71,44 @@ impl VersionedRegister {
     pub fn checker(self) -> Box<dyn Checker> {
         Box::new(Linearizable::new(self))
     }
+
+    fn is_kv(&self) -> bool {
+        self.initial == ""
+    }
+
+    /// The operation of a register that an operation of this name is.
+    fn meaning<'a>(&self, f: &'a str) -> &'a str {
+        match f {
+            "get" | "get-with-version" if self.is_kv() => "read",
+            "put" if self.is_kv() => "write",
+            "put-if-version" if self.is_kv() => "cas",
+            other => other,
+        }
+    }
+
+    /// The state in which nothing was written yet.
+    fn missing(&self, values: &mut Values) -> Versioned {
+        if self.is_kv() { self.init(values) } else { None }
+    }
+
+    /// What a failed cas shows.
+    fn refused(&self, operation: &Operation, version: u64, values: &mut Values) -> Parsed<VersionedOp> {
+        match operation.error.as_ref().map(|error| error.kind.as_str()) {
+            Some("precondition-failed") => Parsed::Required(VersionedOp::Refused(version)),
+            // A put from the version 0 creates a missing key, so no state of the store allows this error.
+            Some("key-does-not-exist") if version == 0 => Parsed::Required(VersionedOp::Read(None)),
+            Some("key-does-not-exist") => Parsed::Required(VersionedOp::Read(self.missing(values))),
+            _ => Parsed::Ignored,
+        }
+    }
 }
 
 /// The version that a write or cas returned; `Err` if its result is not a version.
 fn returned(operation: &Operation) -> Result<Option<u64>, ()> {
     match (&operation.output, operation.outcome) {
         (_, Outcome::Info | Outcome::Fail) | (Value::Null, _) => Ok(None),
+        // Many tools repeat the argument if there is no result.
+        (output, _) if *output == operation.input && !output.is_number() => Ok(None),
         (output, _) => output.as_u64().or_else(|| output.get("version")?.as_u64()).map(Some).ok_or(()),
     }
 }
@@ -71,15 +119,6 @@ fn found(output: &Value, values: &mut Values) -> Option<Versioned> {
         Some([Value::Null, Value::Null]) => Some(None),
         Some([value, version]) => Some(Some((values.intern(value), version.as_u64()?))),
         Some(_) => None,
-    }
-}
-
-/// What a failed cas shows.
-fn refused(operation: &Operation, version: u64) -> Parsed<VersionedOp> {
-    match operation.error.as_ref().map(|error| error.kind.as_str()) {
-        Some("precondition-failed") => Parsed::Required(VersionedOp::Refused(version)),
-        Some("key-does-not-exist") => Parsed::Required(VersionedOp::Read(None)),
-        _ => Parsed::Ignored,
     }
 }
 
@@ -112,7 +151,7 @@ impl Model for VersionedRegister {
     type Op = VersionedOp;
 
     fn name(&self) -> &'static str {
-        "versioned-register"
+        if self.is_kv() { "versioned-kv" } else { "versioned-register" }
     }
 
     fn object(&self) -> &'static str {
@@ -128,11 +167,11 @@ impl Model for VersionedRegister {
         let outcome = operation.outcome;
         let effect = |op| Parsed::update(op, outcome);
         let version = || returned(operation).map_err(|()| context.output("a version"));
-        match operation.f.as_str() {
+        match self.meaning(&operation.f) {
             "read" if outcome == Outcome::Ok => {
                 let found = found(&operation.output, values);
                 let found = found.ok_or_else(|| context.output("[value, version] or nil"))?;
-                Ok(Parsed::Required(VersionedOp::Read(found)))
+                Ok(Parsed::Required(VersionedOp::Read(found.or_else(|| self.missing(values)))))
             }
             "read" => Ok(Parsed::Ignored),
             "write" => Ok(effect(VersionedOp::Write(values.intern(&operation.input), version()?))),
@@ -144,10 +183,12 @@ impl Model for VersionedRegister {
                 });
                 let (at, value) = pair.ok_or_else(|| context.input("[version, value]"))?;
                 match outcome {
-                    Outcome::Fail => Ok(refused(operation, at)),
+                    Outcome::Fail => Ok(self.refused(operation, at, values)),
+                    _ if returned_false(operation) => Ok(Parsed::Required(VersionedOp::Refused(at))),
                     _ => Ok(effect(VersionedOp::Cas(at, values.intern(value), version()?))),
                 }
             }
+            _ if self.is_kv() => Err(context.name("get-with-version or put-if-version")),
             _ => Err(context.name("read, write or cas")),
         }
     }

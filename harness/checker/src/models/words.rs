@@ -4,10 +4,17 @@ use ordalia_history::{Operation, Outcome, Value};
 
 use crate::linearizable::{Unsupported, ValueId, Values};
 
-/// Whether an acquire failed because somebody held the lock.
+/// Whether an operation is ok, but says with the result false that it has done nothing, as a cas or a `tryLock` does.
+pub(crate) fn returned_false(operation: &Operation) -> bool {
+    operation.outcome == Outcome::Ok && operation.output == false && operation.input != false
+}
+
+/// Whether an acquire failed, or returned false, because somebody held the lock.
 pub(super) fn found_held(operation: &Operation) -> bool {
     let held = |kind: &str| matches!(kind, "held" | "already-held");
-    operation.outcome == Outcome::Fail && operation.error.as_ref().is_some_and(|error| held(&error.kind))
+    let has_failed =
+        operation.outcome == Outcome::Fail && operation.error.as_ref().is_some_and(|error| held(&error.kind));
+    has_failed || returned_false(operation)
 }
 
 /// The number of values that are shown from each end of a long state.

@@ -9,7 +9,7 @@
 //! `swap` is a put that completes with the value that it has replaced.
 //!
 //! If a `get`, `cas` or `delete` failed with `key-does-not-exist`, the key was missing. If a `cas` failed
-//! with `precondition-failed`, the key did not hold `from`. Other failures show nothing.
+//! with `precondition-failed`, or completed with false, the key did not hold `from`. Other failures show nothing.
 //!
 //! Not supported: stores in which a delete of a missing key fails. A successful delete says nothing about the
 //! value before it.
@@ -26,7 +26,7 @@ use ordalia_history::{Operation, Outcome, Value};
 use reachable::EverHeld;
 pub use text::Text;
 
-use super::words::is_contradicted;
+use super::words::{is_contradicted, returned_false};
 use crate::Checker;
 use crate::linearizable::model_info::{ModelInfo, any, checker};
 use crate::linearizable::{
@@ -124,6 +124,7 @@ impl Kv {
         };
         let (from, to) = (self.datum(from, values), self.datum(to, values));
         Ok(match operation.outcome {
+            Outcome::Ok if returned_false(operation) => Parsed::Required(KvOp::Refused(from, to)),
             Outcome::Ok => Parsed::Required(KvOp::Cas(from, to)),
             Outcome::Info => Parsed::Optional(KvOp::Cas(from, to)),
             // A missing key does not contradict a `from` that stands for a missing key.

@@ -104,6 +104,7 @@ impl<'a> Traces<'a> {
                 |value, wrote| recorded.steps.push(RecordedStep { operation, session, key, value, wrote });
             match (operation.f.as_str(), operation.outcome) {
                 ("read" | "write" | "swap" | "cas", Outcome::Fail) | ("read", Outcome::Info) => {}
+                ("cas", _) if crate::models::returned_false(operation) => {}
                 ("read", Outcome::Ok) => add(&operation.output, false),
                 ("swap", Outcome::Ok) => {
                     add(&operation.output, false);
