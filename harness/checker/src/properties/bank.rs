@@ -6,7 +6,8 @@
 //! list of numbers; `transfer` takes `{"from", "to", "amount"}`. The expected total is given, or is that of the first read.
 //! Each key is checked alone.
 //!
-//! Every read must show the same accounts and the same total, and no negative balance unless that is allowed.
+//! Every read must show the same accounts and the same total, no balance of nil, and no negative balance unless that is
+//! allowed.
 //! A violation means that a read saw a part of a transfer (snapshot isolation is violated), or that a
 //! transfer was applied in part.
 //!
@@ -30,6 +31,9 @@ pub struct Bank {
 
 /// Balances by account.
 type Balances = BTreeMap<String, i128>;
+
+/// Balances by account, as a read has returned them. `None` stands for nil.
+type Returned = BTreeMap<String, Option<i128>>;
 
 impl Checker for Bank {
     fn name(&self) -> &str {
@@ -66,9 +70,13 @@ impl Bank {
     /// Checks one bank, and returns the number of its reads.
     fn check_key(&self, of: &OfKey<'_>, findings: &mut Findings) -> usize {
         let mut reads: Vec<(&Operation, Balances)> = Vec::new();
+        let mut reads_of_nil = 0;
         for operation in &of.operations {
             match part(operation) {
-                Ok(Some(balances)) => reads.push((operation, balances)),
+                Ok(Some(returned)) => match without_nil(of.key, operation, returned, findings) {
+                    Some(balances) => reads.push((operation, balances)),
+                    None => reads_of_nil += 1,
+                },
                 Ok(None) => {}
                 Err(expected) => {
                     let event = operation.invoke_index;
@@ -79,7 +87,7 @@ impl Bank {
             }
         }
         reads.sort_by_key(|(read, _)| read.complete_index);
-        let Some((first, expected)) = reads.first() else { return 0 };
+        let Some((first, expected)) = reads.first() else { return reads_of_nil };
         check_movement(of, &reads, findings);
         for (read, balances) in &reads {
             let mut broken = |kind, what: Message| {
@@ -95,7 +103,7 @@ impl Bank {
                 broken("negative", what);
             }
         }
-        reads.len()
+        reads.len() + reads_of_nil
     }
 
     fn other_total(&self, balances: &Balances, first: &Operation, expected: &Balances) -> Option<Message> {
@@ -125,6 +133,31 @@ impl Bank {
             .collect();
         (!below.is_empty()).then(|| message!("found {}, expected no balance below 0", listed(below)))
     }
+}
+
+/// The balances of a read. If some are nil, that is reported, and the read has no total to compare.
+fn without_nil(
+    key: Option<&Value>,
+    read: &Operation,
+    returned: Returned,
+    findings: &mut Findings,
+) -> Option<Balances> {
+    let mut balances = Balances::new();
+    let mut lacking = Vec::new();
+    for (account, balance) in returned {
+        if let Some(balance) = balance {
+            balances.insert(account, balance);
+        } else {
+            lacking.push(format!("account {account}"));
+        }
+    }
+    if lacking.is_empty() {
+        return Some(balances);
+    }
+    findings.broken("nil-balance", || {
+        message!("{}{} found nil in {}, expected a balance", of_key(key), wrong(read), listed(lacking))
+    });
+    None
 }
 
 /// A system that ignores transfers keeps the total too. So the balances must differ between reads, unless the transfers
@@ -160,7 +193,7 @@ fn other_accounts(balances: &Balances, expected: &Balances) -> Option<Message> {
 }
 
 /// The balances that an operation returned; `None` if it returns none.
-fn part(operation: &Operation) -> Result<Option<Balances>, Message> {
+fn part(operation: &Operation) -> Result<Option<Returned>, Message> {
     match operation.f.as_str() {
         "read" if operation.outcome == Outcome::Ok => balances(&operation.output)
             .map(Some)
@@ -177,8 +210,11 @@ fn part(operation: &Operation) -> Result<Option<Balances>, Message> {
     }
 }
 
-fn balances(value: &Value) -> Option<Balances> {
-    let number = |value: &Value| value.as_i64().map(i128::from);
+fn balances(value: &Value) -> Option<Returned> {
+    let number = |value: &Value| match value {
+        Value::Null => Some(None),
+        other => other.as_i64().map(|balance| Some(i128::from(balance))),
+    };
     match value {
         Value::Object(map) => map.iter().map(|(name, value)| Some((name.clone(), number(value)?))).collect(),
         Value::Array(rows) => rows
