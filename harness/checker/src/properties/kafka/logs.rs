@@ -10,6 +10,7 @@ use std::ops::Range;
 use ordalia_history::{Operation, Outcome, Value};
 
 use super::Anomalies;
+use super::ends::Ends;
 use super::transactions::{Record, Transaction, Transactions};
 use crate::message;
 use crate::wording::{describe, found, wrong};
@@ -169,6 +170,7 @@ impl<'a> Logs<'a> {
     pub fn check_sent(&self, anomalies: &mut Anomalies) {
         let (history, covered) = (self.history, self.covered());
         let (mut unseen, mut acknowledged) = (Vec::new(), 0);
+        let ends = Ends::new(history);
         for (_, txn) in history.all.iter().enumerate().filter(|(at, _)| self.is_committed[*at]) {
             acknowledged += if txn.is_ok() { txn.sends.len() } else { 0 };
             for send in txn.sends.iter().filter(|send| self.traces[send.message].reader.is_none()) {
@@ -183,11 +185,34 @@ impl<'a> Logs<'a> {
                             describe(reader)
                         )
                     }),
-                    _ => unseen.extend(txn.is_ok().then_some(txn.operation)),
+                    _ if !txn.is_ok() => {}
+                    _ => match ends.beyond(send.key, offset.copied()) {
+                        Some(poll) => self.report_lost_tail(txn.operation, send, poll, anomalies),
+                        None => unseen.push(txn.operation),
+                    },
                 }
             }
         }
         self.check_evidence(&unseen, acknowledged, anomalies);
+    }
+
+    /// Reports an acknowledged message that a final poll has not returned, although it has reached the end of the log.
+    fn report_lost_tail(
+        &self,
+        sender: &Operation,
+        send: &Record,
+        poll: &Operation,
+        anomalies: &mut Anomalies,
+    ) {
+        anomalies.add("lost-write", || {
+            message!(
+                "{}{} sent {}; no poll returned it, although {} reached the end of the log after all sends",
+                self.history.of_key(send.key),
+                wrong(sender),
+                self.history.show(send.message),
+                describe(poll)
+            )
+        });
     }
 
     /// For each key, how far ok transactions have polled. A poll that asks for an offset says nothing about earlier ones.

@@ -14,9 +14,11 @@
 //! Kafka does not isolate the sends of transactions from each other, and it may move a subscribed consumer at any time. The
 //! anomalies that follow from this are *tolerated*: they are counted, and are violations only for the strict checker.
 //!
-//! Unlike in Jepsen, an `unseen` message makes the verdict unknown and not invalid, because polls need not be recent.
+//! Unlike in Jepsen, an `unseen` message makes the verdict unknown and not invalid, because polls need not be recent. It
+//! is lost only if the final polls have reached the end of its log (`ends`).
 
 mod cycles;
+mod ends;
 mod graph;
 mod logs;
 mod sessions;

@@ -93,6 +93,11 @@ impl<'a> Transactions<'a> {
         of_key(self.keys.get(key))
     }
 
+    /// The position of the key with this name, if the history has it.
+    pub fn position(&self, name: &str) -> Option<usize> {
+        self.key_positions.get(name).copied()
+    }
+
     /// The content of a message, for a sentence.
     pub fn show(&self, message: usize) -> Message {
         show(self.messages[message].1)
