@@ -1,8 +1,12 @@
 //! The anomalies of keys to which a value is written twice. A read does not name its writer there, so there are no edges. But it
-//! must still return a value that may have been committed, and agree with its own transaction.
+//! must still return a value that may have been committed, and agree with its own transaction. And if more transactions have
+//! replaced a value of a register than there are writes of it, two of them have replaced the same write: a lost update.
+
+use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 use ordalia_history::Outcome;
+use ordalia_history::verdict::text::many;
 
 use super::Facts;
 use crate::transactions::finding::Subject;
@@ -16,6 +20,15 @@ struct Own {
     writes: Vec<Id>,
 }
 
+/// What the transactions have done with one value of a register.
+#[derive(Default)]
+struct Uses {
+    /// The number of writes of the value that may have been committed.
+    writes: usize,
+    /// The transactions that were ok, have read the value, and have then written its key.
+    updaters: Vec<Id>,
+}
+
 impl Facts<'_> {
     pub(super) fn check_duplicated_keys(&mut self) {
         let history = self.history;
@@ -27,16 +40,63 @@ impl Facts<'_> {
         for (_, key) in (0..).zip(&history.keys).filter(|(id, _)| is_duplicated(*id)) {
             self.check_values(key.witness, &key.longest);
         }
+        let mut values: BTreeMap<Id, Uses> = BTreeMap::new();
         for txn in 0..history.count() {
             let mut keys: HashMap<Id, Own> = HashMap::default();
             for op in history.ops.get(txn).iter().filter(|op| is_duplicated(op.key)) {
                 let own = keys.entry(op.key).or_default();
                 match op.kind {
-                    Access::Write => own.writes.push(op.version),
+                    Access::Write => self.note_write(txn, op, own, &mut values),
                     _ => self.check_read(txn, op, own),
                 }
             }
         }
+        for (version, uses) in values {
+            self.check_updates(version, &uses);
+        }
+    }
+
+    fn note_write(&self, txn: Id, op: &Op, own: &mut Own, values: &mut BTreeMap<Id, Uses>) {
+        let is_first = own.writes.is_empty();
+        own.writes.push(op.version);
+        let outcome = self.history.txn(txn).outcome;
+        if outcome == Outcome::Fail || self.history.is_list(op.key) {
+            return;
+        }
+        values.entry(op.version).or_default().writes += 1;
+        if let Some(read) = own.read.filter(|_| is_first && outcome == Outcome::Ok) {
+            values.entry(read.version).or_default().updaters.push(txn);
+        }
+    }
+
+    fn check_updates(&mut self, version: Id, uses: &Uses) {
+        let history = self.history;
+        let sources = uses.writes + usize::from(history.is_initial(version));
+        // A value without a source is reported as such.
+        let Some(&last) = uses.updaters.get(sources).filter(|_| sources > 0) else {
+            return;
+        };
+        let key = history.key_of(version);
+        let updaters = &uses.updaters[..=sources];
+        let txns = [&[history.writer(version)], updaters].concat();
+        let subject = Subject { wrong: last, ..Subject::key(key) };
+        self.report("lost-update", Base::CursorStability, subject, &txns, |h| {
+            let key = h.key_name(key);
+            let value = h.text(version);
+            if let [first, second] = *updaters {
+                let both = format!("{} and {}", h.name(first), h.name(second));
+                return format!(
+                    "{both} both read {value} in key {key}, and both wrote it; neither saw the other's update"
+                );
+            }
+            format!(
+                "{}, the last of them {}, read {value} in key {key} and then wrote it, but it held that value only {}; \
+                 so one of them did not see the update of another",
+                many(updaters.len(), "transaction"),
+                h.name(last),
+                many(sources, "time")
+            )
+        });
     }
 
     fn check_values(&mut self, reader: Id, seen: &[Id]) {
