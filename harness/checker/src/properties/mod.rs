@@ -3,7 +3,7 @@
 //! The comment of each module gives the property, its source, what the checker assumes about the history, and
 //! what goes wrong if the property is violated. The verdict is `unknown`, with the reason, if a history
 //! proves nothing or is not supported. No checker needs more than a sort of the history, except
-//! [`Sequential`], whose search is limited by the budget.
+//! [`Sequential`] and [`EtcdRequests`], whose searches are limited by the budget.
 //!
 //! Checkers for the workloads of one kind are beside these workloads.
 
@@ -15,6 +15,7 @@ mod kafka;
 mod long_fork;
 mod monotonic;
 mod registry;
+mod revisions;
 mod sequential;
 mod session;
 mod set_full;
@@ -30,6 +31,7 @@ pub use kafka::Kafka;
 pub use long_fork::LongFork;
 pub use monotonic::Monotonic;
 pub use registry::PROPERTIES;
+pub use revisions::{EtcdRequests, GlobalRevision};
 pub use sequential::Sequential;
 pub use session::{Guarantee, SessionGuarantee};
 pub use set_full::SetFull;

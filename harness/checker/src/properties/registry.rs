@@ -3,8 +3,8 @@
 use ordalia_history::Value;
 
 use super::{
-    Bank, CausalReverse, Convergence, Counter, Guarantee, Kafka, LongFork, Monotonic, Sequential,
-    SessionGuarantee, SetFull, TotalQueue, UniqueIds, Watch,
+    Bank, CausalReverse, Convergence, Counter, EtcdRequests, GlobalRevision, Guarantee, Kafka, LongFork,
+    Monotonic, Sequential, SessionGuarantee, SetFull, TotalQueue, UniqueIds, Watch,
 };
 use crate::{Checker, CheckerInfo};
 
@@ -104,6 +104,16 @@ pub static PROPERTIES: &[CheckerInfo] = &[
         name: "watch",
         about: "a watch reports every change of its keys once and in order, and can be resumed from a revision",
         make: |_| Box::new(Watch),
+    },
+    CheckerInfo {
+        name: GlobalRevision::NAME,
+        about: "the revisions of all keys of a revision-register come from one counter, and follow real time",
+        make: |_| Box::new(GlobalRevision),
+    },
+    CheckerInfo {
+        name: EtcdRequests::NAME,
+        about: "the ranges and transactions in a report of etcd's robustness tests are linearizable",
+        make: |_| Box::new(EtcdRequests),
     },
 ];
 

@@ -2,6 +2,7 @@
 
 mod kafka;
 mod queues;
+mod requests;
 mod rising;
 mod watches;
 

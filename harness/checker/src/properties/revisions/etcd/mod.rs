@@ -1,0 +1,84 @@
+//! `etcd-requests`: the ranges and transactions in a report of etcd's robustness tests are linearizable.
+//!
+//! Source: the model in `tests/robustness` of etcd.
+//!
+//! Assumes: the argument and the result of each operation are the request and the response, as these tests write them. The
+//! store is empty at first and has the revision 1. Each change takes the next revision.
+//!
+//! Each response has the revision of the store. So the order of the requests is known: it must follow real time, and a replay
+//! in that order must give the same responses. A revision that no response claims must be the work of a request with an
+//! unknown outcome, or of the revocation of a lease. Only there is a search (`replay`).
+//!
+//! Not checked: watches, compactions, and whether a lease exists.
+
+mod messages;
+mod replay;
+mod requests;
+mod store;
+
+use requests::{Answered, Requests};
+
+use super::floors::{Floors, Shown};
+use crate::linearizable::BudgetTracker;
+use crate::wording::wrong;
+use crate::{Budget, Checker, Findings, Inputs, Judgement, View, message};
+
+/// Checks the requests in a report of etcd's robustness tests.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct EtcdRequests;
+
+impl EtcdRequests {
+    /// The name of the checker.
+    pub const NAME: &str = "etcd-requests";
+}
+
+impl Checker for EtcdRequests {
+    fn name(&self) -> &str {
+        Self::NAME
+    }
+
+    fn inputs(&self) -> Inputs {
+        Inputs { budget: true, ..Inputs::default() }
+    }
+
+    fn judge(&self, seen: &View<'_>, budget: &Budget) -> Judgement {
+        let mut findings = Findings::of(&["stale-revision", "wrong-response", "unexplained-revision"]);
+        // A request that cannot be read may have changed anything, so no other finding would be certain.
+        let requests = match Requests::read(&seen.operations) {
+            Ok(requests) => requests,
+            Err(why) => {
+                findings.unknown("unsupported", || why);
+                return findings.conclude();
+            }
+        };
+        if !requests.answered.iter().any(|answered| answered.revision > 1) {
+            findings.unknown("nothing", || "no response shows a change of the store");
+        }
+        let shown = requests.answered.iter().map(|one| Shown { revision: one.revision, by: one.operation });
+        let floors = Floors::new(shown.collect());
+        for answered in &requests.answered {
+            check_real_time(answered, &floors, &mut findings);
+        }
+        // The replay relies on the order of the revisions.
+        if findings.count("stale-revision") == 0 {
+            replay::check(&requests, &floors, &BudgetTracker::new(budget), &mut findings);
+        }
+        findings.detail("responses", requests.answered.len());
+        findings.conclude()
+    }
+}
+
+/// A response must have at least the revision of all that came before its request, and a change a higher one.
+fn check_real_time(answered: &Answered<'_>, floors: &Floors<'_>, findings: &mut Findings) {
+    let Some(floor) = floors.before(answered.operation) else {
+        return;
+    };
+    let revision = answered.revision;
+    if revision < floor.revision || answered.is_change && revision == floor.revision {
+        findings.broken("stale-revision", || {
+            let verb = if answered.is_change { "changed" } else { "saw" };
+            let operation = wrong(answered.operation);
+            message!("{} {verb} the store at revision {revision}, but {}", operation, floor.before_it())
+        });
+    }
+}

@@ -1,0 +1,160 @@
+//! Reads the operations of a report as requests. A range is a transaction of one step.
+
+use std::collections::BTreeSet;
+
+use ordalia_history::{Operation, Outcome, Value};
+use serde::de::DeserializeOwned;
+
+use super::messages::{Content, Delete, KeyValue, Put, Step, StepKind, Txn, TxnResponse};
+use crate::wording::event;
+use crate::{Message, message};
+
+#[derive(PartialEq)]
+pub(super) enum Request {
+    Txn(Txn),
+    /// The revocation of this lease, which deletes the keys that are attached to it.
+    Revoke(i64),
+}
+
+/// A request with its response.
+pub(super) struct Answered<'a> {
+    pub operation: &'a Operation,
+    pub request: Request,
+    pub response: TxnResponse,
+    /// The revision of the store after the request.
+    pub revision: u64,
+    /// The revision that the response is about. It is an earlier one for a range that asks for that.
+    pub seen_revision: u64,
+    /// Whether the response says that the store was changed. That of a revocation does not.
+    pub is_change: bool,
+}
+
+/// Equal requests with an unknown outcome. They can replace each other, so only the earliest unused one need be tried.
+pub(super) struct Crashed {
+    pub request: Request,
+    /// The indices of their invocations, in order.
+    pub invocations: Vec<u64>,
+}
+
+/// The requests that may have changed the store or have shown it.
+pub(super) struct Requests<'a> {
+    pub answered: Vec<Answered<'a>>,
+    pub crashed: Vec<Crashed>,
+}
+
+impl<'a> Requests<'a> {
+    /// # Errors
+    /// Fails at the first operation that is not understood. The message names its event.
+    pub fn read(operations: &'a [Operation]) -> Result<Self, Message> {
+        let mut answered = Vec::new();
+        let mut unanswered = Vec::new();
+        for operation in operations {
+            let unsupported = |why: String| {
+                message!("{}: this {} is not understood: {why}", event(operation.invoke_index), &operation.f)
+            };
+            let Some(request) = request(operation).map_err(unsupported)? else {
+                continue;
+            };
+            match operation.outcome {
+                Outcome::Ok => answered.push(Answered::new(operation, request).map_err(unsupported)?),
+                Outcome::Info if operation.f == "txn" || operation.f == "leaseRevoke" => {
+                    unanswered.push((request, operation.invoke_index));
+                }
+                Outcome::Info | Outcome::Fail => {}
+            }
+        }
+        let crashed = classes(unanswered, &answered);
+        Ok(Self { answered, crashed })
+    }
+}
+
+/// Reads a member of a request or of a response.
+fn member<T: DeserializeOwned>(message: &Value, name: &str) -> Result<T, String> {
+    T::deserialize(&message[name]).map_err(|error| format!("{name}: {error}"))
+}
+
+/// The request of an operation; `None` if neither it nor its response is about the keys.
+fn request(operation: &Operation) -> Result<Option<Request>, String> {
+    let input = &operation.input;
+    let request = match operation.f.as_str() {
+        "txn" => Request::Txn(member(input, "Txn")?),
+        "range" => {
+            let range = member(input, "Range")?;
+            let step = Step { kind: StepKind::Range, range, put: Put::default(), delete: Delete::default() };
+            Request::Txn(Txn { on_success: vec![step], ..Txn::default() })
+        }
+        // It shows only the revision.
+        "leaseGrant" => Request::Txn(Txn::default()),
+        "leaseRevoke" => Request::Revoke(member(&input["LeaseRevoke"], "LeaseID")?),
+        "compact" | "defragment" => return Ok(None),
+        _ => return Err("expected range, txn, leaseGrant, leaseRevoke, compact or defragment".to_owned()),
+    };
+    Ok(Some(request))
+}
+
+impl<'a> Answered<'a> {
+    fn new(operation: &'a Operation, request: Request) -> Result<Self, String> {
+        let output = &operation.output;
+        let response = match operation.f.as_str() {
+            "txn" => member(output, "Txn")?,
+            "range" => TxnResponse { failure: false, results: vec![member(output, "Range")?] },
+            _ => TxnResponse::default(),
+        };
+        let revision = member(output, "Revision")?;
+        if revision == 0 {
+            return Err("its response has no revision".to_owned());
+        }
+
+        let mut seen_revision = revision;
+        let mut is_change = false;
+        for (at, step) in steps(&request, &response).iter().enumerate() {
+            match (step.kind, response.results.get(at)) {
+                (StepKind::Put, _) => is_change = true,
+                (_, None) => return Err(format!("its step {} has no result", at + 1)),
+                (StepKind::Delete, Some(result)) => is_change |= result.deleted > 0,
+                (StepKind::Range, _) if step.range.revision == 0 => {}
+                (StepKind::Range, _) if operation.f == "range" => seen_revision = step.range.revision,
+                (StepKind::Range, _) => return Err("one of its steps reads an earlier revision".to_owned()),
+            }
+        }
+        Ok(Self { operation, request, response, revision, seen_revision, is_change })
+    }
+
+    /// The keys that the response shows, each with its value if that was asked for.
+    pub fn found(&self) -> Vec<(&KeyValue, Option<&Content>)> {
+        let mut all = Vec::new();
+        for (step, result) in steps(&self.request, &self.response).iter().zip(&self.response.results) {
+            for found in &result.found {
+                all.push((found, (!step.range.keys_only).then_some(&found.value)));
+            }
+        }
+        all
+    }
+}
+
+/// The steps that were executed, according to the response.
+fn steps<'r>(request: &'r Request, response: &TxnResponse) -> &'r [Step] {
+    match request {
+        Request::Txn(txn) => txn.branch(response.failure),
+        Request::Revoke(_) => &[],
+    }
+}
+
+/// Groups the requests with an unknown outcome. Values that nobody has seen make no difference, so they are forgotten first.
+fn classes(unanswered: Vec<(Request, u64)>, answered: &[Answered<'_>]) -> Vec<Crashed> {
+    let seen: BTreeSet<&Content> =
+        answered.iter().flat_map(Answered::found).filter_map(|found| found.1).collect();
+    let mut classes: Vec<Crashed> = Vec::new();
+    for (mut request, invocation) in unanswered {
+        if let Request::Txn(txn) = &mut request {
+            for step in txn.on_success.iter_mut().chain(&mut txn.on_failure) {
+                step.put.value.take_if(|value| !seen.contains(&*value));
+            }
+        }
+        match classes.iter_mut().find(|class| class.request == request) {
+            Some(class) => class.invocations.push(invocation),
+            None => classes.push(Crashed { request, invocations: vec![invocation] }),
+        }
+    }
+    classes
+}
