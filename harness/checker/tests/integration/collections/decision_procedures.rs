@@ -145,6 +145,16 @@ fn random_histories_of_queues_with_crashed_takes() {
     }
 }
 
+/// So are unordered queues, and nearly all stacks.
+#[test]
+fn random_histories_of_other_buffers_with_crashed_takes() {
+    let shape = |round| Shape { clients: 2 + round % 5, count: 4 + round % 6, domain: 0, crashes: 0.35 };
+    for tally in [random::<UnorderedQueue>(27, 1_500, shape), random::<Stack>(28, 1_500, shape)] {
+        assert!(tally.legal > 400 && tally.illegal > 100, "{tally:?}");
+        assert!(tally.abstained * 50 < tally.decided(), "{tally:?}");
+    }
+}
+
 /// All histories of two values of which one or both are taken, with crashed takes and one empty result.
 #[test]
 fn all_small_histories_of_queues_with_crashed_takes() {

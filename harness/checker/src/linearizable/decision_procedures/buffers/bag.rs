@@ -3,9 +3,11 @@
 //! Values do not affect each other, so each value is checked alone. If a value was put several times, its
 //! k-th take to complete is paired with its k-th put to be invoked: if this pairing fails, all pairings fail.
 //! Takes that found the queue empty need a time at which no value was certainly in it. For them each value is
-//! assumed to be in the queue as briefly as possible: put as late and taken as early as possible.
+//! assumed to be in the queue as briefly as possible: put as late and taken as early as possible. Crashed takes remove
+//! the values that are left then.
 
 use super::cover::free_moments;
+use super::crashed::assign_unordered;
 use super::pairs::{BYTES_PER_CALL, BufferHistory, NEVER, NO_CALL, Pair, Pairs};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task, ValueId};
 use crate::models::{BufferOp, UnorderedQueue};
@@ -44,7 +46,7 @@ fn judge(history: &BufferHistory<'_>) -> Decision {
     if let Err(decision) = history.qualify() {
         return decision;
     }
-    let (pairs, told_apart) = match history.pairs() {
+    let (mut pairs, told_apart) = match history.pairs() {
         Ok(pairs) => (pairs, true),
         Err(Decision::Abstain(_)) => match by_rank(history) {
             Ok(pairs) => (pairs, false),
@@ -52,7 +54,12 @@ fn judge(history: &BufferHistory<'_>) -> Decision {
         },
         Err(decision) => return decision,
     };
-    let moments = match free_moments(history, &pairs) {
+    let moments = if pairs.has_only_unknown_takes() {
+        assign_unordered(history, &mut pairs)
+    } else {
+        free_moments(history, &pairs)
+    };
+    let moments = match moments {
         Ok(moments) => moments,
         Err(Decision::Illegal { .. }) if !told_apart => {
             return Decision::Abstain("a value was added more than once, and an operation found nothing");

@@ -63,12 +63,37 @@ impl Loose {
 pub(super) fn assign(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
     let loose = Loose::of(pairs);
     let overtaken = overtaken(history, pairs, &loose)?;
-    let moments = moments(history, pairs, &loose)?;
-    let needed = moments.iter().map(|moment| loose.held(*moment)).fold(overtaken, usize::max);
-    for (at, (from, call)) in loose.pairs.iter().zip(&loose.takes).take(needed) {
-        let pair = &mut pairs.pairs[*at];
-        (pair.take, pair.take_from, pair.take_by) = (*call, *from, NEVER);
-        pair.narrow();
+    remove_loose(history, pairs, &loose, overtaken)
+}
+
+/// Like [`assign`], for an unordered queue. There a value must be gone only if the queue was found empty.
+///
+/// # Errors
+/// Fails if there are too few crashed takes, or they were invoked too late.
+pub(super) fn assign_unordered(history: &BufferHistory<'_>, pairs: &mut Pairs) -> Result<Vec<u64>, Decision> {
+    let loose = Loose::of(pairs);
+    remove_loose(history, pairs, &loose, 0)
+}
+
+/// For each take that found nothing, the first time at which a buffer of any kind may have been empty.
+///
+/// # Errors
+/// Fails if there is no such time for one of them.
+pub(super) fn empty_moments(history: &BufferHistory<'_>, pairs: &Pairs) -> Result<Vec<u64>, Decision> {
+    moments(history, pairs, &Loose::of(pairs))
+}
+
+/// Lets crashed takes remove at least so many loose values, and all that were put before the buffer was found empty.
+fn remove_loose(
+    history: &BufferHistory<'_>,
+    pairs: &mut Pairs,
+    loose: &Loose,
+    at_least: usize,
+) -> Result<Vec<u64>, Decision> {
+    let moments = moments(history, pairs, loose)?;
+    let needed = moments.iter().map(|moment| loose.held(*moment)).fold(at_least, usize::max);
+    for (at, take) in loose.pairs.iter().zip(&loose.takes).take(needed) {
+        pairs.pairs[*at].take_by_crashed(*take);
     }
     Ok(moments)
 }
@@ -118,6 +143,14 @@ fn moments(history: &BufferHistory<'_>, pairs: &Pairs, loose: &Loose) -> Result<
 }
 
 impl Pair {
+    /// Lets a crashed take, given by its invocation and its call, remove the value.
+    pub(super) fn take_by_crashed(&mut self, (from, call): (u64, u32)) {
+        self.take = call;
+        self.take_from = from;
+        self.take_by = NEVER;
+        self.narrow();
+    }
+
     /// Whether the value of this pair was taken by a crashed take whose result is unknown.
     pub(super) fn is_taken_unknown(&self, pairs: &Pairs) -> bool {
         self.take != NO_CALL && pairs.unknown_takes.iter().any(|(_, call)| *call == self.take)

@@ -8,13 +8,14 @@
 //!   the put took effect before the end of the take.
 //! - Between the end of its put and the start of its take, a value was certainly in the buffer. A take that
 //!   found nothing needs a time at which no value was.
-//! - Crashed takes are ignored, except for queues: there each gets a value (`crashed`). If the history is
-//!   legal without them, they took no effect. If it is illegal because of values that completed takes
-//!   removed, they do not matter either. All other cases are left to a search.
+//! - Crashed takes get the values that must be gone and that no completed take has removed: those of a queue in
+//!   `crashed`, and those of a stack in `crashed_pops`. If the history is illegal because of values that completed takes
+//!   removed, crashed takes do not matter. All other cases are left to a search.
 
 mod bag;
 mod cover;
 mod crashed;
+mod crashed_pops;
 mod pairs;
 mod queue;
 mod stack;

@@ -57,6 +57,13 @@ pub(super) struct Pairs {
     pub(super) named_takes: bool,
 }
 
+impl Pairs {
+    /// Whether there are crashed takes, and each of them may have removed any value.
+    pub(super) fn has_only_unknown_takes(&self) -> bool {
+        !self.unknown_takes.is_empty() && !self.named_takes
+    }
+}
+
 /// An upper estimate of the memory for each call, in bytes.
 pub(super) const BYTES_PER_CALL: usize = 3 * size_of::<Pair>();
 

@@ -53,10 +53,10 @@ fn judge(history: &BufferHistory<'_>) -> Decision {
         Ok(pairs) => pairs,
         Err(decision) => return decision,
     };
-    let moments = if pairs.unknown_takes.is_empty() || pairs.named_takes {
-        free_moments(history, &pairs)
-    } else {
+    let moments = if pairs.has_only_unknown_takes() {
         assign(history, &mut pairs)
+    } else {
+        free_moments(history, &pairs)
     };
     let moments = match moments {
         Ok(moments) => moments,

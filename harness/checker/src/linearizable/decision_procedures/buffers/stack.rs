@@ -15,7 +15,8 @@
 //! pushed early enough to be at the bottom.
 
 use super::cover::free_moments;
-use super::pairs::{BYTES_PER_CALL, BufferHistory, NO_CALL, Pair};
+use super::crashed_pops;
+use super::pairs::{BYTES_PER_CALL, BufferHistory, Empty, NO_CALL, Pair};
 use super::trees::{Coverage, Greatest};
 use crate::linearizable::{BudgetTracker, Decision, DecisionProcedure, Limit, Task};
 use crate::models::Stack;
@@ -34,7 +35,7 @@ impl DecisionProcedure<Stack> for StackRules {
         let mut reservation = tracker.reservation();
         reservation.charge(task.calls.len().saturating_mul(BYTES_PER_CALL))?;
         let initial = task.init.to_vec();
-        let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls });
+        let decision = judge(&BufferHistory { initial: &initial, calls: &task.calls }, tracker)?;
         if !matches!(decision, Decision::Abstain(_)) {
             tracker.advance(task.completed() as u64);
         }
@@ -49,30 +50,41 @@ struct Placed {
     call: u32,
 }
 
-fn judge(history: &BufferHistory<'_>) -> Decision {
-    let mut pairs = match history.pairs() {
+fn judge(history: &BufferHistory<'_>, tracker: &BudgetTracker) -> Result<Decision, Limit> {
+    let pairs = match history.pairs() {
         Ok(pairs) => pairs,
-        Err(decision) => return decision,
+        Err(decision) => return Ok(decision),
     };
+    if pairs.has_only_unknown_takes() {
+        return crashed_pops::judge(history, &pairs, tracker);
+    }
     let moments = match free_moments(history, &pairs) {
         Ok(moments) => moments,
-        Err(decision) => return decision,
+        Err(decision) => return Ok(decision),
     };
+    Ok(match arrange(&pairs.pairs, &pairs.empties, &moments) {
+        Ok(order) => Decision::Legal { order },
+        Err(core) if pairs.crashed_takes && !core.iter().all(Pair::is_taken) => {
+            Decision::Abstain("a crashed operation may have removed a value")
+        }
+        Err(core) => history.illegal(&core.iter().map(|pair| pair.value).collect::<Vec<_>>(), &[]),
+    })
+}
+
+/// The calls in a legal order. Each pop that found nothing has a moment at which the stack may have been empty.
+///
+/// # Errors
+/// Fails with some values that have no legal order even without the others.
+pub(super) fn arrange(pairs: &[Pair], empties: &[Empty], moments: &[u64]) -> Result<Vec<usize>, Vec<Pair>> {
     let (mut certain, passing): (Vec<Pair>, Vec<Pair>) =
-        pairs.pairs.drain(..).partition(|pair| pair.put_by < pair.take_from);
+        pairs.iter().partition(|pair| pair.put_by < pair.take_from);
     certain.sort_unstable_by_key(|pair| pair.put_by);
     let mut empties: Vec<Placed> =
-        pairs.empties.iter().zip(moments).map(|(empty, from)| Placed { from, call: empty.call }).collect();
+        empties.iter().zip(moments).map(|(empty, from)| Placed { from: *from, call: empty.call }).collect();
     empties.sort_unstable_by_key(|empty| empty.from);
     match Nesting::new(&certain).unfold(&empties) {
-        Ok(nested) => Decision::Legal { order: merge(&nested, passing) },
-        Err(core) => {
-            let core = core.into_iter().map(|at| &certain[at]);
-            if pairs.crashed_takes && !core.clone().all(Pair::is_taken) {
-                return Decision::Abstain("a crashed operation may have removed a value");
-            }
-            history.illegal(&core.map(|pair| pair.value).collect::<Vec<_>>(), &[])
-        }
+        Ok(nested) => Ok(merge(&nested, passing)),
+        Err(core) => Err(core.into_iter().map(|at| certain[at]).collect()),
     }
 }
 
