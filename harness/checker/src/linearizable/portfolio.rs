@@ -3,6 +3,7 @@
 //! Each search is hopeless on some histories that another decides at once. So they run in rounds, each with a limit on its
 //! steps that grows from round to round. The time is then within a constant factor of that of the best search.
 
+use super::algorithm::peak_concurrency;
 use super::locate::{Suspicion, locate, unexplained};
 use super::rounds::{Rounds, Turn};
 use super::{
@@ -67,7 +68,31 @@ impl<M: Model> Round<'_, M> {
         {
             return Some(decided);
         }
-        self.search(Turn::DepthFirst, reduced.as_ref())
+        self.search(Turn::DepthFirst, reduced.as_ref()).or_else(|| self.recent(reduced.as_ref()))
+    }
+
+    /// The depth-first search that forgets crashed calls after a while. It decides only legal histories.
+    fn recent(&mut self, reduced: Option<&M>) -> Option<Decided<M>> {
+        let Self { model, task, tracker, .. } = *self;
+        if task.completed() == task.calls.len() {
+            return None;
+        }
+        let effort = self.rounds.begin(Turn::Recent, tracker)?;
+        let completed = task.calls.iter().filter(|call| call.complete.is_some());
+        let concurrency = peak_concurrency(&mut completed.map(|call| call.with(())));
+        let limit = loop {
+            let horizon = self.rounds.horizon(concurrency);
+            if horizon as usize >= 2 * task.completed() {
+                break Limit::NotApplicable("all crashed calls are recent");
+            }
+            match Wgl::with_horizon(reduced.unwrap_or(model), task, &effort, Some(horizon)) {
+                legal @ Finding::Linearizable { .. } => return Some((legal, "wgl-recent")),
+                Finding::NotLinearizable(_) => self.rounds.widen(),
+                Finding::Exhausted { limit, .. } => break limit,
+            }
+        };
+        self.rounds.stop(Turn::Recent, limit, &effort, None);
+        None
     }
 
     fn without_search(&mut self) -> Option<Decided<M>> {

@@ -15,6 +15,8 @@ pub(super) enum Turn {
     Guided,
     Frontier,
     DepthFirst,
+    /// The depth-first search that tries only recent crashed calls.
+    Recent,
 }
 
 /// The state of one key between two calls of [`Algorithm::attempt`](super::Algorithm::attempt).
@@ -23,9 +25,11 @@ pub struct Rounds {
     /// The number of rounds that have ended.
     ended: u32,
     /// For each search, the limit at which it last stopped.
-    stopped: [Option<Limit>; 3],
+    stopped: [Option<Limit>; 4],
     /// How often an algorithm has run out of memory.
     shortages: u32,
+    /// How often the horizon of crashed calls has been too short for a legal order.
+    widenings: u32,
     /// The most completed calls that a search has placed.
     placed: usize,
     /// Where the frontier search came furthest.
@@ -39,7 +43,8 @@ impl Rounds {
 
     /// The steps that a search has in this round.
     pub(super) fn allowance(&self, turn: Turn) -> Allowance {
-        let share = if turn == Turn::DepthFirst && !self.is_first() { 1 } else { 4 };
+        let is_depth_first = matches!(turn, Turn::DepthFirst | Turn::Recent);
+        let share = if is_depth_first && !self.is_first() { 1 } else { 4 };
         FIRST.times(GROWTH.saturating_pow(self.ended)).times(share)
     }
 
@@ -56,6 +61,18 @@ impl Rounds {
         self.stopped[turn as usize] = Some(limit);
         self.placed = self.placed.max(effort.placed());
         self.at = self.at.into_iter().chain(at).max_by_key(|at| at.event);
+    }
+
+    /// The number of events for which a crashed call counts as recent, if so many calls complete concurrently.
+    pub(super) fn horizon(&self, concurrency: usize) -> u32 {
+        // A call is open for about two events of each client. Slow ones take several times as long.
+        let first = u32::try_from(8 * concurrency.max(1)).unwrap_or(u32::MAX);
+        first.saturating_mul(2_u32.saturating_pow(self.widenings))
+    }
+
+    /// Doubles the horizon.
+    pub(super) fn widen(&mut self) {
+        self.widenings += 1;
     }
 
     /// Notes a limit that an algorithm has reached.

@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::hash::Hash;
+use std::ops::Range;
 
 use crate::linearizable::Call;
 
@@ -13,6 +14,8 @@ pub(super) struct Crashed {
     /// Which calls are used, by crash number.
     words: Vec<u64>,
     used: usize,
+    /// For how many entries of the timeline after its invocation a call can be placed; `None` for all.
+    horizon: Option<u32>,
 }
 
 /// A class of identical crashed calls.
@@ -38,23 +41,35 @@ impl Crashed {
     pub(super) const BYTES_PER_CALL: usize = 2 * size_of::<Member>() + 2 * size_of::<Class>() + 2 * 24;
 
     /// Sorts the calls into classes. Each call comes with its position in the task, and the last entry before
-    /// it.
-    pub(super) fn new<Op: Eq + Hash>(calls: &[(usize, &Call<Op>)], opened: &[u32]) -> Self {
+    /// it. With a horizon, identical calls cannot replace each other, so each is a class of its own.
+    pub(super) fn new<Op: Eq + Hash>(
+        calls: &[(usize, &Call<Op>)],
+        opened: &[u32],
+        horizon: Option<u32>,
+    ) -> Self {
         let mut class_of: HashMap<&Op, usize> = HashMap::new();
         let mut classes: Vec<Class> = Vec::new();
         for (number, ((call, what), opened)) in calls.iter().zip(opened).enumerate() {
-            let class = *class_of.entry(&what.op).or_insert(classes.len());
+            let class = match horizon {
+                None => *class_of.entry(&what.op).or_insert(classes.len()),
+                Some(_) => classes.len(),
+            };
             if class == classes.len() {
                 classes.push(Class::default());
             }
             classes[class].members.push(Member { call: *call, number, opened: *opened });
         }
-        Self { classes, words: vec![0; calls.len().div_ceil(64)], used: 0 }
+        Self { classes, words: vec![0; calls.len().div_ceil(64)], used: 0, horizon }
     }
 
-    /// The number of classes.
-    pub(super) fn classes(&self) -> usize {
-        self.classes.len()
+    /// The classes that may have a call to place before that entry.
+    pub(super) fn classes(&self, frontier: u32) -> Range<usize> {
+        let Some(horizon) = self.horizon else {
+            return 0..self.classes.len();
+        };
+        let opened_before =
+            |entry: u32| self.classes.partition_point(|class| class.members[0].opened < entry);
+        opened_before(frontier.saturating_sub(horizon))..opened_before(frontier)
     }
 
     /// The next unused call of a class, if it was invoked before that entry.

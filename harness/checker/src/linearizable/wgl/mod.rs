@@ -16,6 +16,10 @@
 //!   if it has no effect, or if the next call has the same result and effect without it. An order with the
 //!   fewest crashed calls has no such call.
 //!
+//! Most crashed calls take effect soon or never. So a second form of the search has a *horizon*: it forgets a crashed call some
+//! time after its invocation. A dead end then costs the subsets of a few crashed calls, and not of all. That form can find an
+//! order, but it cannot prove that there is none.
+//!
 //! Not included: dominance between configurations, and the frontier search, whose cost is linear in the
 //! length of the history.
 
@@ -51,8 +55,19 @@ impl<M: Model> Algorithm<M> for Wgl {
 impl Wgl {
     /// Searches until the steps run out.
     pub(super) fn within<M: Model>(model: &M, task: &Task<M>, effort: &Effort<'_>) -> Finding<M::State> {
+        Self::with_horizon(model, task, effort, None)
+    }
+
+    /// Searches for an order in which each crashed call takes effect within so many events of its invocation, or never. If it
+    /// finds none, the history may be legal all the same.
+    pub(super) fn with_horizon<M: Model>(
+        model: &M,
+        task: &Task<M>,
+        effort: &Effort<'_>,
+        horizon: Option<u32>,
+    ) -> Finding<M::State> {
         let exhausted = |limit, placed| Finding::Exhausted { limit, placed, at: None };
-        match Search::begin(model, task, effort) {
+        match Search::begin(model, task, effort, horizon) {
             Err(limit) => exhausted(limit, 0),
             Ok(mut search) => match search.run() {
                 Ok(finding) => finding,
@@ -135,7 +150,12 @@ struct Search<'a, M: Model> {
 }
 
 impl<'a, M: Model> Search<'a, M> {
-    fn begin(model: &'a M, task: &'a Task<M>, effort: &'a Effort<'a>) -> Result<Self, Limit> {
+    fn begin(
+        model: &'a M,
+        task: &'a Task<M>,
+        effort: &'a Effort<'a>,
+        horizon: Option<u32>,
+    ) -> Result<Self, Limit> {
         effort.tracker().check_time()?;
         let mut seen = Seen::new(effort.tracker());
         let per_call = size_of::<Frame<M::State>>() + 2 * size_of::<M::Op>() + 64;
@@ -157,7 +177,7 @@ impl<'a, M: Model> Search<'a, M> {
             effort,
             identity: identities(task),
             timeline,
-            crashed: Crashed::new(&open, &opened),
+            crashed: Crashed::new(&open, &opened, horizon),
             placed: Placed::new(completed.len()),
             completed,
             state: task.init.clone(),
@@ -203,7 +223,7 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     fn spend(&self) -> Result<(), Limit> {
-        self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes() / 4)
+        self.effort.spend(STEPS_PER_CHOICE + self.concurrent + self.crashed.classes(self.frontier).len() / 4)
     }
 
     /// Places all observations that are legal now, and finds the frontier.
@@ -241,7 +261,8 @@ impl<'a, M: Model> Search<'a, M> {
                 None => 0,
             },
         };
-        (first_class..self.crashed.classes()).find_map(|class| self.try_crashed(class))
+        let classes = self.crashed.classes(self.frontier);
+        (first_class.max(classes.start)..classes.end).find_map(|class| self.try_crashed(class))
     }
 
     fn next_completed(&self, mut at: u32) -> Option<Choice<M::State>> {
