@@ -1,7 +1,7 @@
 //! A counter with add, increment, decrement and read.
 //!
 //! `add` is invoked with the number to add, which may be negative. `increment` and `decrement` add and
-//! subtract 1, or the number that they are invoked with. `read` completes with the value. Numbers are 64-bit
+//! subtract 1, or the number that they are invoked with. `read` completes with the value, or with nil for 0. Numbers are 64-bit
 //! integers; sums may be larger.
 //!
 //! A change may complete with the value of the counter *after* it. If it completes with its own argument,
@@ -13,7 +13,8 @@ use super::words::ParseContext;
 use crate::Checker;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
 use crate::linearizable::{
-    CounterRules, DecisionProcedure, Dependency, Linearizable, Model, Parsed, Reachable, Unsupported, Values,
+    CounterRules, DecisionProcedure, Dependency, Guide, Limit, Linearizable, MemoryReservation, Model,
+    Parsed, Reachable, Task, Unsupported, Values, guides,
 };
 
 /// The entry of the model `counter` in the list of models.
@@ -154,6 +155,8 @@ impl Model for Counter {
             },
             None if operation.f != "read" => return Err(context.name("add, increment, decrement or read")),
             None if operation.outcome != Outcome::Ok => return Ok(Parsed::Ignored),
+            // A counter that does not exist yet reads as nil.
+            None if operation.output.is_null() => CounterOp::Read(0),
             None => CounterOp::Read(number(&operation.output)?),
         };
         Ok(Parsed::update(op, operation.outcome))
@@ -188,6 +191,14 @@ impl Model for Counter {
 
     fn decision_procedures(&self) -> Vec<Box<dyn DecisionProcedure<Self>>> {
         vec![Box::new(CounterRules)]
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_counter(task, reservation)
     }
 
     fn state_after(&self, op: &CounterOp) -> Option<i128> {

@@ -14,7 +14,10 @@ use serde_json::Map;
 
 use super::value_set::ValueSet;
 use crate::linearizable::model_info::{ModelError, ModelInfo, checker};
-use crate::linearizable::{Dependency, Model, Parsed, Reachable, Unsupported, ValueId, Values};
+use crate::linearizable::{
+    Dependency, Guide, Limit, MemoryReservation, Model, Parsed, Reachable, Task, Unsupported, ValueId,
+    Values, guides,
+};
 
 /// The entry of the model `multi-register` in the list of models.
 pub(super) const INFO: ModelInfo = ModelInfo {
@@ -239,6 +242,14 @@ impl Model for MultiRegister {
     /// so whole groups of such pairs can be left out.
     fn dependency(&self, op: &Transaction) -> Dependency {
         Dependency::Values(op.iter().map(|step| step.pair).collect())
+    }
+
+    fn guide(
+        &self,
+        task: &Task<Self>,
+        reservation: &mut MemoryReservation<'_>,
+    ) -> Result<Box<dyn Guide>, Limit> {
+        guides::of_multi_register(task, reservation)
     }
 
     fn renumber(&self, state: &Registers, new: &mut dyn FnMut(ValueId) -> ValueId) -> Option<Registers> {

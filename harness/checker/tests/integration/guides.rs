@@ -6,9 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ordalia_checker::linearizable::{
-    Allowance, BudgetTracker, Effort, Finding, Frontier, Guided, LinearizabilityChecker, Model, Task,
+    Algorithm, Allowance, Auto, BudgetTracker, Effort, Finding, Frontier, Guided, LinearizabilityChecker,
+    Model, Task,
 };
-use ordalia_checker::models::{FifoQueue, Kv, Register, Set};
+use ordalia_checker::models::{Counter, FifoQueue, Kv, MultiRegister, Register, Set, Stack, UnorderedQueue};
 use ordalia_checker::{Budget, History, Linearizable, Progress, Verdict};
 use ordalia_history::{Operation, Outcome};
 use rand::{RngExt, SeedableRng};
@@ -16,7 +17,7 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
 use crate::support::objects::{
-    Answer, Cell, Elements, End, Entry, Line, Maker, Object, flip, simulate, task,
+    Answer, Cell, Elements, End, Entry, Line, Maker, Object, Pair, flip, simulate, task,
 };
 use crate::support::{oracle, replay, search};
 
@@ -80,9 +81,8 @@ fn compare<M: Model>(model: &M, task: &Task<M>, tally: &mut Tally) {
     }
 }
 
-/// Compares random histories with modified results. The guide must order almost all that are legal, and find a contradiction
-/// in most others.
-fn random<M: Model>(model: &M, make: Maker) -> Tally {
+/// Compares random histories with modified results.
+fn compare_random<M: Model>(model: &M, make: Maker) -> Tally {
     let mut tally = Tally::default();
     for round in 0..std::env::var("ORDALIA_SOAK").map_or(1_500, |rounds| rounds.parse().unwrap()) {
         let rng = &mut ChaCha8Rng::seed_from_u64(round);
@@ -97,6 +97,12 @@ fn random<M: Model>(model: &M, make: Maker) -> Tally {
         }
         compare(model, &task, &mut tally);
     }
+    tally
+}
+
+/// Compares random histories. The guide must order almost all that are legal, and find a contradiction in most others.
+fn random<M: Model>(model: &M, make: Maker) -> Tally {
+    let tally = compare_random(model, make);
     assert!(
         tally.ordered * 100 >= tally.legal * 98 && tally.contradicted * 4 >= tally.illegal * 3,
         "{tally:?}"
@@ -133,6 +139,57 @@ fn queues_agree_with_brute_force_and_are_all_decided() {
     for tally in [random(&FifoQueue::new(Vec::new()), QUEUE), filled] {
         assert_eq!((tally.ordered, tally.refuted), (tally.legal, tally.illegal));
     }
+}
+
+#[test]
+fn the_bounds_of_counters_agree_with_brute_force() {
+    let tally = compare_random(&Counter::new(0), || Box::<crate::support::objects::Tally>::default());
+    assert!(tally.illegal > 100 && tally.contradicted * 4 >= tally.illegal * 3, "{tally:?}");
+}
+
+#[test]
+fn several_registers_agree_with_brute_force() {
+    let tally = compare_random(&MultiRegister::default(), || Box::<Pair>::default());
+    assert!(tally.ordered > 1_000 && tally.refuted > 400, "{tally:?}");
+}
+
+/// The algorithm that finds an order for a history with many crashes. Memory is too short for a search that goes astray.
+fn decider_of_legal<M: Model>(model: &M, make: Maker, clients: usize, domain: i64) -> &'static str {
+    let operations = simulate(&mut ChaCha8Rng::seed_from_u64(1), make().as_mut(), clients, 600, domain);
+    let task = task(model, &operations);
+    let tracker = BudgetTracker::new(&Budget { time: Duration::MAX, memory_bytes: 1 << 22 });
+    let (Finding::Linearizable { order }, algorithm) = Auto.decide(model, &task, &tracker) else {
+        panic!("{} is not decided", model.name())
+    };
+    replay(model, &task, &order);
+    algorithm
+}
+
+/// So many values that each is written once.
+const UNIQUE: i64 = 1 << 40;
+
+#[test]
+fn a_stack_with_crashed_pops_needs_no_search() {
+    assert_eq!(
+        decider_of_legal(&Stack::new(Vec::new()), || Box::new(Line::new(End::Back)), 30, UNIQUE),
+        "stack"
+    );
+}
+
+#[test]
+fn an_unordered_queue_with_crashed_takes_needs_no_search() {
+    let make: Maker = || Box::new(Line::new(End::Anywhere));
+    assert_eq!(decider_of_legal(&UnorderedQueue::new(Vec::new()), make, 30, UNIQUE), "bag");
+}
+
+#[test]
+fn the_crashed_transactions_on_several_registers_are_settled() {
+    assert_eq!(decider_of_legal(&MultiRegister::default(), || Box::<Pair>::default(), 5, UNIQUE), "guided");
+}
+
+#[test]
+fn a_search_that_forgets_old_crashed_calls_orders_what_the_others_cannot() {
+    assert_eq!(decider_of_legal(&MultiRegister::default(), || Box::<Pair>::default(), 5, 20), "wgl-recent");
 }
 
 /// An object after some operations.

@@ -5,11 +5,15 @@
 //! search finds, if it knows what the calls need.
 
 mod cells;
+mod counter;
 mod kv;
+mod multi_register;
 mod queue;
 
 pub(crate) use cells::{of_register, of_set};
+pub(crate) use counter::of_counter;
 pub(crate) use kv::{observed_strings, of_kv};
+pub(crate) use multi_register::of_multi_register;
 pub(crate) use queue::of_queue;
 
 use super::{BudgetTracker, Effort, Limit};

@@ -1,0 +1,105 @@
+//! Settles the crashed transactions on several registers before the search, which would try all subsets of them.
+//!
+//! - A crashed transaction is left out if no transaction reads a value that it writes. No read depends on it in any order.
+//! - It must have taken effect if a completed transaction reads a value that only it writes, and that before the reader
+//!   completed.
+//!
+//! The history is legal if and only if the settled one is. With unique values, no crashed transaction remains.
+
+use foldhash::HashMap;
+
+use super::{Guide, Guided, reserve};
+use crate::linearizable::{
+    BudgetTracker, Call, Effort, Finding, Limit, MemoryReservation, Task, ValueId, Wgl,
+};
+use crate::models::{MultiRegister, Transaction};
+
+/// What the transactions have done with one value of one register.
+#[derive(Default)]
+struct Uses {
+    writes: usize,
+    is_read: bool,
+    /// The first completion of a transaction that has read it.
+    first_read: Option<u64>,
+}
+
+/// The history without the crashed transactions that cannot matter.
+struct Settled {
+    task: Task<MultiRegister>,
+    /// For each of its calls, the position in the whole history.
+    positions: Vec<usize>,
+}
+
+/// The guide for several registers. It has only a search.
+pub(crate) fn of_multi_register(
+    task: &Task<MultiRegister>,
+    reservation: &mut MemoryReservation<'_>,
+) -> Result<Box<dyn Guide>, Limit> {
+    reserve(task.calls.iter().map(|call| call.op.len()).sum(), reservation)?;
+    let uses = uses(task);
+    let mut settled =
+        Settled { task: Task { init: task.init.clone(), calls: Vec::new() }, positions: Vec::new() };
+    for (position, call) in task.calls.iter().enumerate() {
+        let is_read = call.op.iter().any(|step| step.writes && uses[&step.pair].is_read);
+        if call.complete.is_some() || is_read {
+            let complete = call.complete.or_else(|| deadline(task, call, &uses));
+            settled.task.calls.push(Call { complete, ..call.clone() });
+            settled.positions.push(position);
+        }
+    }
+    Ok(Box::new(settled))
+}
+
+/// The uses of each pair of a register and a value.
+fn uses(task: &Task<MultiRegister>) -> HashMap<ValueId, Uses> {
+    let mut all: HashMap<ValueId, Uses> = HashMap::default();
+    for call in &task.calls {
+        for step in call.op.iter() {
+            let uses = all.entry(step.pair).or_default();
+            if step.writes {
+                uses.writes += 1;
+            } else {
+                uses.is_read = true;
+                uses.first_read = uses.first_read.into_iter().chain(call.complete).min();
+            }
+        }
+    }
+    all
+}
+
+/// The event by which a crashed transaction must have taken effect, if a read shows that.
+fn deadline(
+    task: &Task<MultiRegister>,
+    call: &Call<Transaction>,
+    uses: &HashMap<ValueId, Uses>,
+) -> Option<u64> {
+    let mut deadline = None;
+    for step in call.op.iter().filter(|step| step.writes) {
+        let is_initial = step.value == ValueId::NIL || task.init.contains(&(step.register, step.value));
+        let uses = &uses[&step.pair];
+        if uses.writes == 1 && !is_initial {
+            deadline = deadline.into_iter().chain(uses.first_read).min();
+        }
+    }
+    // An earlier read is a violation, which the search finds.
+    deadline.filter(|deadline| *deadline > call.invoke)
+}
+
+impl Guide for Settled {
+    fn contradiction(&self, _: &BudgetTracker) -> Result<Option<u64>, Limit> {
+        Ok(None)
+    }
+
+    fn search(&self, effort: &Effort<'_>) -> Result<Guided, Limit> {
+        // A step does not depend on the initial values of the model.
+        match Wgl::within(&MultiRegister::default(), &self.task, effort) {
+            Finding::Linearizable { order } => {
+                Ok(Guided::Legal { order: order.into_iter().map(|call| self.positions[call]).collect() })
+            }
+            Finding::NotLinearizable(found) => {
+                Ok(Guided::Illegal { near: self.task.calls[found.stuck].complete.unwrap_or(u64::MAX) })
+            }
+            Finding::Exhausted { limit, .. } => Err(limit),
+        }
+    }
+}
