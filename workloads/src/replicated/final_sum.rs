@@ -38,12 +38,12 @@ impl Checker for FinalSum {
         };
         for (node, read) in &last {
             let (value, agreed_value) = (&read.output, &agreed.output);
-            if !whole(value).is_some_and(|value| sums.contains(&value)) {
+            if !counted(value).is_some_and(|value| sums.contains(&value)) {
                 findings.broken("wrong-sum", || {
                     let read = events(read).with([wrong(read), found(value)]);
                     message!("at the end the counter of {node} is {value}, but the additions give {}; each must count exactly once{}", text(&sums), read)
                 });
-            } else if whole(value) != whole(agreed_value) {
+            } else if counted(value) != counted(agreed_value) {
                 findings.broken("diverged", || {
                     let nodes = [read, agreed].into_iter().filter_map(|read| read.node.as_deref()).map(wording::node);
                     message!("at the end the counter of {node} is {value} and that of {first} is {agreed_value}; all copies must converge").with(nodes).with([found(value), expected(agreed_value)])
@@ -88,4 +88,9 @@ fn text(sums: &BTreeSet<i64>) -> String {
 /// Reads an integer, also from a float without a fraction: some languages print 223 as 223.0.
 fn whole(value: &ordalia_history::Value) -> Option<i64> {
     value.as_i64().or(value.as_f64().filter(|number| number.fract() == 0.0).map(|number| number as i64))
+}
+
+/// The value that a read shows. A counter that does not exist yet reads as nil.
+fn counted(value: &ordalia_history::Value) -> Option<i64> {
+    if value.is_null() { Some(0) } else { whole(value) }
 }

@@ -1,7 +1,8 @@
 //! A set with add and read, and optionally remove and contains.
 //!
 //! `add` and `remove` are invoked with the element. They succeed even if the element is already in the set,
-//! or is not in it. `read` completes with the list of all elements, in any order; duplicates are ignored.
+//! or is not in it. `read` completes with the list of all elements, in any order; duplicates are ignored,
+//! and nil is the empty list.
 //! `contains` is invoked with the element, and completes with `[element, true]` or `[element, false]`.
 
 use std::hash::{Hash, Hasher};
@@ -110,7 +111,12 @@ impl Set {
 /// The elements that a read returned.
 fn parse_read(operation: &Operation, values: &mut Values) -> Result<Parsed<SetOp>, Unsupported> {
     let context = ParseContext { model: "set", operation };
-    let list = operation.output.as_array().ok_or_else(|| context.output("a list of elements"))?;
+    let list = match &operation.output {
+        Value::Array(list) => list.as_slice(),
+        // A set that does not exist yet reads as nil.
+        Value::Null => &[],
+        _ => return Err(context.output("a list of elements")),
+    };
     let elements = list.iter().map(|element| values.intern(element)).collect();
     Ok(Parsed::Required(SetOp::Read(Elements::new(elements))))
 }

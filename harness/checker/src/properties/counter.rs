@@ -3,7 +3,7 @@
 //! Source: Jepsen's `checker/counter`.
 //!
 //! Assumes: `add` with an integer (which may be negative); `increment` and `decrement` by one, or by their
-//! argument; `read` completes with the value. The other operations may also complete with the value after
+//! argument; `read` completes with the value, or with nil for 0. The other operations may also complete with the value after
 //! them. Each key is checked alone.
 //!
 //! The lower bound of a read is the sum of all additions that were acknowledged before its invocation, minus
@@ -174,6 +174,8 @@ fn part(operation: &Operation) -> Result<Parsed, Message> {
         Some(_) if operation.outcome == Outcome::Fail => Ok(Parsed::Ignored),
         Some(delta) => Ok(Parsed::Counted(delta, returned(operation).map(sum).transpose()?)),
         None if f != "read" => Err(message!("add, increment, decrement or read, found {f:?}")),
+        // A counter that does not exist yet reads as nil.
+        None if ok && operation.output.is_null() => Ok(Parsed::Counted(0, Some(0))),
         None if ok => Ok(Parsed::Counted(0, Some(sum(&operation.output)?))),
         None => Ok(Parsed::Ignored),
     }
