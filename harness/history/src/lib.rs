@@ -26,6 +26,7 @@ pub mod jsonl;
 mod lines;
 mod micro_ops;
 mod name;
+mod nil_reads;
 mod numbering;
 pub mod numbers;
 mod operation;

@@ -6,7 +6,7 @@ use std::ops::BitOr;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::settings::{Import, Keys};
+use super::settings::{Import, Keys, RESULT};
 use super::words::text;
 use crate::{Event, EventType, PackedEvents, Process, Recorded, Setting};
 
@@ -33,6 +33,26 @@ impl<'a> Effects<'a> {
             has_coerced: Cell::new(false),
             has_nil: Cell::new(false),
         }
+    }
+
+    /// The settings that are applied.
+    pub fn import(&self) -> &'a Import {
+        self.import
+    }
+
+    /// The name that the user has given to an operation.
+    pub fn renamed(&self, f: &Value) -> Option<&'a str> {
+        if self.renames.is_empty() {
+            return None;
+        }
+        let at = self.rename(&text(f), false)?;
+        self.renames[at].1.set(true);
+        Some(&self.import.renames[at].1)
+    }
+
+    /// Whether the user has said that the results of the operations with this name do not matter.
+    fn ignores_result(&self, f: &str) -> bool {
+        self.import.ignored.iter().any(|name| name.strip_suffix(RESULT) == Some(f))
     }
 
     /// Whether some rename gives a word for an outcome its meaning.
@@ -77,6 +97,9 @@ impl<'a> Effects<'a> {
         if self.import.keys == Keys::Plain && is_tuple(event) {
             split_key(event);
             self.has_split.set(true);
+        }
+        if event.kind == EventType::Ok && self.ignores_result(&event.f) {
+            event.value = Value::Null;
         }
         if !self.renames.is_empty() && event.f == "txn" {
             event.value.as_array_mut().into_iter().flatten().for_each(|step| self.rename_step(step));

@@ -1,7 +1,7 @@
 //! The fields of a file: which of ours each one is, whether it was used, and whether an ignored one may matter.
 //!
-//! A field that is ignored although it has the outcome or the key leads to a wrong verdict. So such a file is refused until
-//! the user maps or ignores the field.
+//! A field that is ignored although it has the outcome, the key, an argument or a result leads to a wrong verdict. So such
+//! a file is refused until the user maps or ignores the field.
 
 use std::hash::BuildHasher;
 
@@ -10,8 +10,9 @@ use foldhash::{HashMap, HashSet};
 use serde_json::Value;
 
 use super::fields::{FIELDS, Field};
-use super::settings::Import;
-use super::words::{Suggests, folded, is_failure, kind, text};
+use super::settings::{Import, RESULT};
+use super::unused_data::UnusedData;
+use super::words::{Suggests, folded, is_data, is_failure, kind, text};
 use crate::read_error::excerpt;
 use crate::{EventType, Name, ParseError, Reading, Setting};
 
@@ -33,9 +34,12 @@ pub(super) struct Column {
     pub is_in_first_record: bool,
     pub suggests: Suggests,
     pub used_as: Option<Field>,
+    /// Whether it is a member of the input or of the output of an operation of Porcupine.
+    pub is_member: bool,
     /// Whether the user has said that it does not matter.
     is_dismissed: bool,
     ignored: Ignored,
+    unused: UnusedData,
 }
 
 /// The values of a field in the completions of clients in which it was ignored.
@@ -77,6 +81,8 @@ pub(super) struct Columns<'a> {
     pub is_first_record: bool,
     /// The number of completions of clients.
     completions: u64,
+    /// The number of records of clients.
+    records: u64,
     pub assumed_ok: u64,
     /// The names of the operations that have a value in some record.
     with_values: Vec<Name>,
@@ -90,6 +96,7 @@ impl<'a> Columns<'a> {
             by_name: HashMap::default(),
             is_first_record: true,
             completions: 0,
+            records: 0,
             assumed_ok: 0,
             with_values: Vec::new(),
         }
@@ -114,8 +121,10 @@ impl<'a> Columns<'a> {
             is_in_first_record: self.is_first_record,
             suggests: Suggests::of(name),
             used_as: None,
+            is_member: false,
             is_dismissed,
             ignored: Ignored::default(),
+            unused: UnusedData::default(),
         });
         Ok(self.all.len() - 1)
     }
@@ -123,6 +132,16 @@ impl<'a> Columns<'a> {
     /// Notes that an operation with this name has an argument or a result.
     pub fn note_value(&mut self, f: &Name) {
         remember(&mut self.with_values, f);
+    }
+
+    /// Notes the ignored fields of any record of a client, because they may be its arguments or its results.
+    #[inline]
+    pub fn note_unused(&mut self, f: &Name, fields: &[(usize, Value)], line: u64) {
+        self.records += 1;
+        for (at, value) in fields {
+            let column = &mut self.all[*at];
+            column.unused.add(value, column.is_member, f, line);
+        }
     }
 
     /// Looks at the ignored fields of a client's completion.
@@ -161,7 +180,7 @@ impl<'a> Columns<'a> {
     /// values alone, and `has_objects` whether the operations are on objects, and not transactions with keys inside.
     ///
     /// # Errors
-    /// Fails if an ignored field looks like the outcome, the key or the time.
+    /// Fails if an ignored field looks like the outcome, the key, the time, an argument or a result.
     pub fn finish(
         &self,
         judges_values: bool,
@@ -188,6 +207,7 @@ impl<'a> Columns<'a> {
         if let Some(column) = self.all.iter().find(is_key).filter(|_| has_objects) {
             return Err(column.key_error(self.all.iter().find(|column| column.used_as == Some(Field::Key))));
         }
+        self.demand_used_data(judges_values && has_objects)?;
         let is_session = |column: &&Column| match column.suggests {
             Suggests::Session => column.ignored.count > 0,
             Suggests::Process => !is_used(Field::Process) && column.ignored.count > 0,
@@ -202,6 +222,21 @@ impl<'a> Columns<'a> {
             }
         }
         reading.idle.extend(self.idle());
+        Ok(())
+    }
+
+    /// Fails if an argument or a result was ignored. With `judges_names`, any field may be one if it is named so.
+    fn demand_used_data(&self, judges_names: bool) -> Result<(), ParseError> {
+        for column in &self.all {
+            let may_matter = column.is_member || judges_names && !column.unused.is_constant(self.records);
+            if may_matter
+                && !column.is_dismissed
+                && is_data(&column.name, column.is_member)
+                && let Some(error) = column.unused.error(&column.name)
+            {
+                return Err(error);
+            }
+        }
         Ok(())
     }
 
@@ -227,7 +262,8 @@ impl<'a> Columns<'a> {
             named(theirs).any(|column| column.used_as.is_some_and(|field| FIELDS[field as usize].0 == ours))
         };
         let maps = self.import.fields.iter().filter(move |(ours, theirs)| !is_used(ours, theirs));
-        let ignored = self.import.ignored.iter().filter(move |name| named(name).next().is_none());
+        let ignored = self.import.ignored.iter().filter(|name| !name.ends_with(RESULT));
+        let ignored = ignored.filter(move |name| named(name).next().is_none());
         maps.map(|(ours, theirs)| Setting::Map(ours.clone(), theirs.clone()))
             .chain(ignored.cloned().map(Setting::Ignore))
     }

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use foldhash::HashMap;
 use serde_json::{Map, Value};
 
+use super::adjust::Effects;
 use super::columns::{Column, Columns};
 use super::settings::Import;
 use super::words::folded;
@@ -130,38 +131,15 @@ impl Import {
         })
     }
 
+    /// Whether the user has mapped or ignored the field with this folded name.
+    pub(super) fn names_field(&self, plain: &str) -> bool {
+        self.mapped(plain).is_some() || self.ignored.iter().any(|name| folded(name) == plain)
+    }
+
     /// Whether a field has times. These must keep all their digits.
     pub(crate) fn is_time(&self, name: &str) -> bool {
         matches!(self.role(name), Some((Field::Time | Field::Call | Field::Return | Field::Commit, _)))
     }
-}
-
-fn lower_case(record: Map<String, Value>) -> Map<String, Value> {
-    record.into_iter().map(|(name, value)| (name.trim_start_matches(':').to_lowercase(), value)).collect()
-}
-
-/// Flattens an operation of Porcupine, which has its name and key inside the input, and the result inside the output.
-fn flatten(record: Map<String, Value>) -> Map<String, Value> {
-    let input = record.get("input").or_else(|| record.get("Input")).and_then(Value::as_object);
-    if record.contains_key("type")
-        || !input.is_some_and(|input| input.keys().any(|name| folded(name) == "op"))
-    {
-        return record;
-    }
-    let mut record = lower_case(record);
-    let inner = |name| record.get(name).and_then(Value::as_object).cloned().map(lower_case);
-    let (input, output) = (inner("input").unwrap_or_default(), inner("output"));
-    if let Some(mut output) = output {
-        record.insert("output".to_owned(), output.remove("value").unwrap_or_default());
-        record.extend(output);
-    }
-    record.remove("input");
-    record.extend(
-        input
-            .into_iter()
-            .map(|(name, value)| (if name == "value" { "input".to_owned() } else { name }, value)),
-    );
-    record
 }
 
 /// The field in which Jepsen's Kafka tests note which keys were rebalanced during a transaction.
@@ -183,6 +161,7 @@ fn with_rebalances(mut record: Map<String, Value>) -> Map<String, Value> {
 /// The fields of one record, each with its position in [`Columns::all`]. A field counts as used only when it is taken.
 pub(super) struct Fields<'a, 'i> {
     pub columns: &'a mut Columns<'i>,
+    effects: &'a Effects<'i>,
     best: [Option<(usize, Value)>; FIELDS.len()],
     others: Vec<(usize, Value)>,
     /// Whether the record has a type, an `f`, a process and a value under Jepsen's names.
@@ -193,11 +172,13 @@ impl<'a, 'i> Fields<'a, 'i> {
     pub fn of(
         record: Map<String, Value>,
         columns: &'a mut Columns<'i>,
+        effects: &'a Effects<'i>,
         line: u64,
     ) -> Result<Self, ParseError> {
         let is_of_jepsen = ["type", "f", "process", "value"].iter().all(|name| record.contains_key(*name));
-        let mut fields = Self { columns, best: Default::default(), others: Vec::new(), is_of_jepsen };
-        for (name, value) in with_rebalances(flatten(record)) {
+        let mut fields =
+            Self { columns, effects, best: Default::default(), others: Vec::new(), is_of_jepsen };
+        for (name, value) in with_rebalances(record) {
             let at = fields.columns.find(&name, line)?;
             fields.place(at, value);
         }
@@ -277,9 +258,15 @@ impl<'a, 'i> Fields<'a, 'i> {
         if parts.len() > 1 { Some(parts.into()) } else { parts.pop().filter(|key| !key.is_null()) }
     }
 
-    /// Whether the operation has one of these names.
+    /// Whether the operation has one of these names, after the renames of the user.
     pub fn is(&self, names: &[&str]) -> bool {
-        self.peek(Field::F).is_some_and(|f| super::words::is_one_of(f, names))
+        let Some(f) = self.peek(Field::F) else {
+            return false;
+        };
+        match self.effects.renamed(f) {
+            Some(name) => names.contains(&name),
+            None => super::words::is_one_of(f, names),
+        }
     }
 
     /// The fields that were not taken.

@@ -8,7 +8,9 @@ mod commit;
 mod csv;
 mod draft;
 mod entry;
+mod false_outcomes;
 mod fields;
+mod go;
 mod jepsen;
 mod nil;
 mod order;
@@ -20,6 +22,7 @@ mod settings;
 #[cfg(test)]
 mod tests;
 mod time;
+mod unused_data;
 mod words;
 
 use std::io::BufRead;
@@ -60,7 +63,7 @@ pub enum Streamed<'a> {
 }
 
 impl Import {
-    /// Reads a file, or a directory of Cobra or dbcop.
+    /// Reads a file, a directory of Cobra or dbcop, or one with a file of Porcupine's operations for each client.
     ///
     /// # Errors
     /// Fails if the file cannot be read, is not a history, or is too large. The message names the file, and the line if
@@ -166,6 +169,9 @@ impl Import {
     }
 
     fn open(&self, path: &Path) -> Result<(Format, Box<dyn BufRead>), ReadError> {
+        if let Some(input) = go::open_report(path).map_err(|error| error.of(path))? {
+            return Ok((Format::Jsonl, input));
+        }
         if path.is_dir() {
             let inside = ["history.bincode", "history.jsonl", "history.edn"].map(|name| path.join(name));
             return inside
@@ -222,6 +228,7 @@ impl Import {
                 })?
             }
         }
+        records.flush(events)?;
         records.finish(&mut recorded)?;
         recorded.reading.idle.extend(effects.idle());
         Ok(recorded)

@@ -22,6 +22,8 @@ pub(super) struct Outcome {
     pub error: Option<Value>,
     /// The position of the field that states the outcome, if a field does.
     pub stated_by: Option<usize>,
+    /// Whether that field is one such as `ok`, and is false.
+    pub is_false: bool,
 }
 
 impl Outcome {
@@ -54,22 +56,42 @@ impl Outcome {
         } else {
             Field::Type
         };
+        let has_word = fields.peek(field).is_some();
         let mut outcome = match stated(fields, field, effects, line)? {
-            Some(stated) => Self { error, ..stated },
-            None if error.is_some() || is_whole && !has_returned => Self::certain(EventType::Info, error),
-            None => Self { success: Success::Assumed, ..Self::certain(EventType::Ok, None) },
+            Some(stated) if has_word || error.is_none() || stated.kind != EventType::Ok => {
+                Self { error, ..stated }
+            }
+            // An empty field that stands for ok does not hide an error.
+            _ if error.is_some() => Self::of_error(error, effects),
+            _ if is_whole && !has_returned => Self::certain(EventType::Info, None),
+            _ => Self { success: Success::Assumed, ..Self::certain(EventType::Ok, None) },
         };
         if fields.is(&["cas"]) && fields.peek(Field::Output).is_some_and(Value::is_boolean) {
             let is_refused = fields.take(Field::Output) == Some(Value::Bool(false));
             if is_refused && outcome.kind == EventType::Ok {
-                outcome = Self::certain(EventType::Fail, Some("precondition-failed".into()));
+                outcome = Self::refused();
             }
         }
         Ok(outcome)
     }
 
-    fn certain(kind: EventType, error: Option<Value>) -> Self {
-        Self { kind, success: Success::Certain, error, stated_by: None }
+    /// The outcome of a cas that has found another value.
+    pub fn refused() -> Self {
+        Self::certain(EventType::Fail, Some("precondition-failed".into()))
+    }
+
+    /// The outcome after an error. It is unknown, unless the user has said what the error means.
+    fn of_error(error: Option<Value>, effects: &Effects<'_>) -> Self {
+        match error.as_ref().and_then(|error| effects.outcome(error)) {
+            Some(EventType::Ok) => Self::certain(EventType::Ok, None),
+            Some(EventType::Fail) => Self::certain(EventType::Fail, error),
+            _ => Self::certain(EventType::Info, error),
+        }
+    }
+
+    /// An outcome that no field states.
+    pub fn certain(kind: EventType, error: Option<Value>) -> Self {
+        Self { kind, success: Success::Certain, error, stated_by: None, is_false: false }
     }
 }
 
@@ -98,14 +120,16 @@ fn stated(
     let Some((stated_by, column)) = fields.column(field) else {
         return Ok(effects.outcome(&Value::Null).map(|kind| Outcome::certain(kind, None)));
     };
-    let word = fields.peek(field).unwrap_or(&Value::Null);
-    let kind = effects.outcome(word).or_else(|| kind_in(&column.name, column.suggests, word));
+    let word = fields.peek(field).filter(|word| **word != "").unwrap_or(&Value::Null);
+    let usual = kind_in(&column.name, column.suggests, word);
+    let kind = effects.outcome(word).or(usual);
+    let is_false = field == Field::Type && *word == false && usual == Some(EventType::Info);
     let is_plain = column.name == "type";
     let word = fields.take_as(field, Field::Type);
     match kind {
         Some(kind) => {
             let success = if kind == EventType::Ok && !is_plain { Success::Stated } else { Success::Certain };
-            Ok(Some(Outcome { kind, success, error: None, stated_by: Some(stated_by) }))
+            Ok(Some(Outcome { kind, success, error: None, stated_by: Some(stated_by), is_false }))
         }
         None if word.is_none() => Ok(None),
         None => Err(unknown_type(word.as_ref(), line)),
@@ -117,7 +141,7 @@ fn unknown_type(word: Option<&Value>, line: u64) -> ParseError {
         || "no type; if it has another name, use --map type=NAME; if a record is a whole operation, use --map call=NAME,return=NAME".to_owned(),
         |word| {
             format!(
-                "{}; --rename WORD=ok, WORD=fail or WORD=info says what it means",
+                "{}; --rename WORD=ok, WORD=fail or WORD=info says what it means, and the word null stands for an empty field",
                 excerpt(text(word).as_bytes())
             )
         },

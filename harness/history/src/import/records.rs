@@ -9,11 +9,13 @@ use super::columns::{Columns, Success};
 use super::commit;
 use super::draft::{Draft, FieldSet};
 use super::entry::{Entry, Events};
+use super::false_outcomes::FalseOutcomes;
 use super::fields::{FIELDS, Field, Fields};
+use super::go::{self, EmptyValues, EventPairs, PUT_IF_VERSION};
 use super::outcome::{Outcome, READS, Silences, WRITES};
 use super::processes::{Origin, Processes};
 use super::settings::Import;
-use super::words::{is_one_of, kind, text};
+use super::words::{is_no_error, is_one_of, kind, text};
 use crate::name::Names;
 use crate::numbering::Numbers;
 use crate::read_error::excerpt;
@@ -28,6 +30,9 @@ pub(super) struct Records<'a> {
     columns: Columns<'a>,
     processes: Processes,
     silences: Silences,
+    false_outcomes: FalseOutcomes,
+    event_pairs: EventPairs,
+    empty_values: EmptyValues,
     names: Names,
     numbers: Numbers,
     /// The fields that drafts had.
@@ -77,6 +82,9 @@ impl<'a> Records<'a> {
             columns: Columns::new(import),
             processes: Processes::default(),
             silences: Silences::default(),
+            false_outcomes: FalseOutcomes::default(),
+            event_pairs: EventPairs::default(),
+            empty_values: EmptyValues::default(),
             names: Names::default(),
             numbers: Numbers::default(),
             own_fields: FieldSet::default(),
@@ -90,10 +98,24 @@ impl<'a> Records<'a> {
 
     pub fn take(&mut self, entry: Entry<'_>, line: u64, events: Events<'_>) -> Result<(), ParseError> {
         match entry {
+            Entry::Record(event) if EventPairs::is_event(&event) => {
+                let Some((operation, line)) = self.event_pairs.add(event, line)? else {
+                    return Ok(());
+                };
+                self.record(operation, line, events)?;
+            }
             Entry::Record(record) => self.record(record, line, events)?,
             Entry::Event(draft) => self.event(draft, line, events)?,
         }
         self.columns.is_first_record = false;
+        Ok(())
+    }
+
+    /// Passes on the calls of Porcupine that still wait for their return at the end of the file.
+    pub fn flush(&mut self, events: Events<'_>) -> Result<(), ParseError> {
+        for (operation, line) in self.event_pairs.take_open() {
+            self.take(Entry::Record(operation), line, events)?;
+        }
         Ok(())
     }
 
@@ -130,21 +152,20 @@ impl<'a> Records<'a> {
             self.stated_ok.push(f.clone());
         }
         let stated_by = Some(self.columns.find("type", line)?);
-        self.demand_outcome(
-            f,
-            &Outcome { kind: EventType::Ok, success: Success::Certain, error: None, stated_by },
-            line,
-        )
+        self.demand_outcome(f, &Outcome { stated_by, ..Outcome::certain(EventType::Ok, None) }, line)
     }
 
     fn record(
         &mut self,
-        record: Map<String, Value>,
+        mut record: Map<String, Value>,
         line: u64,
         events: Events<'_>,
     ) -> Result<(), ParseError> {
         self.has_values |= record.contains_key("value");
-        let mut fields = Fields::of(record, &mut self.columns, line)?;
+        if go::is_operation(&record) {
+            record = go::flatten(record, self.effects, &mut self.columns, &mut self.empty_values, line)?;
+        }
+        let mut fields = Fields::of(record, &mut self.columns, self.effects, line)?;
         if fields.columns.is_first_record {
             demand_known_field(&fields)?;
         }
@@ -154,7 +175,12 @@ impl<'a> Records<'a> {
             fields.shift(Field::Type, Field::F);
         }
         let has_returned = matches!(times, Times::Whole { end: Some(_), .. });
-        let outcome = Outcome::of(&mut fields, self.effects, (is_whole, has_returned), line)?;
+        let mut outcome = Outcome::of(&mut fields, self.effects, (is_whole, has_returned), line)?;
+        if outcome.is_false && outcome.error.as_ref().is_none_or(is_no_error) && (has_returned || !is_whole) {
+            let is_cas = fields.is(&["cas"]) || fields.peek(Field::F).is_some_and(|f| *f == PUT_IF_VERSION);
+            let is_renamed = self.effects.renames_outcome(&Value::Bool(false));
+            self.false_outcomes.interpret(&mut outcome, is_cas, is_renamed, line);
+        }
         let index = fields.take(Field::Index).and_then(|index| index.as_u64());
         let origin = Origin { kind: outcome.kind, is_whole, is_own: fields.is_of_jepsen && index.is_some() };
         let process = self.processes.of(fields.take(Field::Process).as_ref(), origin, line)?;
@@ -211,7 +237,11 @@ impl<'a> Records<'a> {
         if event.process.is_client() && (has_micro_ops || !event.value.is_null()) {
             self.columns.note_value(&event.f);
         }
-        if !event.process.is_client() || event.kind == EventType::Invoke {
+        if !event.process.is_client() {
+            return Ok(());
+        }
+        self.columns.note_unused(&event.f, ignored, line);
+        if event.kind == EventType::Invoke {
             return Ok(());
         }
         self.has_objects = self.has_objects || !has_micro_ops && event.f != "txn" && !has_steps(&event.value);
@@ -235,6 +265,8 @@ impl<'a> Records<'a> {
         reading.drop_records(Dropped::Nemesis, self.of_nemesis);
         reading.lacks_processes = self.processes.are_invented();
         recorded.notices.extend(self.notices());
+        recorded.notices.extend(self.false_outcomes.finish()?);
+        recorded.initial = self.empty_values.initial();
         recorded.has_whole_operations = self.has_whole_operations;
         recorded.numbering =
             if self.format.has_only_sessions() { Numbering::default() } else { self.numbers.finish() };
@@ -299,9 +331,11 @@ fn values(
         );
         return Err(ParseError::Ambiguous { line, why });
     }
-    // A write that returns null may say by this that there was no value before.
-    let returns_null =
-        is_write && is_whole && fields.has(Field::Output) && fields.peek(Field::Output).is_none();
+    // A write or an append that returns null may say by this that there was no value before.
+    let returns_null = (is_write || fields.is(&["append"]))
+        && is_whole
+        && fields.has(Field::Output)
+        && fields.peek(Field::Output).is_none();
     let (input, value, output) =
         (fields.take(Field::Input), fields.take(Field::Value), fields.take(Field::Output));
     let argument = input.or_else(|| value.clone().filter(|_| is_whole)).filter(|_| !is_read);
@@ -320,7 +354,7 @@ fn name(
     Ok(match f {
         Some(Value::String(name)) => names.name(&name),
         other if process == Process::Nemesis => names.name(&other.unwrap_or_default().to_string()),
-        Some(Value::Number(code)) if is_whole => names.name(&code.to_string()),
+        Some(code @ (Value::Number(_) | Value::Bool(_))) if is_whole => names.name(&code.to_string()),
         None if value.is_array() => names.name("txn"),
         other => return Err(wrong(line, "the name of an operation, such as read", other.as_ref(), "f")),
     })

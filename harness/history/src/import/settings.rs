@@ -2,6 +2,9 @@
 
 use crate::Format;
 
+/// The end of an entry of [`Import::ignored`] that stands for the results of an operation, as in `delete.result`.
+pub(super) const RESULT: &str = ".result";
+
 /// How an EDN history writes the key of an operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Keys {
@@ -22,7 +25,8 @@ pub struct Import {
     pub keys: Keys,
     /// Pairs of one of our `FIELDS` and its name in the file. Several fields together can be the key.
     pub fields: Vec<(String, String)>,
-    /// The names of fields in the file that are not used, whatever they look like.
+    /// The names of fields in the file that are not used, whatever they look like. `F.result` stands for the results of the
+    /// operation F.
     pub ignored: Vec<String>,
     /// Pairs of the name of an operation in the file and its new name, or of a word for an outcome and `ok`, `fail` or `info`.
     pub renames: Vec<(String, String)>,

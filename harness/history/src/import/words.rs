@@ -154,6 +154,31 @@ const OF_CIRCUMSTANCES: &[&str] = &[
     "zone",
 ];
 
+/// Words in the names of fields that have a condition of an operation, or a part of its result.
+const OF_DATA: &[&str] =
+    &["compare", "cond", "condition", "etag", "expect", "expected", "if", "old", "prev", "previous", "ttl"];
+/// The last words of the names of fields that have the version of an object.
+const OF_VERSIONS: &[&str] = &["rev", "revision", "ver", "version"];
+/// The last words of the names of fields by which a system recognises a request that is sent again.
+const OF_REQUESTS: &[&str] = &["id", "no", "nonce", "num", "number", "seqno", "seqnum", "sequence", "uuid"];
+
+/// Whether a field of this name is an argument or a result. Among the members of the input and the output of an operation,
+/// that is so unless the name says something else.
+pub(super) fn is_data(name: &str, is_member: bool) -> bool {
+    let words = words(name);
+    let last = words.last().map_or("", String::as_str);
+    if OF_VERSIONS.contains(&last) {
+        return true;
+    }
+    if !is_member {
+        return !OF_MEASUREMENTS.contains(&last) && words.iter().any(|word| OF_DATA.contains(&word.as_str()));
+    }
+    // The names of members are in lower case, so `RequestId` is one word.
+    let is_of_request = last.ends_with("id") && last != "valid" || OF_REQUESTS.contains(&last);
+    ["count", "len", "length", "size"].contains(&last)
+        || Suggests::of(name) == Suggests::Nothing && !is_of_request
+}
+
 /// A name without its case and punctuation, so that `ClientId`, `client_id` and `:client-id` are the same.
 pub(super) fn folded(name: &str) -> String {
     name.chars().filter(|letter| !":_-? ".contains(*letter)).flat_map(char::to_lowercase).collect()

@@ -1,0 +1,104 @@
+//! The reports of etcd's robustness tests: a directory with a file `client-N/operations.json` for each client.
+//!
+//! Each operation keeps its whole request and its whole response as its values. Its name is the type of the request.
+
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read};
+use std::path::{Path, PathBuf};
+
+use serde_json::{Map, Value};
+
+use crate::ParseError;
+
+const OPERATIONS: &str = "operations.json";
+
+/// The types of requests, each with the member that has its arguments.
+const REQUESTS: [(&str, &str); 6] = [
+    ("range", "Range"),
+    ("txn", "Txn"),
+    ("leaseGrant", "LeaseGrant"),
+    ("leaseRevoke", "LeaseRevoke"),
+    ("compact", "Compact"),
+    ("defragment", "Defragment"),
+];
+
+/// Whether the input of a record is a request of these tests.
+pub(super) fn is_request(record: &Map<String, Value>) -> bool {
+    let Some(input) = record.get("input") else {
+        return false;
+    };
+    REQUESTS.iter().any(|(name, member)| input["Type"] == *name && input[*member].is_object())
+}
+
+/// Gives a record the name and the outcome of its request.
+pub(super) fn flatten(record: &mut Map<String, Value>) {
+    let name = record.get("input").map(|input| input["Type"].clone()).unwrap_or_default();
+    let response = record.get("output").unwrap_or(&Value::Null);
+    let error = |member: &str| response[member].as_str().filter(|text| !text.is_empty()).map(Value::from);
+    // After `Error` the client knows nothing, whereas `ClientError` is an answer of the server.
+    let (outcome, error) = match (error("Error"), error("ClientError")) {
+        (Some(error), _) => ("info", error),
+        (None, Some(error)) => ("fail", error),
+        (None, None) if response.is_null() || response["Persisted"] == true => ("info", Value::Null),
+        (None, None) => ("ok", Value::Null),
+    };
+    record.insert("op".to_owned(), name);
+    record.insert("type".to_owned(), outcome.into());
+    record.insert("error".to_owned(), error);
+}
+
+fn is_client(directory: &Path) -> bool {
+    directory.file_name().is_some_and(|name| name.to_string_lossy().starts_with("client-"))
+}
+
+/// The operations of all clients as one text. `None` if the path is not that of a report.
+///
+/// # Errors
+/// Fails if the directory cannot be read, or if the path has the operations of only one client.
+pub(in crate::import) fn open_report(path: &Path) -> Result<Option<Box<dyn BufRead>>, ParseError> {
+    let own = if path.ends_with(OPERATIONS) { path.parent().unwrap_or(path) } else { path };
+    if is_client(own) && own.join(OPERATIONS).is_file() {
+        let report = own.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+        let found = format!("the operations of only one client; check the directory {}", report.display());
+        return Err(ParseError::Foreign(found));
+    }
+    if !path.is_dir() {
+        return Ok(None);
+    }
+    let mut paths = Vec::new();
+    for entry in path.read_dir()? {
+        let directory = entry?.path();
+        if is_client(&directory) && directory.join(OPERATIONS).is_file() {
+            paths.push(directory.join(OPERATIONS));
+        }
+    }
+    if paths.is_empty() {
+        return Ok(None);
+    }
+    paths.sort_by(|one, other| other.cmp(one));
+    Ok(Some(Box::new(BufReader::new(Concatenation { paths, file: None }))))
+}
+
+/// Reads several files one after the other, and keeps only one of them open.
+struct Concatenation {
+    /// The files that have not been opened yet, the next one last.
+    paths: Vec<PathBuf>,
+    file: Option<File>,
+}
+
+impl Read for Concatenation {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        loop {
+            if let Some(file) = &mut self.file {
+                let length = file.read(buffer)?;
+                if length > 0 || buffer.is_empty() {
+                    return Ok(length);
+                }
+            }
+            let Some(path) = self.paths.pop() else {
+                return Ok(0);
+            };
+            self.file = Some(File::open(path)?);
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Reads of nil in the formats of Jepsen, from registers that have another initial value.
+//!
+//! Knossos accepts a read of nil in every state, and its own histories rely on this: they begin with such reads although the
+//! initial value is 0, because the register is created by its first write. After that write, a read of nil has found the data
+//! gone. So only the earlier reads count as unknown.
+
+use std::collections::HashMap;
+
+use serde_json::{Map, Value};
+
+use crate::{Dropped, Event, EventType, Format, OpError, PackedEvents, Process, Recorded};
+
+/// The key of an object, and the name of a register within it if it has several.
+type Register = (Option<Value>, Option<String>);
+
+/// An invocation: its time, its process and its key.
+struct Invocation {
+    time: u64,
+    process: Process,
+    key: Option<Value>,
+}
+
+/// For each register, the time and the process of the first completion that shows that it was written.
+#[derive(Default)]
+struct Written(HashMap<Register, (u64, Process)>);
+
+impl Written {
+    fn add(&mut self, invocation: &Invocation, name: Option<String>, completed: u64) {
+        self.0.entry((invocation.key.clone(), name)).or_insert((completed, invocation.process));
+    }
+
+    /// Whether a register was written before an invocation. Equal times order only the events of one process.
+    fn is_before(&self, invocation: &Invocation, name: Option<String>) -> bool {
+        let first = self.0.get(&(invocation.key.clone(), name));
+        first.is_some_and(|(time, process)| *time < invocation.time || *process == invocation.process)
+    }
+
+    /// Notes the registers that the steps of a transaction show as written, and removes its reads of nil from the others that
+    /// have an initial value. Returns the number of these reads.
+    fn add_steps(
+        &mut self,
+        invocation: &Invocation,
+        event: &mut Event,
+        initial: &Map<String, Value>,
+    ) -> usize {
+        let Value::Array(steps) = &mut event.value else {
+            return 0;
+        };
+        let count = steps.len();
+        let mut written = Vec::new();
+        steps.retain(|step| {
+            let name = step[1].as_str().map_or_else(|| step[1].to_string(), str::to_owned);
+            let first = initial.get(&name).unwrap_or(&Value::Null);
+            let is_read = step[0] == "read" || step[0] == "r";
+            if is_read && step[2].is_null() {
+                return first.is_null() || written.contains(&name) || self.is_before(invocation, Some(name));
+            }
+            if !is_read || step[2] != *first {
+                written.push(name);
+            }
+            true
+        });
+        for name in written {
+            self.add(invocation, Some(name), event.time);
+        }
+        count - steps.len()
+    }
+}
+
+fn is_read_of_nil(event: &Event) -> bool {
+    event.kind == EventType::Ok && event.f == "read" && event.value.is_null()
+}
+
+/// Whether an operation that is ok shows that its register was written.
+fn shows_write(event: &Event, initial: &Value) -> bool {
+    match event.f.as_str() {
+        "read" | "get" => !event.value.is_null() && event.value != *initial,
+        "cas" => event.value != false,
+        _ => true,
+    }
+}
+
+impl Recorded {
+    /// Makes the results of reads of nil unknown, if the initial value is not nil and nothing shows that their register had
+    /// been written. They become `info` with the error `value-unknown`. If `initial` is an object of registers, such reads are
+    /// also removed from the steps of transactions. Returns the number of all these reads, which callers should report.
+    ///
+    /// This applies only to the formats of Jepsen. In all others a read of nil is always an observation.
+    pub fn forget_unknown_reads(&mut self, initial: &Value) -> usize {
+        if !self.has_unknown_nil(initial) {
+            return 0;
+        }
+        let mut open: HashMap<Process, Invocation> = HashMap::new();
+        let mut written = Written::default();
+        let mut reads = 0;
+        let mut steps = 0;
+        for event in &mut self.events {
+            if event.kind == EventType::Invoke {
+                let invocation =
+                    Invocation { time: event.time, process: event.process, key: event.key.clone() };
+                open.insert(event.process, invocation);
+                continue;
+            }
+            let Some(mut invocation) = open.remove(&event.process).filter(|_| event.kind == EventType::Ok)
+            else {
+                continue;
+            };
+            invocation.key = invocation.key.or_else(|| event.key.clone());
+            if let Value::Object(registers) = initial {
+                steps += written.add_steps(&invocation, event, registers);
+            }
+            if is_read_of_nil(event) && !written.is_before(&invocation, None) {
+                event.kind = EventType::Info;
+                event.error = Some(OpError::new("value-unknown"));
+                reads += 1;
+            } else if shows_write(event, initial) {
+                written.add(&invocation, None, event.time);
+            }
+        }
+        self.reading.drop_records(Dropped::NilRead, reads as u64);
+        reads + steps
+    }
+
+    /// Whether [`Self::forget_unknown_reads`] may change these events of the file.
+    pub fn may_have_unknown_reads(&self, events: &PackedEvents, initial: &Value) -> bool {
+        self.has_unknown_nil(initial) && (initial.is_object() || events.find(&mut is_read_of_nil).is_some())
+    }
+
+    fn has_unknown_nil(&self, initial: &Value) -> bool {
+        matches!(self.format, Format::Edn | Format::Jepsen) && !initial.is_null()
+    }
+}
