@@ -13,7 +13,7 @@ use super::{DisplayArgs, ImportArgs};
 /// The arguments of `check`.
 #[derive(Debug, Args)]
 pub struct CheckArgs {
-    /// History file, plain or compressed with gzip or zstd, or the directory of a test of Jepsen or Maelstrom
+    /// History file, plain or compressed with gzip or zstd, the directory of a test of Jepsen or Maelstrom, or a report of etcd's robustness tests
     pub file: PathBuf,
     /// Properties to check, comma-separated: of `list checkers`, or programs such as ./checker.py [default: by the operations, mostly linearizable]
     #[arg(long = "checker", value_name = "NAMES", value_delimiter = ',')]

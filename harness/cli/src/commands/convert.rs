@@ -21,7 +21,7 @@ pub fn convert(args: &ConvertArgs) -> Outcome {
     let (mut recorded, keys) = (super::check::input::recorded(&file, &import)?, import.keys);
     // That flag also says how EDN is written.
     recorded.reading.idle.retain(|setting| *setting != Setting::PlainKeys || written != Written::Edn);
-    super::check::for_reading(&recorded.reading)?;
+    super::check::for_reading(&mut recorded)?;
     if !recorded.reading.ignored.is_empty() {
         note!(
             "ordalia: fields ignored: {}",

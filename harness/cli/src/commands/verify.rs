@@ -67,6 +67,8 @@ pub fn verify(args: &VerifyArgs) -> Outcome {
                 recorded
             }
         };
+    let initial = initial
+        .or_else(|| input::implied_initial(&mut recorded, args.model.as_deref(), &args.import.import(0)));
     let certificate = Certificate::read(text.as_bytes()).with_context(named)?;
     let mut history = input::history(file, &mut recorded, initial.as_ref())?;
     let model = check::model(args.model.as_deref(), (&history.operations).into())

@@ -1,13 +1,15 @@
 //! What a system may have promised instead of the property that was guessed from its operations.
 
 use ordalia::Catalog;
-use ordalia_checker::{History, Verdict};
+use ordalia_checker::properties::GlobalRevision;
+use ordalia_checker::{Checker as _, History, Verdict};
 use ordalia_history::Value;
 
 use self::Property::{Checker, Model};
 use super::hints::{MOST_EVENTS, budget};
 use super::loaded::Loaded;
 use super::make;
+use super::properties::shares_revisions;
 
 #[derive(Clone, Copy)]
 enum Property {
@@ -40,6 +42,12 @@ impl Property {
     }
 
     fn holds(self, catalog: &Catalog, history: &History, initial: Option<&Value>) -> bool {
+        if let Model(name) = self
+            && shares_revisions(name, (&history.operations).into())
+            && GlobalRevision.check(history, &budget()).valid != Verdict::Valid
+        {
+            return false;
+        }
         let verdict = match self {
             Model(name) => {
                 make(name, initial, "auto").ok().map(|model| model.check(history, &budget()).valid)

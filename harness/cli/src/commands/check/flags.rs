@@ -1,4 +1,4 @@
-//! A flag that has no effect is an error.
+//! A flag that has no effect is an error, unless it may have one on another history of the same test.
 //!
 //! Every flag that was given is refused, unless one of the selected checkers claims it. [`Unclaimed::of`] names all fields of
 //! the arguments, so a new flag does not compile before it is listed there.
@@ -6,8 +6,9 @@
 use ordalia::Failure;
 use ordalia_checker::transactions::{Isolation, Transactions};
 use ordalia_checker::{Checker, Inputs};
-use ordalia_history::{Format, Reading, Setting, Value};
+use ordalia_history::{Format, Recorded, Setting, Value};
 
+use super::input::notice;
 use super::properties::{BANK, with_linearizable};
 use crate::args::{CheckArgs, ImportArgs};
 
@@ -173,10 +174,24 @@ pub fn for_transactions(
 
 /// Checks the flags that say how a file is read.
 ///
+/// One command line must serve all histories of a test, and some of them lack an operation, a value or an optional field. So a
+/// flag that names one of these only gets a notice.
+///
 /// # Errors
-/// Fails if one of the flags has changed nothing.
-pub fn for_reading(reading: &Reading) -> Result<(), Failure> {
-    let Some(setting) = reading.idle.first() else { return Ok(()) };
+/// Fails if another flag has changed nothing.
+pub fn for_reading(source: &mut Recorded) -> Result<(), Failure> {
+    for setting in std::mem::take(&mut source.reading.idle) {
+        let why = why_idle(&setting);
+        match setting {
+            Setting::Rename(..) | Setting::Nil(_) | Setting::Ignore(_) => notice(source, why),
+            Setting::Map(..) | Setting::PlainKeys | Setting::Coerce => return Err(Failure::usage(why)),
+        }
+    }
+    Ok(())
+}
+
+/// Says that a flag has changed nothing, and why.
+fn why_idle(setting: &Setting) -> String {
     let (flag, why) = match setting {
         Setting::Map(ours, theirs) => {
             (format!("--map {ours}={theirs}"), "no record has such a field for that")
@@ -192,5 +207,5 @@ pub fn for_reading(reading: &Reading) -> Result<(), Failure> {
         Setting::Nil(word) => (format!("--nil {word}"), "no operation has such a value"),
         Setting::Coerce => ("--coerce".to_owned(), "no integer is written as a text or a float"),
     };
-    Err(Failure::usage(format!("{flag} has no effect: {why}")))
+    format!("{flag} has no effect: {why}")
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use ordalia::Catalog;
+use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Budget, History, TestVerdict, Verdict};
 use ordalia_history::{Numbering, Operation, Outcome, Value, coerce, replace_by_nil};
 use ordalia_store::plan::Command;
@@ -43,11 +44,17 @@ pub fn of(history: &Loaded, model: &str, initial: Option<&Value>) -> Vec<String>
 /// Adds hints to the invalid judgements of checkers other than linearizability. `guessed_from` has the weaker checkers, if the
 /// user has not asked for these ones.
 pub fn add_to_properties(guessed_from: Option<&Catalog>, history: &Loaded, verdict: &mut TestVerdict) {
+    let is_linearizable = verdict.checkers.get(LINEARIZABLE).is_some_and(|one| one.valid == Verdict::Valid);
     let properties = verdict.checkers.iter_mut().filter(|(name, _)| *name != LINEARIZABLE);
     for (name, judgement) in properties.filter(|(_, one)| one.valid == Verdict::Invalid) {
         let hint = if name == BANK && judgement.kinds() == ["negative"] {
             Some(
                 "hint: the totals are right; if accounts may be overdrawn, use --negative-balances"
+                    .to_owned(),
+            )
+        } else if name == GlobalRevision::NAME && is_linearizable {
+            Some(
+                "hint: if each key counts its revisions alone, it is valid with --checker linearizable"
                     .to_owned(),
             )
         } else {

@@ -62,6 +62,19 @@ pub fn has_ties(file: &Path) -> bool {
     ![file.with_file_name("run.json"), file.join("run.json")].iter().any(|run| run.is_file())
 }
 
+/// The initial value that a file implies for registers and keys, if the user has named none.
+pub fn implied_initial(source: &mut Recorded, model: Option<&str>, import: &Import) -> Option<Value> {
+    let applies = import.nil.is_none() && model.is_none_or(|model| super::writes::MODELS.contains(&model));
+    let initial = source.initial.clone().filter(|_| applies)?;
+    notice(
+        source,
+        format!(
+            "using the initial value {initial}, which Go writes for a missing value; --initial selects another"
+        ),
+    );
+    Some(initial)
+}
+
 /// Checks that the processes of a history are its sessions, for checkers that depend on sessions.
 ///
 /// # Errors
@@ -162,7 +175,7 @@ pub fn read_keys(
         return Ok(input);
     }
     let (mut events, mut recorded) = packed(file, import)?;
-    flags::for_reading(&recorded.reading)?;
+    flags::for_reading(&mut recorded)?;
     if guesses_keys && events.split_evident_keys() {
         notice(
             &mut recorded,
@@ -222,9 +235,9 @@ fn streamed(
         }
     });
     match read {
-        Ok(recorded) if is_certain && !recorded.has_whole_operations => {
+        Ok(mut recorded) if is_certain && !recorded.has_whole_operations => {
             tell(file, &recorded);
-            flags::for_reading(&recorded.reading)?;
+            flags::for_reading(&mut recorded)?;
             Ok(Some(transactions(builder.finish(), recorded)))
         }
         Err(error) if builder.bytes() > most / 10 => Err(failure(error)),
@@ -238,7 +251,7 @@ pub fn history(file: &Path, recorded: &mut Recorded, initial: Option<&Value>) ->
     let unknown_reads = recorded.forget_unknown_reads(initial);
     if unknown_reads > 0 {
         note!(
-            "ordalia: the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos",
+            "ordalia: the initial value is {initial}, so the result of {} of nil counts as unknown, as in Knossos; after a write it would not",
             many(unknown_reads, "read")
         );
     }

@@ -3,6 +3,7 @@
 mod account;
 mod alternatives;
 mod any_initial;
+mod appends;
 mod choice;
 mod draw;
 mod errors;
@@ -21,6 +22,7 @@ mod properties;
 mod recognition;
 mod renumber;
 mod report;
+mod results;
 pub mod ties;
 pub mod transactions;
 mod unsupported;
@@ -75,7 +77,7 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
             if let (None, Some(test)) = (args.level, &test) {
                 args.level = test.level(&mut source)?.filter(|level| *level != Level::STRICT);
             }
-            waiting("checking", || transactions::check(catalog, args, test.as_ref(), &history, &source))
+            waiting("checking", || transactions::check(catalog, args, test.as_ref(), &history, &mut source))
         }
         Input::Events(events, mut source) => {
             let mut packed = Some(events);
@@ -88,7 +90,11 @@ fn read_and_check(catalog: &Catalog, args: &mut CheckArgs) -> Outcome {
             test.iter().for_each(|test| test.configure_bank(args, &mut source));
             let of_test = test.as_ref().filter(|_| args.initial.is_none() && args.checkers.is_empty());
             let of_test = of_test.and_then(|test| test.initial(packed.as_ref(), &mut source));
-            let initial = initial.or(of_test.as_ref());
+            let mut implied = of_test;
+            if implied.is_none() && args.initial.is_none() {
+                implied = input::implied_initial(&mut source, args.model.as_deref(), &import);
+            }
+            let initial = initial.or(implied.as_ref());
             objects::check(catalog, args, test.as_ref(), initial, is_guessed, (packed, source))
         }
     }

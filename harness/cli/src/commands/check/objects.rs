@@ -6,6 +6,7 @@ use std::time::Instant;
 use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia_checker::linearizable::{Examination, LinearizabilityChecker, Progress};
+use ordalia_checker::properties::GlobalRevision;
 use ordalia_checker::{Checker, Scope, TestVerdict, Verdict, wording};
 use ordalia_history::verdict::message;
 use ordalia_history::{Dropped, Numbering, PackedEvents, Recorded, Value};
@@ -16,7 +17,7 @@ use super::renumber::renumber;
 use super::ties::Order;
 use super::{
     account, alternatives, any_initial, choice, draw, errors, flags, hints, input, make, observation, output,
-    progress, properties, report, writes,
+    progress, properties, report, results, writes,
 };
 use crate::args::CheckArgs;
 use crate::commands::proof::CheckedHistory;
@@ -79,36 +80,43 @@ pub fn check(
         (args.model.is_none() && args.checkers.is_empty(), is_guessed.then_some(catalog));
     let outcomes = account::Outcomes::of(history.operations());
     let has_report = test.is_some() || !properties::with_linearizable(args);
-    let mut verdict =
-        match lacks_model.then(|| choice::too_little(history.operations(), test.is_some())).flatten() {
-            Some(unknown) => {
-                let html = args.html.as_ref().filter(|_| !has_report);
-                for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
-                    note!("ordalia: {} was not written: the model is unknown", path.display());
-                }
-                unknown
+    let mut verdict = match lacks_model
+        .then(|| choice::too_little(history.operations(), test.is_some()))
+        .flatten()
+    {
+        Some(unknown) => {
+            let html = args.html.as_ref().filter(|_| !has_report);
+            for path in html.into_iter().chain(&args.certificate).chain(&args.minimal) {
+                note!("ordalia: {} was not written: the model is unknown", path.display());
             }
-            None => {
-                let checks =
-                    Checks { has_report, guessed_from, ..Checks::new(args, initial, others, &history)? };
-                let has_writes =
-                    uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
-                if has_writes && writes::have_results(history.operations()) {
-                    writes::interpret(&args.file, history.listed_mut(args, &source)?, initial, &mut source)?;
-                }
-                let recorded = history.operations().len();
-                if any_initial::is_asked(args) {
-                    checks.assume_any_initial(history.listed_mut(args, &source)?, &mut source)?;
-                }
-                let verdict = checks.judge(&mut history, &source)?;
-                observation::require(history.operations(), history.operations().len() - recorded, verdict)
+            unknown
+        }
+        None => {
+            let checks = Checks { has_report, guessed_from, ..Checks::new(args, initial, others, &history)? };
+            let has_writes =
+                uses_sessions || checks.model().is_some_and(|model| writes::MODELS.contains(&model));
+            if has_writes && writes::have_results(history.operations()) {
+                writes::interpret(&args.file, history.listed_mut(args, &source)?, initial, &mut source)?;
             }
-        };
+            let recorded = history.operations().len();
+            if any_initial::is_asked(args) {
+                checks.assume_any_initial(history.listed_mut(args, &source)?, &mut source)?;
+            }
+            let mut verdict = checks.judge(&mut history, &source)?;
+            if let Some(model) = checks.model() {
+                let is_of_test = test.is_some() || !input::has_ties(&args.file);
+                results::require_checked(model, history.operations(), is_of_test, &mut source, &mut verdict);
+            }
+            observation::require(history.operations(), history.operations().len() - recorded, verdict)
+        }
+    };
     hints::add_to_properties(guessed_from, &history, &mut verdict);
+    properties::note_limits(&verdict, &mut source);
     if verdict.valid == Verdict::Unknown {
         errors::note_in(history.operations());
     }
     test.iter().for_each(|test| test.demands.judge(history.operations(), &mut verdict));
+    test.iter().for_each(|test| test.compare(verdict.valid, &mut source));
     if has_report && let Loaded::Listed(history) = history {
         report::write(catalog, args, test, (history, &source), &verdict)?;
     }
@@ -149,6 +157,9 @@ impl<'a> Checks<'a> {
             let model = choice::model(args.model.as_deref(), history.operations())?;
             flags::for_objects(args, Some(&model), &checks.others, initial)?;
             let checker = make(&model, initial, args.algorithm())?;
+            if args.checkers.is_empty() && properties::shares_revisions(&model, history.operations()) {
+                checks.others.push(Box::new(GlobalRevision));
+            }
             checks.linearizable = Some((model, checker));
         }
         Ok(checks)

@@ -6,11 +6,13 @@ use ordalia::Catalog;
 use ordalia::Failure;
 use ordalia::programs::{self, OwnChecker};
 use ordalia_checker::linearizable::Progress;
-use ordalia_checker::properties::Bank;
+use ordalia_checker::properties::{Bank, EtcdRequests};
 use ordalia_checker::{Budget, Checker, Judgement, TestVerdict, Verdict};
-use ordalia_history::{Recorded, Value};
+use ordalia_history::verdict::text::many;
+use ordalia_history::{Operations, Recorded, Value};
 use ordalia_store::plan::unknown;
 
+use super::input::notice;
 use super::loaded::Loaded;
 use crate::args::CheckArgs;
 use crate::streams::note;
@@ -24,6 +26,36 @@ pub const BANK: &str = "bank";
 /// Whether linearizability is to be checked.
 pub fn with_linearizable(args: &CheckArgs) -> bool {
     args.checkers.is_empty() || args.checkers.iter().any(|name| name == LINEARIZABLE)
+}
+
+/// Whether a model takes the revisions of its keys from one counter, and a history has several keys. Then it is not enough to
+/// check each key alone.
+pub fn shares_revisions(model: &str, operations: Operations<'_>) -> bool {
+    if model != "revision-register" {
+        return false;
+    }
+    let Some(first) = operations.find(&mut |_, one| one.is_client()) else {
+        return false;
+    };
+    operations.find(&mut |_, one| one.is_client() && one.key != first.key).is_some()
+}
+
+/// Says what the checkers have let pass, although a user may expect them to fail it.
+pub fn note_limits(verdict: &TestVerdict, source: &mut Recorded) {
+    let stale =
+        verdict.checkers.get("set-full").and_then(|judgement| judgement.details.get("stale_count")?.as_u64());
+    if let Some(stale @ 1..) = stale {
+        let elements = many(stale, "element");
+        notice(
+            source,
+            format!(
+                "set-full allows the stale reads of {elements}; --checker set-full-linearizable does not"
+            ),
+        );
+    }
+    if verdict.checkers.contains_key(EtcdRequests::NAME) {
+        notice(source, "the watches and the compactions of a report are not checked");
+    }
 }
 
 /// The checkers that never ask when an operation began.

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use ordalia::Catalog;
+use ordalia_checker::properties::EtcdRequests;
 use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
 
 use super::input::notice;
@@ -17,6 +18,9 @@ type Rule = (&'static str, &'static str, fn(&Shape<'_>) -> bool);
 
 /// The first rule that applies decides.
 const RULES: &[Rule] = &[
+    (EtcdRequests::NAME, "the operations are requests of etcd's robustness tests", |shape| {
+        shape.has_requests
+    }),
     ("bank", "reads return the balances of accounts", |shape| {
         shape.has(&["transfer"], &["read"])
             || shape.has(&["read"], &[])
@@ -51,10 +55,11 @@ const RULES: &[Rule] = &[
     ("counter", "Jepsen judges a counter by the bounds of its reads", |shape| {
         shape.is_counter() && shape.is_of_jepsen
     }),
+    ("set-full-linearizable", "the directory shows that the test forbids stale reads of its set", |shape| {
+        shape.is_set() && shape.is_of_jepsen && shape.forbids_stale_reads
+    }),
     ("set-full", "Jepsen and Maelstrom allow stale reads of a set", |shape| {
-        shape.has(&["add"], &["read"])
-            && shape.names.contains("read")
-            && (shape.is_of_jepsen || shape.is_of_maelstrom)
+        shape.is_set() && (shape.is_of_jepsen || shape.is_of_maelstrom)
     }),
 ];
 
@@ -75,6 +80,10 @@ struct Shape<'a> {
     is_of_maelstrom: bool,
     /// Whether some reads are marked as final, as Maelstrom does for counters and broadcasts.
     has_final_reads: bool,
+    /// Whether the test has given `:linearizable? true` to its checker of sets.
+    forbids_stale_reads: bool,
+    /// Whether some argument is a whole request, with the name of its operation as its `Type`.
+    has_requests: bool,
 }
 
 impl<'a> Shape<'a> {
@@ -91,6 +100,8 @@ impl<'a> Shape<'a> {
             is_of_jepsen: is_weak && test.is_some(),
             is_of_maelstrom: is_weak && (has_final_reads || test.is_some_and(Test::is_of_maelstrom)),
             has_final_reads,
+            forbids_stale_reads: test.is_some_and(Test::forbids_stale_reads),
+            has_requests: false,
         };
         source.events.iter().filter(|event| event.process.is_client()).for_each(|event| shape.add(event));
         shape
@@ -106,6 +117,7 @@ impl<'a> Shape<'a> {
                 self.reads_are_pairs &= value.as_array().is_some_and(|all| all.len() == 2);
             }
             ("write", EventType::Invoke, value) => self.writes_lists |= value.is_array(),
+            (f @ ("range" | "txn"), _, value) if value["Type"] == f => self.has_requests = true,
             (_, _, value) => self.has_log_steps |= value[0][0] == "send" || value[0][0] == "poll",
         }
     }
@@ -114,6 +126,10 @@ impl<'a> Shape<'a> {
     fn has(&self, some: &[&str], others: &[&str]) -> bool {
         some.iter().any(|name| self.names.contains(name))
             && self.names.iter().all(|name| some.contains(name) || others.contains(name))
+    }
+
+    fn is_set(&self) -> bool {
+        self.has(&["add"], &["read"]) && self.names.contains("read")
     }
 
     fn is_counter(&self) -> bool {

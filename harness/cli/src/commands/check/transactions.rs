@@ -48,7 +48,7 @@ pub fn check(
     args: &CheckArgs,
     test: Option<&Test>,
     history: &Transactions,
-    source: &Recorded,
+    source: &mut Recorded,
 ) -> Outcome {
     if args.model.is_none() {
         note!(
@@ -85,8 +85,9 @@ pub fn check(
         let mut again = args.reader().read(&args.file)?;
         let events = input::history(&args.file, &mut again, None)?;
         test.demands.judge((&events.operations).into(), &mut verdict);
-        report::write(catalog, args, Some(test), (events, source), &verdict)?;
+        report::write(catalog, args, Some(test), (events, &*source), &verdict)?;
     }
+    test.iter().for_each(|test| test.compare(verdict.valid, source));
     if args.display.json {
         account::print_json(json(&verdict, &judgement)?, source)?;
     } else {

@@ -7,10 +7,12 @@ use std::path::Path;
 use anyhow::anyhow;
 use ordalia::Failure;
 use ordalia_checker::History;
-use ordalia_history::verdict::text::{many, value};
+use ordalia_history::verdict::text::value;
 use ordalia_history::{Operation, Operations, Outcome, Recorded, Value};
 
+use super::appends;
 use super::input::notice;
+use super::results::has_result;
 
 /// The models in which a write returns nothing, and that have `swap`.
 pub const MODELS: [&str; 4] = ["register", "cas-register", "kv", "kv-append"];
@@ -21,13 +23,6 @@ fn is_write(operation: &Operation) -> bool {
     operation.is_client() && WRITES.contains(&operation.f.as_str())
 }
 
-/// Whether a write has returned more than its argument or an acknowledgement.
-fn has_result(write: &Operation) -> bool {
-    let is_ack =
-        write.output == true || write.output.as_str().is_some_and(|word| word.eq_ignore_ascii_case("ok"));
-    !write.output.is_null() && write.output != write.input && !is_ack
-}
-
 /// Whether a cas has returned another pair than its argument.
 fn is_other_cas(one: &Operation) -> bool {
     one.f == "cas" && one.output.get(1).is_some() && one.output != one.input
@@ -35,11 +30,11 @@ fn is_other_cas(one: &Operation) -> bool {
 
 /// Whether there is anything to [`interpret`].
 pub fn have_results(operations: Operations<'_>) -> bool {
-    let has_any = |one: &Operation| is_other_cas(one) || is_write(one) && has_result(one);
-    operations.find_result(&[&WRITES[..], &["cas"]].concat(), &has_any).is_some()
+    let has_any = |one: &Operation| is_other_cas(one) || one.f != "cas" && has_result(one);
+    operations.find_result(&[&WRITES[..], &["append", "cas"]].concat(), &has_any).is_some()
 }
 
-/// Turns writes into swaps if they return the values that they replace, and otherwise says that their results are not checked.
+/// Turns writes into swaps if they return the values that they replace, and appends that return values into cas operations.
 ///
 /// # Errors
 /// Fails if a result may be an outcome, or contradicts its invocation.
@@ -49,6 +44,7 @@ pub fn interpret(
     initial: Option<&Value>,
     source: &mut Recorded,
 ) -> Result<(), Failure> {
+    appends::interpret(&mut history.operations, initial, source);
     let ok = || history.operations.iter().filter(|one| one.outcome == Outcome::Ok);
     let location =
         |one: &Operation| source.lines.location(file, one.complete_index.unwrap_or(one.invoke_index));
@@ -69,7 +65,7 @@ pub fn interpret(
     let Some(first) = results.first() else { return Ok(()) };
     if are_replaced_values(&history.operations, &results, initial) {
         let is_swap = |one: &&mut Operation| {
-            is_write(one) && one.outcome == Outcome::Ok && (one.output.is_null() || has_result(one))
+            is_write(one) && one.outcome == Outcome::Ok && (finds_nothing(one, initial) || has_result(one))
         };
         history.operations.iter_mut().filter(is_swap).for_each(|write| write.f = "swap".into());
         notice(
@@ -93,12 +89,12 @@ pub fn interpret(
     if !has_outputs && is_like_argument && results.len() <= echoes.max(1) {
         return Err(differs(first).into());
     }
-    let unchecked = format!(
-        "the results of {} are not checked, because they are not the values before",
-        many(results.len(), "write")
-    );
-    notice(source, unchecked);
     Ok(())
+}
+
+/// Whether a write has returned nil, or the empty string that its key begins with.
+fn finds_nothing(write: &Operation, initial: Option<&Value>) -> bool {
+    write.output.is_null() || write.output == "" && Some(&write.output) == initial
 }
 
 /// Whether these results are values that their keys had, and not revisions or counts that happen to be equal to some.
@@ -115,9 +111,10 @@ fn are_replaced_values(operations: &[Operation], results: &[&Operation], initial
     };
     let held = results.iter().filter(was_written).count();
     // The first write to a key finds nothing, or a value of which the history does not know.
-    let finds_nothing =
-        operations.iter().any(|one| is_write(one) && one.outcome == Outcome::Ok && one.output.is_null());
+    let has_first = operations
+        .iter()
+        .any(|one| is_write(one) && one.outcome == Outcome::Ok && finds_nothing(one, initial));
     let keys: HashSet<_> = results.iter().map(|one| &one.key).collect();
     let vary = results.iter().any(|one| one.output != results[0].output);
-    2 * held >= results.len() && (finds_nothing || vary && held + keys.len() >= results.len())
+    2 * held >= results.len() && (has_first || vary && held + keys.len() >= results.len())
 }

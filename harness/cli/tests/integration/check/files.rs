@@ -62,6 +62,25 @@ fn files_from_other_people_have_the_right_verdict() {
         ("nsfloat.csv", 1, "returned nil"),
         ("ties-events.jsonl", 0, "valid"),
         ("ties.csv", 2, "the clock is too coarse"),
+        ("append-result.jsonl", 1, "appends return the value before them"),
+        ("put-version.jsonl", 1, "invalid: versioned-kv"),
+        ("cas-not-ok.jsonl", 1, "counts as refused"),
+        ("cas-not-ok.jsonl --rename false=info", 0, "1 crashed"),
+        ("zero-values.jsonl --rename 0=get,1=put,2=append", 0, "valid: kv"),
+        ("versioned-puts.jsonl --rename 0=get,1=put,null=ok", 0, "4 ok, 1 failed, 1 with an unknown outcome"),
+        ("no-put.jsonl --rename 0=get,1=put,2=append", 0, "--rename 1=put has no effect"),
+        ("revision-falls.jsonl --model revision-register", 1, "valid with --checker linearizable"),
+        ("revision-falls.jsonl --model revision-register --checker linearizable", 0, "valid"),
+        ("stale-set", 1, "using the checker set-full-linearizable"),
+        ("stale-set --checker set-full", 0, "results.edn says that the test is invalid"),
+        ("stale-set --checker set-full", 0, "allows the stale reads of 1 element"),
+        ("lost-increment.edn --level serializable --initial 0", 1, "T2 and T3 both read 0 in key n"),
+        ("stale-range", 1, "saw the store at revision 2"),
+        ("stale-range/client-2/operations.json", 254, "check the directory stale-range"),
+        ("counter-nil.edn --checker counter", 0, "valid"),
+        ("counter-nil.edn", 0, "valid: counter"),
+        ("kafka-tail.edn", 1, "lost-write"),
+        ("wiped-register.edn --initial 0", 1, "returned nil"),
     ] {
         expect_in(&directory, &format!("check {command}"), status, text);
     }
@@ -202,15 +221,11 @@ fn a_flag_without_an_effect_is_an_error() {
         (&registers, "--checker counter --memory 1GB"),
         (&registers, "--model barrier --minimal m"),
         (&registers, "--map time=when"),
-        (&registers, "--ignore colour"),
-        (&registers, "--rename store=write"),
-        (&registers, "--rename busy=fail"),
         (&registers, "--plain-keys"),
         (&registers, "--coerce"),
         (lists, "--initial 0"),
         (lists, "--model rw-register"),
         (lists, "--negative-balances"),
-        (&registers, "--nil NotFound"),
         (lists, "--algorithm wgl"),
         (lists, "--total 3"),
         ("w(1,1,0,0)\nr(1,1,1,1)\n", "--initial 5"),
@@ -223,6 +238,33 @@ fn a_flag_without_an_effect_is_an_error() {
 }
 
 #[test]
+fn a_flag_that_another_history_of_the_test_may_need_gets_a_notice() {
+    for flag in ["--ignore colour", "--rename store=write", "--rename busy=fail", "--nil NotFound"] {
+        expect(&with_column("key", ["x", "y", "x"]), flag, 0, &format!("{flag} has no effect"));
+    }
+}
+
+#[test]
+fn an_unused_field_that_looks_like_an_argument_is_refused() {
+    let history = with_column("key,expected_version", ["x,0", "y,7", "x,"]);
+    expect(&history, "", 254, "use --ignore expected_version");
+    expect(&history, "--ignore expected_version", 0, "valid");
+}
+
+#[test]
+fn the_version_of_a_format_is_no_argument() {
+    expect(&with_column("key,version", ["x,2", "y,2", "x,2"]), "", 0, "fields ignored: version");
+}
+
+#[test]
+fn an_empty_outcome_can_be_renamed() {
+    let history = r#"{"f":"write","value":1,"call":1,"return":2,"status":""}
+        {"f":"read","value":1,"call":3,"return":4,"status":""}"#;
+    expect(history, "", 255, "the word null stands for an empty field");
+    expect(history, "--rename null=ok", 0, "valid");
+}
+
+#[test]
 fn results_of_writes_are_checked_or_named() {
     let history = |results: [&str; 3]| {
         let rows = (1..).zip(results).map(|(at, result)| format!("0,write,{at}0,{result},{at}0,{at}5\n"));
@@ -231,7 +273,8 @@ fn results_of_writes_are_checked_or_named() {
     expect(&history(["", "10", "20"]), "--model register", 0, "swap");
     expect(&history(["", "10", "10"]), "", 1, "swap");
     expect(&history(["", "10", ""]), "", 1, "swap");
-    expect(&history(["1", "2", "3"]), "", 0, "the results of 3 writes are not checked");
+    expect(&history(["1", "2", "3"]), "", 2, "use --ignore write.result");
+    expect(&history(["1", "2", "3"]), "--ignore write.result", 0, "valid");
     let events = |ok: &str| {
         format!(
             "process,type,f,key,value\n0,invoke,write,x,1\n0,ok,write,{ok}\n0,invoke,read,x,\n0,ok,read,x,1\n"

@@ -6,6 +6,9 @@ mod guesses;
 mod jepsen;
 mod logs;
 mod packed;
+mod porcupine;
+mod results;
+mod revisions;
 mod wording;
 
 use std::fs;

@@ -1,9 +1,10 @@
 //! The directory of a test of Jepsen or Maelstrom: its history, and what it says about the test.
 //!
-//! The verdict of the test is never read. Every setting that is used is named in a notice, and a flag overrides it.
+//! The verdict of the test never becomes ours, but a notice says if it differs. Every setting that is used is named in a notice, and a flag overrides it.
 
 mod demands;
 mod directory;
+mod results;
 mod settings;
 
 use std::path::Path;
@@ -11,6 +12,7 @@ use std::path::Path;
 pub use demands::Demands;
 pub use directory::history_file;
 use ordalia::Failure;
+use ordalia_checker::Verdict;
 use ordalia_checker::transactions::Level;
 use ordalia_history::{Event, EventType, PackedEvents, Recorded, Value};
 use settings::Settings;
@@ -56,6 +58,21 @@ impl Test {
     /// Whether the test has checked linearizability with Knossos.
     pub fn uses_knossos(&self) -> bool {
         self.settings.uses_knossos
+    }
+
+    /// Whether a stale read of a set fails the test.
+    pub fn forbids_stale_reads(&self) -> bool {
+        self.settings.forbids_stale_reads
+    }
+
+    /// Gives a notice if the test has failed, and our verdict is valid.
+    pub fn compare(&self, verdict: Verdict, source: &mut Recorded) {
+        if verdict == Verdict::Valid && self.settings.has_failed {
+            notice(
+                source,
+                "results.edn says that the test is invalid, so it may have checked more than this verdict covers",
+            );
+        }
     }
 
     /// The isolation level that the test expects, if the directory says so.

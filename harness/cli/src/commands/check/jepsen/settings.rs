@@ -1,8 +1,8 @@
 //! What a directory says about the settings of its test.
 //!
 //! The log begins with the map of the test, as Clojure prints it. That is not EDN, since it has objects and functions. But
-//! each of its keys begins a line, with one character before it. Of `results.edn`, only the names of the entries are used:
-//! they show which checkers have run.
+//! each of its keys begins a line, with one character before it. The entries of `results.edn` show which checkers have run,
+//! and some of their options.
 
 use std::io::Read;
 use std::path::Path;
@@ -11,6 +11,7 @@ use ordalia_history::Value;
 
 use super::Demands;
 use super::directory::{LOG, find};
+use super::results::Results;
 use crate::commands::check::levels;
 
 /// The most bytes that are read of the log and of the results.
@@ -33,6 +34,10 @@ pub(super) struct Settings {
     /// The sum of the balances of a bank.
     pub total: Option<i64>,
     pub allows_negative_balances: bool,
+    /// Whether a stale read of a set fails the test.
+    pub forbids_stale_reads: bool,
+    /// Whether the test is invalid according to its own results.
+    pub has_failed: bool,
     pub demands: Demands,
 }
 
@@ -55,8 +60,12 @@ impl Settings {
             (!names.is_empty()).then(|| (names, format!("{key} in {LOG}")))
         };
         let of_name = || Some((vec![levels::named_in(name)?.to_owned()], "the name of the test".to_owned()));
+        let verdicts = Results::new(results);
         Self {
             is_of_maelstrom,
+            forbids_stale_reads: word(":linearizable?") == Some("true")
+                || verdicts.has_failed_for_stale_reads(),
+            has_failed: verdicts.is_invalid(),
             uses_knossos: ["#knossos.model.", ":configs", ":final-paths", ":analyzer"]
                 .iter()
                 .any(|sign| results.contains(sign)),
