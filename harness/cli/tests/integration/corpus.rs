@@ -279,8 +279,10 @@ fn histories_of_other_tools_can_be_checked() {
         assert_eq!(checked(log, &["--format", format]).0, 0);
         assert_eq!(checked(log, &["--format", format, "--initial", "1"]).0, 1);
     }
-    // Reads of nil count as unknown, as in Knossos, and the program says so.
-    let (status, stderr) = checked(&lost, &["--initial", "0"]);
+    assert_eq!(checked(&lost, &["--initial", "0"]).0, 1);
+    // Until a write has succeeded, reads of nil count as unknown, as in Knossos, and the program says so.
+    let unwritten = lost.replace(":ok :f :write", ":info :f :write");
+    let (status, stderr) = checked(&unwritten, &["--initial", "0"]);
     assert_eq!(status, 2, "nothing was observed: {stderr}");
     assert!(stderr.contains("the result of 1 read of nil counts as unknown"), "{stderr}");
 }
