@@ -148,7 +148,7 @@ mod tests {
     #[test]
     fn crashed_and_completed_calls_give_different_configurations() {
         let call = Call { op: (), invoke: 0, complete: None };
-        let mut crashed = Crashed::new(&[(0, &call)], &[0]);
+        let mut crashed = Crashed::new(&[(0, &call)], &[0], None);
         let mut placed = Placed::new(65);
         let bare = placed.window().count();
         placed.add(64);
