@@ -167,7 +167,7 @@ impl Operation<'_> {
     fn set_versioned_put(&mut self, argument: Option<Value>, result: Option<Value>) {
         let expected = self.input.take(VERSION, Field::Input);
         self.set("op", PUT_IF_VERSION);
-        self.set("input", json!([expected, argument]));
+        self.set("input", Value::from(vec![expected.unwrap_or_default(), argument.unwrap_or_default()]));
         let version = self.output.take(VERSION, Field::Output);
         if let Some(returned) = version.into_iter().chain(result).find(|returned| !is_zero(returned)) {
             self.set("output", returned);
@@ -177,7 +177,7 @@ impl Operation<'_> {
     /// Makes the record a get that returns `[value, version]`, or nil if the key is missing.
     fn set_versioned_get(&mut self, result: Option<Value>) {
         let version = self.output.take(VERSION, Field::Output);
-        let found = json!([result, version]);
+        let found = Value::from(vec![result.unwrap_or_default(), version.unwrap_or_default()]);
         if is_zero(&found[0]) && is_zero(&found[1]) {
             self.set("op", "get");
             self.set("output", Value::Null);
