@@ -35,10 +35,8 @@ impl CheckerVerdict {
                 checked.kinds.insert(finding.kind.clone());
             }
         }
-        // Beside an explained failure, this kind only says that further keys fail, probably in the same way.
-        if checked.kinds.len() > 1 {
-            checked.kinds.remove(Failure::UNEXPLAINED);
-        }
+        // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
+        checked.kinds.remove(Failure::UNEXPLAINED);
         checked
     }
 }
