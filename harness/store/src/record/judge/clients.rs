@@ -159,7 +159,7 @@ mod tests {
             if *step == "ok" {
                 add(json!({"process": number, "type": "ok", "f": "read", "value": 1}));
             } else {
-                let error = json!({"kind": step, "text": "ValueError: garbage"});
+                let error = json!([step, "ValueError: garbage"]);
                 add(json!({"process": number, "type": "info", "f": "read", "value": null, "error": error}));
             }
         }
