@@ -163,7 +163,8 @@ fn the_sides_of_a_simulated_comparison_have_the_same_faults() {
     let compared = read(&made.join("compare.json"));
     assert_eq!(compared["conditions"]["seeds"], json!([0, 1]));
     let left_out = "clock (violates the assumptions of raft-kv --reads lease";
-    assert!(compared["notes"][0].as_str().unwrap().contains(left_out));
+    assert!(compared["notes"][0].as_str().unwrap().contains("--environment rack"));
+    assert!(compared["notes"][1].as_str().unwrap().contains(left_out));
     let faults = |run: &Value| {
         read(&made.join(run["directory"].as_str().unwrap()).join("schedule.json"))["faults"].clone()
     };
