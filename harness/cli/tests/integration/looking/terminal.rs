@@ -116,7 +116,7 @@ fn keys_inject_faults_that_are_recorded_and_end_the_run_with_a_verdict() {
         terminal.directory.path(),
         "sim raft-kv -w register -r 50 --seed 1 --schedule results/latest/schedule.json",
         0,
-        "of 2 faults",
+        "faults=kill,partition",
     );
 }
 
