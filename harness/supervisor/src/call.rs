@@ -58,6 +58,9 @@ impl Condition {
 /// The crate libc has no number of `sendfile` for ARM64.
 const SENDFILE: i64 = if cfg!(target_arch = "aarch64") { 71 } else { 40 };
 
+/// ARM64 has only `openat`.
+const OPEN: Option<i64> = if cfg!(target_arch = "x86_64") { Some(2) } else { None };
+
 /// The calls that are a [`Write`].
 pub(crate) const WRITES: [i64; 8] = [
     libc::SYS_write,
@@ -78,6 +81,10 @@ pub(crate) fn rules(watched: Watched) -> Vec<Rule> {
         let syncs = [libc::SYS_fsync, libc::SYS_fdatasync, libc::SYS_sync, libc::SYS_syncfs];
         rules.extend(WRITES.into_iter().chain(syncs).map(Rule::always));
         rules.extend([libc::SYS_fallocate, libc::SYS_ftruncate, libc::SYS_truncate].map(Rule::always));
+        rules.push(Rule::always(libc::SYS_openat).only_if(Condition::has_flag(2, libc::O_TRUNC)));
+        if let Some(open) = OPEN {
+            rules.push(Rule::always(open).only_if(Condition::has_flag(1, libc::O_TRUNC)));
+        }
         rules.push(Rule::always(libc::SYS_msync).only_if(Condition::has_flag(2, libc::MS_SYNC)));
         rules.push(Rule::always(libc::SYS_mmap).only_if(Condition::has_flag(3, libc::MAP_SHARED)));
         rules.push(Rule::always(libc::SYS_mprotect).only_if(Condition::has_flag(2, libc::PROT_WRITE)));
@@ -97,8 +104,11 @@ pub(crate) enum Call {
         descriptor: i32,
         erases: bool,
     },
-    /// A change of the length of some file.
-    Resize,
+    /// A new length for a file.
+    Resize {
+        file: FileName,
+        length: u64,
+    },
     /// A shared mapping of a file.
     Map {
         descriptor: i32,
@@ -139,6 +149,24 @@ pub(crate) enum Call {
     Start,
     /// Nothing that concerns the supervisor.
     Other,
+}
+
+/// How a call names a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FileName {
+    Descriptor(i32),
+    /// The address of a path, and the descriptor at which it starts if it is relative.
+    Path {
+        directory: i32,
+        address: u64,
+    },
+}
+
+impl FileName {
+    /// The path at an address, which starts at the working directory.
+    fn path(address: u64) -> Self {
+        Self::Path { directory: libc::AT_FDCWD, address }
+    }
 }
 
 /// A call that writes to a descriptor, which need not be a file.
@@ -192,7 +220,12 @@ impl Call {
             libc::SYS_fallocate => {
                 Self::Allocate { descriptor: a as i32, erases: b as i32 & !libc::FALLOC_FL_KEEP_SIZE != 0 }
             }
-            libc::SYS_ftruncate | libc::SYS_truncate => Self::Resize,
+            libc::SYS_ftruncate => Self::Resize { file: FileName::Descriptor(a as i32), length: b },
+            libc::SYS_truncate => Self::Resize { file: FileName::path(a), length: b },
+            libc::SYS_openat => {
+                Self::Resize { file: FileName::Path { directory: a as i32, address: b }, length: 0 }
+            }
+            number if Some(number) == OPEN => Self::Resize { file: FileName::path(a), length: 0 },
             libc::SYS_mmap if d as i32 & libc::MAP_ANONYMOUS != 0 => Self::Other,
             libc::SYS_mmap => {
                 Self::Map { descriptor: e as i32, is_writable: c as i32 & libc::PROT_WRITE != 0 }

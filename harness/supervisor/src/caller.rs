@@ -3,11 +3,13 @@
 use std::fs::{self, File};
 use std::io::{self, IoSlice, IoSliceMut, Read};
 use std::ops::Range;
+use std::os::fd::OwnedFd;
 use std::path::PathBuf;
 
 use nix::libc;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
+use rustix::fs::{Mode, OFlags, ResolveFlags, open, openat2};
 
 use crate::call::{Length, Offset, WRITES, Write};
 
@@ -40,6 +42,29 @@ impl Caller {
     /// A link to the file of a descriptor. It works even if the file has no name any more.
     pub(crate) fn link(self, descriptor: i32) -> PathBuf {
         format!("/proc/{}/fd/{descriptor}", self.0).into()
+    }
+
+    /// Finds a file as the thread would with a call like `fstatat`. `address` is that of the path, and may be null.
+    pub(crate) fn open_at(self, directory: i32, address: u64, at_flags: i32) -> io::Result<OwnedFd> {
+        let path = if address == 0 { Vec::new() } else { self.read_path(address)? };
+        let is_absolute = path.starts_with(b"/");
+        let start = if is_absolute {
+            self.entry("root")
+        } else if directory == libc::AT_FDCWD {
+            self.entry("cwd")
+        } else {
+            self.link(directory)
+        };
+        let mut flags = OFlags::PATH | OFlags::CLOEXEC;
+        let start = open(start, flags, Mode::empty())?;
+        if path.is_empty() && at_flags & libc::AT_EMPTY_PATH != 0 {
+            return Ok(start);
+        }
+        flags.set(OFlags::NOFOLLOW, at_flags & libc::AT_SYMLINK_NOFOLLOW != 0);
+        // A path such as /dev/stdout would lead to a file of the supervisor.
+        let mut resolve = ResolveFlags::NO_MAGICLINKS;
+        resolve.set(ResolveFlags::IN_ROOT, is_absolute);
+        Ok(openat2(start, path, flags, Mode::empty(), resolve)?)
     }
 
     /// False if the thread has certainly returned from its last write: it has ended, or waits in another call.

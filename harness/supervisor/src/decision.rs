@@ -1,15 +1,17 @@
 //! What the supervisor answers to a call, given the faults that are in force.
 
 use std::collections::BTreeMap;
+use std::fs::File;
 use std::io;
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
 use serde::{Deserialize, Serialize};
 
-use crate::call::{Call, Write};
+use crate::call::{Call, FileName, Write};
 use crate::caller::Caller;
 use crate::clock::{FileTimes, Patch, Progress, Reading, Skew, Stat, Wait, true_time_ns};
+use crate::data::path_of;
 use crate::interruptions::Interruptions;
 use crate::seccomp::{Answer, Notification};
 use crate::unsynced::Unsynced;
@@ -160,10 +162,7 @@ impl State {
         match Call::of(notification) {
             Call::Write(write) => self.write(caller, write, since),
             Call::Allocate { descriptor, erases } => self.allocate(caller, descriptor, erases),
-            Call::Resize => {
-                self.unsynced.note_lengths();
-                Ok(CONTINUE)
-            }
+            Call::Resize { file, length } => self.resize(caller, file, length),
             Call::Map { descriptor, is_writable } => self.map(caller, descriptor, is_writable),
             Call::MakeWritable { address, length } => self.make_writable(caller, address, length),
             Call::Sync { descriptor } => self.sync(caller, descriptor, since),
@@ -235,6 +234,25 @@ impl State {
         self.unsynced.note_lengths();
         if erases {
             self.unsynced.erase(caller, &file);
+        }
+        Ok(CONTINUE)
+    }
+
+    fn resize(&mut self, caller: Caller, file: FileName, length: u64) -> io::Result<Decision> {
+        self.unsynced.note_lengths();
+        // This keeps the link valid.
+        let handle;
+        let link = match file {
+            FileName::Descriptor(descriptor) => caller.link(descriptor),
+            FileName::Path { directory, address } => {
+                // Most such files do not exist yet, so they have nothing to lose.
+                let Ok(found) = caller.open_at(directory, address, 0) else { return Ok(CONTINUE) };
+                handle = File::from(found);
+                path_of(&handle)
+            }
+        };
+        if let Some(opened) = self.unsynced.look_up(link)? {
+            self.unsynced.resize(&opened, length);
         }
         Ok(CONTINUE)
     }

@@ -1,13 +1,9 @@
 //! Answers `stat` and its relatives for files whose [times](super::FileTimes) are from a period with a wrong clock.
 
 use std::io;
-use std::os::fd::OwnedFd;
 
 use nix::libc;
-use rustix::fs::{
-    AtFlags, Mode, OFlags, PROC_SUPER_MAGIC, ResolveFlags, Statx, StatxFlags, StatxTimestamp, fstatfs,
-    makedev, open, openat2, statx,
-};
+use rustix::fs::{AtFlags, PROC_SUPER_MAGIC, Statx, StatxFlags, StatxTimestamp, fstatfs, makedev, statx};
 
 use super::file_times::to_ns;
 use super::{BILLION, FileTimes};
@@ -68,7 +64,7 @@ pub(crate) struct Stat {
 impl Stat {
     /// Gives the caller its result if a time in it must be shifted, and returns whether it did.
     pub(crate) fn answer(self, caller: Caller, times: &FileTimes) -> io::Result<bool> {
-        let file = self.open(caller)?;
+        let file = caller.open_at(self.directory, self.path, self.flags)?;
         // In /proc, `self` would be the supervisor.
         if fstatfs(&file)?.f_type == PROC_SUPER_MAGIC {
             return Ok(false);
@@ -83,29 +79,6 @@ impl Stat {
             caller.write_words(self.result, &words)?;
         }
         Ok(is_shifted)
-    }
-
-    /// Finds the file as the caller would.
-    fn open(self, caller: Caller) -> io::Result<OwnedFd> {
-        let path = if self.path == 0 { Vec::new() } else { caller.read_path(self.path)? };
-        let is_absolute = path.starts_with(b"/");
-        let start = if is_absolute {
-            caller.entry("root")
-        } else if self.directory == libc::AT_FDCWD {
-            caller.entry("cwd")
-        } else {
-            caller.link(self.directory)
-        };
-        let mut flags = OFlags::PATH | OFlags::CLOEXEC;
-        let start = open(start, flags, Mode::empty())?;
-        if path.is_empty() && self.flags & libc::AT_EMPTY_PATH != 0 {
-            return Ok(start);
-        }
-        flags.set(OFlags::NOFOLLOW, self.flags & libc::AT_SYMLINK_NOFOLLOW != 0);
-        // A path such as /dev/stdout would lead to a file of the supervisor.
-        let mut resolve = ResolveFlags::NO_MAGICLINKS;
-        resolve.set(ResolveFlags::IN_ROOT, is_absolute);
-        Ok(openat2(start, path, flags, Mode::empty(), resolve)?)
     }
 }
 

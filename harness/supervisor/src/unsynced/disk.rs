@@ -15,8 +15,8 @@ const SECTOR: u64 = 512;
 /// Says whether the block with a number is lost.
 pub(super) type IsLost<'a> = &'a dyn Fn(u64) -> bool;
 
-/// A file that is open for writing. It never grows, so a truncation after a write stays. All methods return the number of bytes
-/// that they have changed or removed.
+/// A file that is open for writing. Undoing a write never makes it grow, so a truncation after that write stays. All methods
+/// return the number of bytes that they have changed or removed.
 pub(super) struct Disk<'a> {
     pub file: File,
     pub synced: &'a SyncedParts,
@@ -30,6 +30,16 @@ impl Disk<'_> {
             changed += self.restore_blocks(image.piece(&piece), piece.start, is_lost)?;
         }
         Ok(changed)
+    }
+
+    /// Undoes a truncation to a length.
+    pub(super) fn restore_tail(&self, length: u64, tail: &[u8]) -> io::Result<u64> {
+        // The call may have failed, or its thread was killed first.
+        if self.length()? != length {
+            return Ok(0);
+        }
+        self.file.write_all_at(tail, length)?;
+        Ok(tail.len() as u64)
     }
 
     /// Undoes a write from an offset on.

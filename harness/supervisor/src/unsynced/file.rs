@@ -40,12 +40,21 @@ pub(super) struct Write {
     pub replaced: Vec<u8>,
 }
 
+/// A truncation that was not synced, and after which the file was not changed.
+#[derive(Debug)]
+struct Truncation {
+    length: u64,
+    /// The bytes that it has cut off.
+    tail: Vec<u8>,
+}
+
 #[derive(Debug)]
 pub(super) struct UnsyncedFile {
     /// It is open only for reading, because a program that is open for writing cannot be executed.
     file: File,
     writes: Vec<Write>,
     write_bytes: usize,
+    truncation: Option<Truncation>,
     /// What was synced after some of these writes.
     synced: SyncedParts,
     /// For a file that was mapped for writing: its contents then, or at a later sync.
@@ -62,6 +71,7 @@ impl UnsyncedFile {
             file,
             writes: Vec::new(),
             write_bytes: 0,
+            truncation: None,
             synced: SyncedParts::default(),
             image: None,
             has_failed: false,
@@ -84,7 +94,9 @@ impl UnsyncedFile {
 
     /// The memory of the log.
     pub(super) fn bytes(&self) -> usize {
-        self.write_bytes + self.synced.bytes() + self.image.as_ref().map_or(0, Image::bytes)
+        let tail_bytes = self.truncation.as_ref().map_or(0, |truncation| truncation.tail.len());
+        let image_bytes = self.image.as_ref().map_or(0, Image::bytes);
+        self.write_bytes + self.synced.bytes() + tail_bytes + image_bytes
     }
 
     /// The numbers of the unsynced writes, in order.
@@ -98,7 +110,7 @@ impl UnsyncedFile {
 
     /// Whether the file may have unsynced changes.
     pub(super) fn has_changes(&self) -> bool {
-        self.is_mapped() || !self.writes.is_empty()
+        self.is_mapped() || !self.writes.is_empty() || self.truncation.is_some()
     }
 
     /// Whether the kernel syncs each write to this file.
@@ -117,6 +129,25 @@ impl UnsyncedFile {
         let replaced = self.read(start..offsets.end.min(length_before))?;
         self.write_bytes += size_of::<Write>() + replaced.len();
         self.writes.push(Write { number, offsets, length_before, replaced });
+        Ok(())
+    }
+
+    /// Keeps what a new length is about to cut off.
+    pub(super) fn resize(&mut self, length: u64) -> io::Result<()> {
+        let length_before = self.metadata()?.len();
+        if length == length_before {
+            return Ok(());
+        }
+        // Stores through a mapping are not seen, so such a file may always have later changes.
+        if length > length_before || self.is_mapped() || self.syncs_writes() {
+            self.note_length(length_before);
+            return Ok(());
+        }
+        let mut tail = self.read(length..length_before)?;
+        if let Some(earlier) = self.truncation.take_if(|earlier| earlier.length == length_before) {
+            tail.extend(earlier.tail);
+        }
+        self.truncation = Some(Truncation { length, tail });
         Ok(())
     }
 
@@ -150,8 +181,9 @@ impl UnsyncedFile {
         }
     }
 
-    /// Forgets what is beyond the present length, because a truncation stays.
+    /// Forgets what is beyond the present length, because a truncation stays once another change follows.
     fn note_length(&mut self, length: u64) {
+        self.truncation = None;
         self.synced.length = self.synced.length.min(length);
         if let Some(image) = &mut self.image {
             image.truncate(length);
@@ -161,7 +193,7 @@ impl UnsyncedFile {
     fn read(&self, offsets: Range<u64>) -> io::Result<Vec<u8>> {
         let length = offsets.end.saturating_sub(offsets.start);
         if length > MAX_COPIED_BYTES {
-            let why = format!("one write has replaced more than {} MiB of it", MAX_COPIED_BYTES >> 20);
+            let why = format!("one call has replaced more than {} MiB of it", MAX_COPIED_BYTES >> 20);
             return Err(io::Error::other(why));
         }
         let mut bytes = vec![0; length as usize];
@@ -194,6 +226,9 @@ impl UnsyncedFile {
             // The order of stores through a mapping is not known.
             (Undo::From(_) | Undo::Torn(_), None) => lost += undo_stores(&|_| true)?,
             (Undo::Everything, _) => {
+                if let Some(Truncation { length, tail }) = &self.truncation {
+                    lost += disk.restore_tail(*length, tail)?;
+                }
                 lost += undo_stores(&|_| true)?;
                 lost += self.undo_writes(&disk, 0)?;
             }

@@ -1,9 +1,11 @@
 //! An inode that is kept open.
 
+use std::ffi::OsStr;
 use std::fs::File;
 use std::io;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{OpenOptionsExt, symlink};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use nix::fcntl::readlinkat;
@@ -32,6 +34,15 @@ impl Held {
     fn open(path: &Path, flags: i32) -> io::Result<Self> {
         let handle = File::options().read(true).custom_flags(libc::O_PATH | flags).open(path)?;
         Ok(Self { inode: Inode::of(&handle.metadata()?), handle: Arc::new(handle) })
+    }
+
+    /// The path of the inode, or its last one if it was removed.
+    pub(super) fn last_path(&self) -> io::Result<PathBuf> {
+        let path = std::fs::read_link(path_of(&self.handle))?;
+        // The kernel adds a remark to the path of a removed file.
+        let bytes = path.as_os_str().as_bytes();
+        let bytes = bytes.strip_suffix(b" (deleted)").unwrap_or(bytes);
+        Ok(OsStr::from_bytes(bytes).into())
     }
 
     /// Whether [`Held::copy_to`] can bring it back.

@@ -6,8 +6,11 @@
 //! written, and not on what is stored.
 //!
 //! Files are known by their inodes, so renames, hard links and other processes need no care. Files outside of the data have a
-//! log too if they could be moved there, but they are changed only after that. A truncation is never undone: a disk may carry
-//! out at once what it need not carry out yet.
+//! log too if they could be moved there, but they are changed only after that.
+//!
+//! A disk may carry out a truncation at once, or not at all before the next sync. Each of these shows its own bugs. So a
+//! truncation is undone if it is the last change of its file, as the commit of a journal is. Before a write it stays, so that
+//! a file which is replaced in place ends up empty.
 
 mod attributes;
 mod disk;
@@ -164,6 +167,18 @@ impl Unsynced {
     /// A part of a file is about to be erased or moved without a write. That is never undone, and neither is what came before.
     pub(crate) fn erase(&mut self, caller: Caller, opened: &Opened) {
         self.begin_syncing(caller, Syncing { inode: opened.inode(), offsets: WHOLE_FILE });
+    }
+
+    /// A file is about to get a new length.
+    pub(crate) fn resize(&mut self, opened: &Opened, length: u64) {
+        if !opened.is_data || !opened.metadata.is_file() {
+            return;
+        }
+        self.note_returns_from(opened.inode());
+        if length < opened.metadata.len() {
+            self.open(opened, false);
+        }
+        self.change(opened.inode(), |file| file.resize(length));
     }
 
     /// A file may be about to grow. A truncation can be seen only until then, because it has many ways.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::{DirEntryExt, MetadataExt};
+use std::os::unix::fs::{DirEntryExt, MetadataExt, chown};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -203,31 +203,51 @@ impl Names {
         Ok(vacated.len() + self.undo_removals(&plan)?)
     }
 
-    /// Brings back the files whose removal is not durable, and returns their number. A removed directory stays away.
+    /// Brings back the files and directories whose removal is not durable, and returns their number.
     fn undo_removals(&self, plan: &Plan<'_>) -> io::Result<usize> {
         let mut count = 0;
         for (place, held) in &plan.tree {
             let has_directory = place.0 == plan.top || plan.first.contains_key(&place.0);
-            if !has_directory || plan.present.contains_key(place) || !held.can_be_copied() {
-                continue;
-            }
-            let path = self.path(*place);
-            if self.was_removed_at(*place, held)? && path.symlink_metadata().is_err() {
-                held.copy_to(&path)?;
-                count += 1;
+            if has_directory && !plan.present.contains_key(place) {
+                count += self.undo_removal(*place, held, &self.path(*place))?;
             }
         }
+        Ok(count)
+    }
+
+    /// Creates at a path what was removed at a place, and returns the number of names that have come back.
+    fn undo_removal(&self, place: Place<'_>, held: &Held, path: &Path) -> io::Result<usize> {
+        if !self.was_removed_at(place, held)? || path.symlink_metadata().is_ok() {
+            return Ok(0);
+        }
+        if held.can_be_copied() {
+            held.copy_to(path)?;
+            return Ok(1);
+        }
+        let metadata = held.handle.metadata()?;
+        if !metadata.is_dir() {
+            return Ok(0);
+        }
+        fs::create_dir(path)?;
+        let mut count = 1;
+        if let Some(listing) = self.listings.get(&held.inode) {
+            for (name, entry) in &listing.entries {
+                count += self.undo_removal((held.inode, name), entry, &path.join(name))?;
+            }
+        }
+        // An unprivileged user owns all of the data anyway.
+        let _ = chown(path, Some(metadata.uid()), Some(metadata.gid()));
+        fs::set_permissions(path, metadata.permissions())?;
         Ok(count)
     }
 
     /// Whether a file had its last name at this place. If it was moved first, a sync elsewhere may have made its end durable.
     fn was_removed_at(&self, (directory, name): Place<'_>, held: &Held) -> io::Result<bool> {
         let Some(listing) = self.listings.get(&directory) else { return Ok(false) };
-        // The kernel shows the last path of an open file, with a remark.
-        let mut expected = fs::read_link(path_of(&listing.directory.handle))?.join(name).into_os_string();
-        expected.push(" (deleted)");
-        let last_path = fs::read_link(path_of(&held.handle))?.into_os_string();
-        Ok(held.handle.metadata()?.nlink() == 0 && last_path == expected)
+        if held.handle.metadata()?.nlink() > 0 {
+            return Ok(false);
+        }
+        Ok(held.last_path()? == listing.directory.last_path()?.join(name))
     }
 
     /// The path of a place in the durable tree, wherever its directory is now.

@@ -99,6 +99,24 @@ f, m = mapped('grown', 0o400); m.resize(1 << 18); m[-4:] = b'lost'",
 
 #[needs("python3")]
 #[test]
+fn a_truncation_is_undone_unless_a_write_or_a_sync_follows() {
+    for (script, expected) in [
+        ("ftruncate(f, 0)", "journal"),
+        ("ftruncate(f, 4); truncate('f', 2)", "journal"),
+        ("open('f', O_WRONLY | O_TRUNC)", "journal"),
+        ("write(f, b' and more'); ftruncate(f, 2)", "journal"),
+        ("ftruncate(f, 4); fsync(f)", "jour"),
+        ("write(open('f', O_WRONLY | O_TRUNC), b'new')", ""),
+    ] {
+        let machine = Machine::new();
+        machine.python(&format!("f = open('f', O_CREAT | O_RDWR); write(f, b'journal'); fsync(f); {script}"));
+        machine.lose_everything();
+        assert_eq!(machine.read("f"), expected, "{script}");
+    }
+}
+
+#[needs("python3")]
+#[test]
 fn a_write_that_syncs_does_not_protect_later_ones() {
     let machine = Machine::new();
     machine.python("write(open('f', O_CREAT | O_WRONLY | O_DSYNC), b'kept')");

@@ -14,7 +14,7 @@ def flush(name): fsync(open(name, O_RDONLY))
 ";
 
 /// What a script leaves after a power loss. Before it, `a` and `d/b` are durable, and contain their names.
-const CASES: [(&str, &str); 25] = [
+const CASES: [(&str, &str); 27] = [
     ("put('new', 'x')", "a=a d/b=b"),
     ("put('new', 'x'); flush('.')", "a=a d/b=b new=x"),
     ("put('new', 'x'); sync()", "a=a d/b=b new=x"),
@@ -27,7 +27,9 @@ const CASES: [(&str, &str); 25] = [
     ("unlink('a')", "a=a d/b=b"),
     ("unlink('a'); flush('.')", "d/b=b"),
     ("rename('a', 'd/a'); unlink('d/a'); flush('d')", "d/b=b"),
-    ("unlink('d/b'); rmdir('d')", "a=a"),
+    ("unlink('d/b'); rmdir('d')", "a=a d/b=b"),
+    ("unlink('d/b'); flush('d'); rmdir('d')", "a=a"),
+    ("unlink('d/b'); rmdir('d'); flush('.')", "a=a"),
     ("put('../x', 'x'); rename('../x', 'x')", "a=a d/b=b"),
     ("mkdir('../e'); put('../e/f', 'x'); flush('../e'); rename('../e', 'e'); flush('.')", "a=a d/b=b e/f=x"),
     ("mkdir('../e'); put('../e/f', 'x'); sync(); rename('../e', 'e'); flush('.')", "a=a d/b=b e/f=x"),
