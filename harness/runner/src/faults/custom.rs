@@ -20,6 +20,7 @@ use super::patience::Patience;
 use super::processes::{Processes, superseded};
 use super::supervised::shown;
 use crate::lock;
+use crate::placement::Order;
 use crate::target::{CustomFaults, Proof, Shape};
 use crate::world::World;
 
@@ -68,7 +69,7 @@ impl Started {
                 world.note_death(node).await;
                 world.holds.excuse(fault, &[node]);
                 // The command may fail because of its own effect.
-                return faults.start(name, node).await.map_or_else(missed, |()| Outcome::default());
+                return instance.run_start().await.map_or_else(missed, |()| Outcome::default());
             }
             match instance.before().await {
                 Ok(before) => instance.start(before).await.unwrap_or_else(missed),
@@ -113,6 +114,27 @@ impl Started {
 }
 
 impl Instance<'_> {
+    async fn run_start(&self) -> Result<(), String> {
+        let started = self.faults.start(self.name, self.node).await;
+        self.declare_durable().await?;
+        started
+    }
+
+    async fn run_stop(&self) -> Result<(), String> {
+        let stopped = self.faults.stop(self.name, self.node).await;
+        self.declare_durable().await?;
+        stopped
+    }
+
+    /// The supervisor does not see the syncs of a command, so a power loss would take back the files that it has created.
+    async fn declare_durable(&self) -> Result<(), String> {
+        if self.world.is_supervised {
+            let declared = self.world.placement.order(self.node, Order::DeclareDurable).await;
+            declared.map_err(|error| format!("its supervisor cannot be reached: {error}"))?;
+        }
+        Ok(())
+    }
+
     async fn prove(&self) -> Result<Proof, String> {
         self.faults.prove(self.name, self.node).await.map_err(|why| format!("proof: {why}"))
     }
@@ -138,7 +160,8 @@ impl Instance<'_> {
 
     async fn start(&self, before: Proof) -> Result<Outcome, String> {
         let limit = if before.passes { STEADY - PERIOD } else { EFFECT_LIMIT };
-        let (started, begun) = (self.faults.start(self.name, self.node).await, Instant::now());
+        let started = self.run_start().await;
+        let begun = Instant::now();
         loop {
             let after = self.prove().await;
             match after {
@@ -172,7 +195,7 @@ impl Instance<'_> {
         if pid.is_none() && will_start {
             return Err("it is down".to_owned());
         }
-        let stopped = self.faults.stop(self.name, node).await.map_err(|why| format!("stop: {why}"));
+        let stopped = self.run_stop().await.map_err(|why| format!("stop: {why}"));
         if pid.is_none() {
             // Nothing starts it before the heal, and its exit is judged by itself.
             return Ok(());
@@ -190,7 +213,7 @@ impl Instance<'_> {
         let (processes, node) = (Processes::new(self.world), self.node);
         let exit = self.world.placement.try_exit(node).filter(|exit| !exit.asked);
         // The command may fail because the node has ended.
-        let _ = self.faults.stop(self.name, node).await;
+        let _ = self.run_stop().await;
         let restarted = processes.restart_now(fault, &[node]).await;
         Outcome::gather(vec![shown(node, exit.is_some(), &json!({ "exit": exit })), restarted])
     }
