@@ -1,5 +1,6 @@
 """A model gets values as they were recorded."""
 
+import contextlib
 import enum
 import json
 
@@ -39,6 +40,28 @@ def test_a_model_sees_the_order_of_keys(tmp_path):
 def test_an_unknown_result_is_neither_a_text_nor_of_a_type(use):
     with pytest.raises(TypeError, match="ordalia.UNKNOWN"):
         use(ordalia.UNKNOWN)
+
+
+class MatchingLock(ordalia.Model):
+    def init(self):
+        return False
+
+    def step(self, is_held, op):
+        match op.result:
+            case True:
+                return not is_held, True
+            case False:
+                return is_held, True
+        return False, is_held
+
+
+def test_an_unknown_result_may_match_a_constant(tmp_path):
+    recorder = ordalia.Recorder()
+    with contextlib.suppress(TimeoutError), recorder.record("acquire"):
+        raise TimeoutError
+    with recorder.record("acquire") as call:
+        call.result = False
+    assert ordalia.check(recorder, MatchingLock, results=tmp_path).verdict == "valid"
 
 
 def test_a_member_of_an_enum_is_a_state():

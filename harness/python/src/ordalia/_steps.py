@@ -4,14 +4,16 @@ States stay in this process, so they can be any object. Ordalia knows each by it
 """
 
 import enum
+import itertools
 import marshal
+from collections.abc import Iterator
 from typing import Any
 
 from ._operations import UNKNOWN, Operation
 from ._roles import Model
 
 # The most attempts for one step whose result is unknown.
-MOST_ATTEMPTS = 1_000
+MAX_ATTEMPTS = 1_000
 
 IMMUTABLE = frozenset({type(None), bool, int, float, str, bytes})
 
@@ -50,25 +52,49 @@ class Steps:
 
     def step_without_result(self, state: Any, op: Operation) -> tuple[bool, Any]:
         """The effect that an operation has with some result. No effect is always possible, because the search may leave it out."""
-        effects, UNKNOWN.answers = [], []
-        for _ in range(MOST_ATTEMPTS):
+        effects: list[Any] = []
+        for after in itertools.chain(self.states_by_comparison(state, op), self.states_by_identity(state, op)):
+            if repr(UNKNOWN) in repr(after) or after != state and after not in effects:
+                effects.append(after)
+            if len(effects) > 1:
+                raise _depends_on_result(effects)
+            if repr(UNKNOWN) in repr(after):
+                # Such a state gets an error of its own.
+                break
+        return (True, effects[0]) if effects else (False, None)
+
+    def states_by_comparison(self, state: Any, op: Operation) -> Iterator[Any]:
+        """The state after each legal step, for all answers to the comparisons with the unknown result."""
+        UNKNOWN.answers = []
+        for _ in range(MAX_ATTEMPTS):
             UNKNOWN.asked = 0
             is_legal, after = _checked(self.model.step(state, op))
-            if is_legal and (repr(UNKNOWN) in repr(after) or after != state and after not in effects):
-                effects.append(after)
-            # The last comparison that said "equal" says the opposite next time.
             answers = UNKNOWN.answers[: UNKNOWN.asked]
+            if is_legal:
+                yield after
+            # The last comparison that said "equal" says the opposite next time.
             while answers and not answers[-1]:
                 answers.pop()
-            if len(effects) > 1:
-                break
             if not answers:
-                return (True, effects[0]) if effects else (False, None)
+                return
             UNKNOWN.answers = [*answers[:-1], False]
-        raise ValueError(
-            f"the effect of this operation depends on its result, which is unknown: {effects}; "
-            "test `op.result is ordalia.UNKNOWN` in step, and return one state that stands for all of them"
-        )
+        raise _depends_on_result([])
+
+    def states_by_identity(self, state: Any, op: Operation) -> Iterator[Any]:
+        """The same for `is True` and `case True`, which no object can intercept. So these results themselves are tried."""
+        if "UNKNOWN" in self.model.step.__code__.co_names:
+            return
+        for result in (True, False, None):
+            op.result = result
+            try:
+                is_legal, after = _checked(self.model.step(state, op))
+            except Exception:
+                # The model does not expect such a result for this operation.
+                continue
+            finally:
+                op.result = UNKNOWN
+            if is_legal:
+                yield after
 
     def answer(self, request: dict[str, Any]) -> dict[str, Any]:
         names, step, name_of = request["states"], self.model.step, self.name
@@ -95,6 +121,13 @@ class Steps:
         if before != _contents(request["operations"]):
             raise self.changed("an operation")
         return {"type": "step_ok", "results": results}
+
+
+def _depends_on_result(effects: list[Any]) -> Exception:
+    return ValueError(
+        f"the effect of this operation depends on its result, which is unknown: {effects}; "
+        "test `op.result is ordalia.UNKNOWN` in step, and return one state that stands for all of them"
+    )
 
 
 def _checked(answer: Any) -> tuple[bool, Any]:
