@@ -1,5 +1,7 @@
 //! Turns the results of all keys into a verdict with reasons and details.
 
+use std::collections::BTreeSet;
+
 use ordalia_history::{Operations, Value};
 use serde_json::json;
 
@@ -59,8 +61,20 @@ pub(super) fn conclude(
         }
         failures[at] = Some(context.failure());
     }
+    list_kinds(&failures, judgement);
     unknowns(keys, judgement);
     failures
+}
+
+/// Only the first failure is a finding. The kinds of the others are a detail, so that a new defect cannot hide behind a known one.
+fn list_kinds(failures: &[Option<Failure>], judgement: &mut Judgement) {
+    let mut kinds = BTreeSet::new();
+    for failure in failures.iter().flatten() {
+        kinds.insert(failure.finding.kind.as_str());
+    }
+    if kinds.len() > 1 {
+        judgement.detail(Failure::KINDS, kinds);
+    }
 }
 
 /// The positions of the keys that fail, ordered by the time of their failure.

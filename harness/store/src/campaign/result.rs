@@ -35,6 +35,11 @@ impl CheckerVerdict {
                 checked.kinds.insert(finding.kind.clone());
             }
         }
+        if let Some(serde_json::Value::Array(kinds)) = judgement.details.get(Failure::KINDS) {
+            for kind in kinds {
+                checked.kinds.extend(kind.as_str().map(str::to_owned));
+            }
+        }
         // This is the kind of all further failures, and of those without a simple explanation. It names no defect.
         checked.kinds.remove(Failure::UNEXPLAINED);
         checked

@@ -53,7 +53,7 @@ pub fn update(catalog: &Catalog, args: &GateArgs) -> Outcome {
         cells.insert(ran.name().to_owned(), CellBaseline::new(&ran, reason));
     }
     if !unexplained.is_empty() {
-        note!("the baseline was not changed, because these findings are new:");
+        note!("the baseline was not changed, because these findings are new or more frequent:");
         unexplained.iter().for_each(|finding| note!("  {finding}"));
         note!("add --accept REASON to accept them");
         return Ok(summaries.iter().map(|summary| summary.verdict).max());
@@ -105,11 +105,10 @@ pub fn real_jobs(plan: &Plan) -> Vec<Job> {
     plan.jobs_in_order().into_iter().filter(is_real).collect()
 }
 
-/// Why the old baseline accepts a finding. `None` if it lacks the finding or one of its kinds.
+/// Why the old baseline accepts a finding.
 fn former_reason(former: Option<&Baseline>, ran: &CellRuns<'_>, finding: &Finding) -> Option<String> {
-    let known = former?.cells.get(ran.name())?.find(&finding.checker, finding.verdict)?;
-    let has_all_kinds = ran.kinds(finding).keys().all(|kind| known.kinds.contains_key(kind));
-    has_all_kinds.then(|| known.reason.clone())
+    let cell = former?.cells.get(ran.name())?;
+    cell.reason(ran, finding).map(str::to_owned)
 }
 
 /// The path of the campaign, relative to the directory of the baseline if it is in there.

@@ -11,6 +11,8 @@ use crate::campaign::Finding;
 use crate::campaign::gate::cell_runs::CellRuns;
 use crate::campaign::gate::metric::Metric;
 use crate::campaign::gate::noise::BySeed;
+use crate::campaign::gate::rates::{RateChange, RateTest};
+use crate::metrics::Proportion;
 use crate::record::{ConfinedPath, RecordError, read_json, write_json};
 
 /// The version of the file format. Other versions are not read.
@@ -189,6 +191,23 @@ impl CellBaseline {
             }
         }
         cell
+    }
+
+    /// Why a finding of new runs is accepted. `None` if it is not known, has a new kind, or has become more frequent.
+    pub fn reason(&self, ran: &CellRuns<'_>, finding: &Finding) -> Option<&str> {
+        let known = self.find(&finding.checker, finding.verdict)?;
+        let mut counts = vec![(known.count, finding.count)];
+        for (kind, count) in ran.kinds(finding) {
+            counts.push((*known.kinds.get(&kind)?, count));
+        }
+        let test = RateTest::new(known.kinds.len());
+        for (before, now) in counts {
+            let change = test.change(Proportion::new(before, self.ran), Proportion::new(now, ran.count()));
+            if change >= RateChange::Undecided {
+                return None;
+            }
+        }
+        Some(&known.reason)
     }
 
     /// The known finding of a checker that has this verdict.

@@ -121,6 +121,8 @@ pub struct GateReport {
     pub concerns: Vec<Concern>,
     /// The cells whose metrics or rates look different from the baseline. Further rounds of real runs can confirm that.
     pub doubtful: BTreeSet<String>,
+    /// One line for each finding that came about as often as the baseline accepts.
+    pub known: Vec<String>,
     /// Notes about what was not compared, and why.
     pub notes: Vec<String>,
     /// The cells with completed runs, in order.

@@ -66,8 +66,31 @@ impl Comparison<'_> {
                 None => return Some(self.new_finding(of_kind, Some(kind))),
             }
         }
+        let note = self.describe_known(&finding, known);
         all_rates.push(self.rates(finding, None, known.count));
-        self.compare_rates(all_rates, report)
+        let concern = self.compare_rates(all_rates, report);
+        if concern.is_none() {
+            report.known.push(note);
+        }
+        concern
+    }
+
+    /// One line about a finding that the baseline accepts, with its kinds that no run has any more.
+    fn describe_known(&self, finding: &Finding, known: &KnownFinding) -> String {
+        let Finding { checker, verdict, count, .. } = finding;
+        let now = Proportion::new(*count, self.ran.count());
+        let before = Proportion::new(known.count, self.baseline.ran);
+        let cell = self.ran.name();
+        let reason = &known.reason;
+        let mut line =
+            format!("{checker} is {verdict} in {now} runs of {cell} (baseline: {before}): {reason}");
+        let kinds_now = self.ran.kinds(finding);
+        for kind in known.kinds.keys() {
+            if !kinds_now.contains_key(kind) {
+                line += &format!("; no run has the kind {kind} now");
+            }
+        }
+        line
     }
 
     fn new_finding(&self, finding: Finding, kind: Option<String>) -> Concern {

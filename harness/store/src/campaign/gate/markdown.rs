@@ -45,6 +45,12 @@ pub fn markdown(report: &GateReport) -> String {
         many(report.compared - worse(report), "metric"),
         report.seconds(None)
     );
+    if !report.known.is_empty() {
+        let _ = writeln!(text, "\nThe baseline accepts these findings:\n");
+        for line in &report.known {
+            let _ = writeln!(text, "- {}", plain(line));
+        }
+    }
     if !report.notes.is_empty() {
         let _ = writeln!(text, "\n<details><summary>Not compared</summary>\n");
         for note in &report.notes {

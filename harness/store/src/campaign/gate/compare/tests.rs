@@ -48,6 +48,27 @@ fn a_known_finding_passes_but_must_be_found_again() {
 }
 
 #[test]
+fn a_pass_names_the_findings_that_it_accepts_and_their_vanished_kinds() {
+    let mut known = knowing(Verdict::Invalid, &SEEDS);
+    known.cells.get_mut("sim").unwrap().known[0].kinds.insert("future-read".to_owned(), 1);
+    let found = compare(&all(Some(("linearizable", Verdict::Invalid))), &[], &known, None);
+    let [line] = &found.known[..] else { panic!("{found:?}") };
+    assert!(line.contains("3 of 3 runs") && line.contains("future-read"), "{line}");
+}
+
+#[test]
+fn an_update_keeps_a_reason_only_at_the_known_rate() {
+    let summary = all(Some(("linearizable", Verdict::Invalid)));
+    let ran = &CellRuns::from_rounds(&summary, &[])[0];
+    let is_accepted = |seeds: &[u64]| {
+        let baseline = knowing(Verdict::Invalid, seeds);
+        baseline.cells["sim"].reason(ran, &ran.findings()[0]).is_some()
+    };
+    assert!(is_accepted(&SEEDS));
+    assert!(!is_accepted(&[1]));
+}
+
+#[test]
 fn a_rare_finding_may_stay_away_by_chance() {
     let found = compare(&all(None), &[], &knowing(Verdict::Invalid, &[1]), None);
     assert_eq!(found.verdict(), Verdict::Valid);
