@@ -99,12 +99,24 @@ impl Crashed {
         }
     }
 
-    /// The bit set of used calls, without trailing zero words.
-    pub(super) fn window(&self) -> &[u64] {
+    /// Appends the bit set of used calls, without trailing zero words.
+    ///
+    /// Calls beyond the horizon are left out. They cannot be placed any more, so orders that differ only in them have the same
+    /// continuations.
+    pub(super) fn append_used(&self, frontier: u32, words: &mut Vec<u64>) {
         if self.used == 0 {
-            return &[];
+            return;
         }
+        // With a horizon, the number of a class is that of its only call.
+        let first = self.classes(frontier).start;
         let end = self.words.iter().rposition(|word| *word != 0).map_or(0, |last| last + 1);
-        &self.words[..end]
+        let length_before = words.len();
+        words.extend_from_slice(self.words.get(first / 64..end).unwrap_or_default());
+        if let Some(first_word) = words.get_mut(length_before) {
+            *first_word &= u64::MAX << (first % 64);
+        }
+        if words[length_before..] == [0] {
+            words.pop();
+        }
     }
 }

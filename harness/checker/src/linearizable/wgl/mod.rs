@@ -366,8 +366,9 @@ impl<'a, M: Model> Search<'a, M> {
 
     /// Stores the configuration; returns false if it was visited before.
     fn remember(&mut self) -> Result<bool, Limit> {
-        let (state, unobserved) = (self.state.clone(), self.unobserved.clone());
-        self.seen.insert(Configuration::new(&self.placed, &self.crashed, state, unobserved))
+        let state = self.state.clone();
+        let unobserved = self.unobserved.clone();
+        self.seen.insert(Configuration::new(&self.placed, &self.crashed, self.frontier, state, unobserved))
     }
 
     /// Stores the current order if it is the furthest so far.

@@ -27,12 +27,18 @@ pub(super) struct Configuration<S> {
 
 impl<S> Configuration<S> {
     /// The current configuration of the search.
-    pub(super) fn new(placed: &Placed, crashed: &Crashed, state: S, unobserved: Option<S>) -> Self {
+    pub(super) fn new(
+        placed: &Placed,
+        crashed: &Crashed,
+        frontier: u32,
+        state: S,
+        unobserved: Option<S>,
+    ) -> Self {
         let mut words = placed.window();
         let window = words.next().unwrap_or(0);
         let mut more: Vec<u64> = words.collect();
         let window_words = more.len() as u32;
-        more.extend_from_slice(crashed.window());
+        crashed.append_used(frontier, &mut more);
         let more = (!more.is_empty()).then(|| more.into_boxed_slice());
         Self { low: placed.low() as u32, window_words, window, more, state, unobserved }
     }
@@ -153,9 +159,9 @@ mod tests {
         let bare = placed.window().count();
         placed.add(64);
         assert_eq!((bare, placed.window().count()), (1, 2));
-        let completed = Configuration::new(&placed, &crashed, 0, None);
+        let completed = Configuration::new(&placed, &crashed, 0, 0, None);
         placed.remove(64, 0);
         crashed.take(0);
-        assert_ne!(completed, Configuration::new(&placed, &crashed, 0, None));
+        assert_ne!(completed, Configuration::new(&placed, &crashed, 0, 0, None));
     }
 }
