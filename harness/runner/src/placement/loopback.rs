@@ -77,6 +77,18 @@ pub(crate) fn has_running_listener(node_process: i32, address: SocketAddr) -> bo
     false
 }
 
+/// Whether a socket in the network of a process listens at all addresses, so that other containers can connect to it.
+pub(crate) fn has_public_listener(process: i32) -> bool {
+    for name in ["tcp", "tcp6"] {
+        let table = fs::read_to_string(format!("/proc/{process}/net/{name}")).unwrap_or_default();
+        // The wildcard address has only zeros.
+        if listeners(&table).any(|(address, _)| address.trim_start_matches('0').starts_with(':')) {
+            return true;
+        }
+    }
+    false
+}
+
 fn is_running(process: u32) -> bool {
     let states = thread_states(process as i32);
     !states.is_empty() && !states.contains(&'T')
@@ -107,9 +119,16 @@ fn listening_socket(table: &str, address: SocketAddr) -> Option<&str> {
         wanted += &format!("{:08X}", u32::from_ne_bytes(*word));
     }
     wanted += &format!(":{:04X}", address.port());
-    let mut rows = table.lines().skip(1).map(|row| row.split_whitespace().collect::<Vec<_>>());
-    let row = rows.find(|row| row.get(1) == Some(&wanted.as_str()) && row.get(3) == Some(&"0A"))?;
-    row.get(9).copied()
+    let (_, inode) = listeners(table).find(|(address, _)| *address == wanted)?;
+    Some(inode)
+}
+
+/// The local address and the inode of each listening socket in such a table.
+fn listeners(table: &str) -> impl Iterator<Item = (&str, &str)> {
+    table.lines().filter_map(|row| match Vec::from_iter(row.split_whitespace())[..] {
+        [_, address, _, "0A", _, _, _, _, _, inode, ..] => Some((address, inode)),
+        _ => None,
+    })
 }
 
 #[cfg(test)]

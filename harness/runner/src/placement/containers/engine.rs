@@ -212,19 +212,29 @@ impl Engine {
     }
 
     /// The script that removes all of the project. A daemon may still be creating something for a command that was killed.
+    ///
+    /// Services create files as root or as a user of their own, so only a container may be able to remove those.
     fn removal(&self, file: &Path, copies: &Path) -> String {
         let copies = quoted(&[copies.display().to_string()]);
         let (engine, project, file) = (self.program, &self.project, quoted(&[file.display().to_string()]));
         let own = format!("--filter label=com.docker.compose.project={project}");
         format!(
             r#"rm -f {file}
+images=$({engine} ps --all --format '{{{{.Image}}}}' {own} | sort -u)
+remove_copies() {{
+  for image in $images; do
+    rm -rf {copies} && return
+    {engine} run --rm --network none --user 0 --volume {copies}:/copies --entrypoint sh "$image" -c 'rm -rf /copies/*'
+  done
+  rm -rf {copies}
+}}
 for try in 1 2 3; do
   all=$({engine} ps --all --quiet {own})
   [ -z "$all" ] || {{ {engine} unpause $all; {engine} kill $all; {engine} rm --force --volumes $all; }}
   {engine} volume ls --quiet {own} | xargs -r {engine} volume rm
   {engine} network rm {project}
   left=$({engine} ps --all --quiet {own} && {engine} network ls --quiet --filter name={project}) && [ -z "$left" ] &&
-    rm -rf {copies} && exit
+    remove_copies && exit
   sleep 1
 done
 exit 1"#

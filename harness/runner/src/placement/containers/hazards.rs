@@ -1,7 +1,10 @@
 //! Finds the keys of a Compose file through which a test could reach the user's own servers and data.
 
+use std::net::Ipv4Addr;
 use std::path::Path;
 
+use nix::ifaddrs::getifaddrs;
+use nix::sys::socket::SockaddrStorage;
 use serde_json::Value;
 
 use super::mounts::{Mount, PrivateCopies, has_read_only_option, has_way_out, is_special, list};
@@ -62,8 +65,12 @@ impl Surroundings<'_> {
         if service["extra_hosts"].to_string().contains("host-gateway") {
             found.push("can reach the servers of this machine through `extra_hosts`; remove the entry with host-gateway".to_owned());
         }
-        let keys = service.to_string();
-        if let Some(name) = HOST_NAMES.iter().find(|name| keys.contains(*name)).filter(|_| found.is_empty()) {
+        // Published ports have addresses of this machine too, but a run publishes none.
+        let keys = ["command", "entrypoint", "environment", "extra_hosts", "healthcheck"];
+        let keys = keys.map(|key| service[key].to_string()).join(" ");
+        if found.is_empty()
+            && let Some(name) = name_of_this_machine(&keys)
+        {
             found.push(format!(
                 "names {name}, so it can reach the servers of this machine; make them services of the project"
             ));
@@ -123,6 +130,24 @@ impl Surroundings<'_> {
             format!("can use the storage behind the volume {source} through `volumes`; remove its `driver` and `driver_opts`")
         })
     }
+}
+
+/// Finds a name or an address in a text by which a container reaches this machine.
+fn name_of_this_machine(text: &str) -> Option<&str> {
+    if let Some(name) = HOST_NAMES.iter().find(|name| text.contains(*name)) {
+        return Some(name);
+    }
+    let interfaces = Vec::from_iter(getifaddrs().into_iter().flatten());
+    for word in text.split(|c: char| !c.is_ascii_digit() && c != '.') {
+        let Ok(address) = word.parse::<Ipv4Addr>() else { continue };
+        for interface in &interfaces {
+            let own = interface.address.as_ref().and_then(SockaddrStorage::as_sockaddr_in);
+            if own.is_some_and(|own| own.ip() == address) && !address.is_loopback() {
+                return Some(word);
+            }
+        }
+    }
+    None
 }
 
 /// The namespaces that a service shares with the machine, or with a container that is not of the run.

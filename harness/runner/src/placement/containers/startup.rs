@@ -12,6 +12,7 @@ use super::Project;
 use super::engine::{Engine, State};
 use super::roles::{Condition, Restart, Role};
 use crate::placement::log;
+use crate::placement::loopback::has_public_listener;
 
 /// How long all services and jobs may take together.
 const START_LIMIT: Duration = Duration::from_secs(600);
@@ -48,7 +49,7 @@ impl<'a> Startup<'a> {
             while !self.has_completed(name).await? {
                 if service.role == Role::PossibleJob
                     && (last_start.elapsed() > POSSIBLE_JOB_LIMIT
-                        || is_listening(self.state(name).await?.pid))
+                        || has_public_listener(self.state(name).await?.pid))
                 {
                     break;
                 }
@@ -192,38 +193,5 @@ impl<'a> Startup<'a> {
             text += &format!("\n    {line}");
         }
         text
-    }
-}
-
-/// Returns true if the container of a process accepts TCP connections from other containers.
-fn is_listening(pid: i32) -> bool {
-    ["tcp", "tcp6"].iter().any(|table| {
-        let table = std::fs::read_to_string(format!("/proc/{pid}/net/{table}")).unwrap_or_default();
-        has_listener(&table)
-    })
-}
-
-/// Looks in a table like `/proc/net/tcp` for a listening socket with the wildcard address. Docker's resolver has one on loopback.
-fn has_listener(table: &str) -> bool {
-    const LISTEN: &str = "0A";
-    for line in table.lines() {
-        let fields = Vec::from_iter(line.split_whitespace());
-        if let [_, local, _, LISTEN, ..] = fields[..]
-            && local.trim_start_matches('0').starts_with(':')
-        {
-            return true;
-        }
-    }
-    false
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_socket_that_others_can_reach_shows_a_server() {
-        assert!(has_listener("0: 00000000:1F90 00000000:0000 0A 0"));
-        assert!(!has_listener("0: 0B00007F:1F90 00000000:0000 0A 0\n1: 00000000:1F90 0100000A:18EB 01 0"));
     }
 }

@@ -148,6 +148,11 @@ impl Project {
             notes.push(format!("the services get {what} {}", original.display()));
         }
         for (name, service) in &self.services {
+            if service.role == Role::Node && service.restart == Restart::OnFailure && self.restarts_nodes() {
+                notes.push(format!(
+                    "{name} is restarted after each failure, whatever limit its `restart` policy has"
+                ));
+            }
             match service.role {
                 Role::Job => notes.push(format!("the test begins when the job {name} has ended")),
                 Role::PossibleJob => notes.push(format!(
