@@ -36,7 +36,7 @@ mod triggers;
 use ordalia_runner::lock;
 
 pub use clients::zookeeper;
-pub use compose::add_section;
+pub use compose::{StarterSection, add_section};
 pub use sink::{behind_redis, behind_redis_at};
 pub use system::{from_text, load};
 

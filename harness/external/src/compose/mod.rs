@@ -10,7 +10,7 @@ use std::path::Path;
 use ordalia_store::record::read_text;
 pub(crate) use resolve::{override_file, resolve};
 pub(crate) use section::source;
-pub use starter::add_section;
+pub use starter::{StarterSection, add_section};
 use yaml::Document;
 
 /// The key of the section. Compose ignores keys that begin with `x-`.

@@ -83,18 +83,20 @@ const KNOWN: [(&str, u16, &str); 9] = [
 ///
 /// # Errors
 /// Fails if the file cannot be read or written, has no services, or has such a section already.
-pub fn add_section(path: &Path) -> Result<String, String> {
-    let (document, name) = (read(path)?, path.display());
+pub fn add_section(path: &Path) -> Result<StarterSection, String> {
+    let document = read(path)?;
+    let name = path.display();
     if document.value.get(SECTION).is_some() {
         return Err(format!("{name} has a section {SECTION} already"));
     }
     let section =
         section(&document).ok_or_else(|| format!("{name}: expected a Compose file with `services`"))?;
     let text = std::fs::read_to_string(path).map_err(|error| format!("{name}: {error}"))?;
-    let added = format!("{}\n{section}", if text.ends_with('\n') { "" } else { "\n" });
+    let added = format!("{}\n{}", if text.ends_with('\n') { "" } else { "\n" }, section.text);
     if super::yaml::parse(&(text + &added)).is_err() {
         return Err(format!(
-            "{name} is written in a style to which nothing can be appended; add this by hand:\n{section}"
+            "{name} is written in a style to which nothing can be appended; add this by hand:\n{}",
+            section.text
         ));
     }
     let appended =
@@ -102,7 +104,16 @@ pub fn add_section(path: &Path) -> Result<String, String> {
     appended.map(|()| section).map_err(|error| format!("{name}: {error}"))
 }
 
-fn section(document: &Document) -> Option<String> {
+/// The section that [`add_section`] has written.
+#[derive(Debug)]
+pub struct StarterSection {
+    /// The section, as YAML.
+    pub text: String,
+    /// False if the user must still fill in the protocol of the services.
+    pub has_protocol: bool,
+}
+
+fn section(document: &Document) -> Option<StarterSection> {
     let services = document.value.get("services")?.as_object()?;
     let mut in_order = Vec::from_iter(services);
     in_order.sort_by_key(|(name, _)| document.line(&["services".to_owned(), (*name).clone()]));
@@ -118,7 +129,7 @@ fn section(document: &Document) -> Option<String> {
             (inner_port(&services[nodes[0]]).map_or("unknown".to_owned(), |port| port.to_string()), UNKNOWN)
         }
     };
-    Some(format!(
+    let text = format!(
         "# How Ordalia tests these services. It has the keys of a target file: harness/docs/target-file.md in its repository.
 {SECTION}:
   nodes: [{}] # they get the requests and the faults; all other services just run
@@ -126,7 +137,8 @@ fn section(document: &Document) -> Option<String> {
   defaults: {{ rate: 200 }} # operations per second
 {talk}",
         nodes.join(", ")
-    ))
+    );
+    Some(StarterSection { text, has_protocol: known(nodes).is_some() })
 }
 
 /// The usual port and the client of a known system, from the name of a service's image or of its program.
@@ -165,7 +177,7 @@ mod tests {
             let file = directory.path().join("compose.yml");
             std::fs::write(&file, format!("services:\n  db: {{image: '{image}', ports: ['1:81']}}\n"))
                 .unwrap();
-            assert!(add_section(&file).unwrap().contains("does not know the protocol"), "{image}");
+            assert!(!add_section(&file).unwrap().has_protocol, "{image}");
             let error = crate::load(&file).err().unwrap();
             assert!(error.contains("http"), "{error}");
         }
@@ -181,7 +193,7 @@ mod tests {
             );
             std::fs::write(&file, format!("services:\n  b: {node}\n  proxy: {{image: x}}\n  a: {node}"))
                 .unwrap();
-            let section = add_section(&file).unwrap();
+            let section = add_section(&file).unwrap().text;
             assert!(
                 section.contains("nodes: [b, a]") && section.contains(&format!("port: {port} ")),
                 "{section}"

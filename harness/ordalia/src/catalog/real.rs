@@ -32,7 +32,7 @@ pub struct Files {
     /// The template that `new target` writes.
     pub template: &'static str,
     /// Adds a first description to a Compose file, and returns it. The error says what is expected of the file.
-    pub add_section: fn(&Path) -> Result<String, String>,
+    pub add_section: fn(&Path) -> Result<ordalia_external::StarterSection, String>,
 }
 
 /// An installed store that can stand behind the external service of a target.
