@@ -9,7 +9,12 @@ use crate::{FaultWindow, Operation, Outcome, Value};
 /// The fewest writes from which a key is judged. With fewer writes, a key can miss a commit by chance.
 pub(super) const ENOUGH_WRITES: usize = 5;
 /// Fewer keys without evidence can be chance too.
-pub(super) const ENOUGH_KEYS: usize = 3;
+const ENOUGH_KEYS: usize = 3;
+
+/// Returns true if so many keys lack evidence that the others do not justify a pass.
+pub(super) fn are_most_keys(without_evidence: usize, with_evidence: usize) -> bool {
+    without_evidence >= ENOUGH_KEYS && without_evidence > with_evidence
+}
 
 /// How to recognize writes, and reads that show one, among the operations with a key.
 #[derive(Clone, Copy)]
@@ -119,7 +124,7 @@ impl KeyEvidence {
     /// Makes the verdict unknown if most keys rejected all writes, or if no read ever showed the writes of most keys.
     pub fn judge(&self, judgement: &mut Judgement) {
         let (starved, working) = (self.names(Key::is_starved), self.count(|key| key.committed.is_some()));
-        if starved.len() >= ENOUGH_KEYS && starved.len() > working {
+        if are_most_keys(starved.len(), working) {
             let (count, names) = (starved.len(), values(starved));
             let why = message!(
                 "{count} keys rejected every write while no fault was active, and only {working} took one: {}",
@@ -129,7 +134,7 @@ impl KeyEvidence {
         }
         let (unseen, seen) =
             (self.names(|key| key.is_read_later && !key.is_seen), self.count(|key| key.is_seen));
-        if unseen.len() >= ENOUGH_KEYS && unseen.len() > seen {
+        if are_most_keys(unseen.len(), seen) {
             let (count, names) = (unseen.len(), values(unseen));
             let why = message!(
                 "later reads never showed the committed writes of {count} keys, and only those of {seen}: {}",

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use foldhash::{HashMap, HashSet};
 
-use crate::verdict::key_evidence::{ENOUGH_KEYS, ENOUGH_WRITES, is_calm};
+use crate::verdict::key_evidence::{ENOUGH_WRITES, are_most_keys, is_calm};
 use crate::verdict::wording::values;
 use crate::verdict::{Judgement, OperationSource, View, message};
 use crate::{FaultEffect, FaultWindow, Operation, Value};
@@ -46,7 +46,7 @@ fn judge_kind(f: &str, keys: &HashMap<&Value, Attempts>, judgement: &mut Judgeme
         }
     }
     let count = starved.len();
-    if count >= ENOUGH_KEYS && count > working {
+    if are_most_keys(count, working) {
         let why = message!(
             "{count} keys rejected every {f} while no fault was active, and only {working} served one: {}",
             values(sorted(starved))
@@ -73,7 +73,7 @@ fn judge_revisits(operations: &[Operation], faults: &[FaultWindow], judgement: &
     }
     let forgotten = Vec::from_iter(before.difference(&after).copied());
     let count = forgotten.len();
-    if count >= ENOUGH_KEYS && 2 * count > before.len() {
+    if are_most_keys(count, before.len() - count) {
         let why = message!(
             "{count} keys served no operation after the last kill, so their data may be lost; the final operations of the \
              workload must read them: {}",
