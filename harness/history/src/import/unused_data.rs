@@ -38,7 +38,7 @@ impl UnusedData {
         let why = if f.starts_with(|first: char| first.is_ascii_digit()) {
             format!(
                 "the unused field {name} belongs to the operation {f}, which has no name; give the codes their names, as in \
-                 --rename 0=read,1=write,2=cas, or use --ignore {name}"
+                 --rename 0=read,1=write,2=cas"
             )
         } else {
             format!(
