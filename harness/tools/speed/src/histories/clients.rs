@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::Shape;
-use super::objects::{Answer, Objects, Request};
+use super::objects::{Answer, Object, Request, Sampler, new_object};
 
 /// The number of operations that are invoked between the end of the stale value and its read.
 const STALENESS: u64 = 200;
@@ -26,7 +26,8 @@ struct Clients<'a> {
     shape: &'a Shape,
     out: &'a mut dyn Write,
     rng: ChaCha8Rng,
-    objects: Objects,
+    object: Box<dyn Object>,
+    sampler: Sampler,
     pending: Vec<Pending>,
     events: u64,
     invoked: u64,
@@ -36,9 +37,17 @@ struct Clients<'a> {
 
 /// Writes the history.
 pub(super) fn run(shape: &Shape, out: &mut dyn Write) -> io::Result<()> {
-    let (rng, objects) = (ChaCha8Rng::seed_from_u64(shape.seed), Objects::new(shape));
-    let mut clients =
-        Clients { shape, out, rng, objects, pending: Vec::new(), events: 0, invoked: 0, fresh: 0 };
+    let mut clients = Clients {
+        shape,
+        out,
+        rng: ChaCha8Rng::seed_from_u64(shape.seed),
+        object: new_object(shape.kind),
+        sampler: Sampler::new(shape),
+        pending: Vec::new(),
+        events: 0,
+        invoked: 0,
+        fresh: 0,
+    };
     for _ in 0..shape.clients {
         let process = clients.new_process();
         clients.invoke(process)?;
@@ -70,10 +79,11 @@ impl Clients<'_> {
     }
 
     fn invoke(&mut self, process: u64) -> io::Result<()> {
-        let request = self.objects.request();
+        let request = self.object.request(process, &mut self.sampler);
         self.invoked += 1;
+        self.event(process, "invoke", &request, &Answer::Done)?;
         self.pending.push(Pending { process, request, answer: None });
-        self.event(process, "invoke", request, &Answer::Done)
+        Ok(())
     }
 
     /// Lets a random client go on. Returns its process if it is ready for another operation.
@@ -81,62 +91,66 @@ impl Clients<'_> {
         let at = self.rng.random_range(0..self.pending.len());
         let Pending { process, request, answer } = self.pending.swap_remove(at);
         if let Some(answer) = answer {
-            self.complete(process, request, &answer)?;
+            self.complete(process, &request, &answer)?;
             return Ok(Some(process));
         }
-        if self.rng.random_ratio(self.shape.crashed, 100) && !self.objects.takes_stale(request) {
+        if self.rng.random_ratio(self.shape.crashed, 100) && self.object.may_crash(process, &request) {
             if self.rng.random_bool(0.5) {
-                self.objects.answer(request);
+                self.object.execute(process, &request);
             }
-            self.event(process, "info", request, &Answer::Failed("timeout"))?;
+            self.event(process, "info", &request, &Answer::Failed("timeout"))?;
             return Ok(Some(self.new_process()));
         }
-        self.pending.push(Pending { process, request, answer: Some(self.objects.answer(request)) });
+        let answer = self.object.execute(process, &request);
+        self.pending.push(Pending { process, request, answer: Some(answer) });
         Ok(None)
     }
 
     /// One more client writes a value, and reads it when it is certainly gone.
     fn read_stale(&mut self) -> io::Result<()> {
         let process = self.new_process();
-        for request in self.objects.before_stale_read() {
-            self.perform(process, request, None)?;
+        for request in self.object.before_stale_read(&mut self.sampler) {
+            self.perform(process, &request, None)?;
         }
-        while self.objects.stale_read().is_none() {
+        while self.object.stale_read().is_none() {
             self.run_until(self.invoked + 1)?;
         }
         self.run_until(self.invoked + STALENESS)?;
-        match self.objects.stale_read() {
-            Some((request, answer)) => self.perform(process, request, Some(answer)),
+        match self.object.stale_read() {
+            Some((request, value)) => self.perform(process, &request, Some(Answer::Value(value))),
             None => Ok(()),
         }
     }
 
     /// An operation that takes as long as the average one. It is not executed if its result is given.
-    fn perform(&mut self, process: u64, request: Request, answer: Option<Answer>) -> io::Result<()> {
+    fn perform(&mut self, process: u64, request: &Request, answer: Option<Answer>) -> io::Result<()> {
         let half = u64::from(self.shape.clients.div_ceil(2));
         self.invoked += 1;
         self.event(process, "invoke", request, &Answer::Done)?;
         self.run_until(self.invoked + half)?;
-        let answer = answer.unwrap_or_else(|| self.objects.answer(request));
+        let answer = answer.unwrap_or_else(|| self.object.execute(process, request));
         self.run_until(self.invoked + half)?;
         self.complete(process, request, &answer)
     }
 
-    fn complete(&mut self, process: u64, request: Request, answer: &Answer) -> io::Result<()> {
+    fn complete(&mut self, process: u64, request: &Request, answer: &Answer) -> io::Result<()> {
         self.event(process, if matches!(answer, Answer::Failed(_)) { "fail" } else { "ok" }, request, answer)
     }
 
-    fn event(&mut self, process: u64, kind: &str, request: Request, answer: &Answer) -> io::Result<()> {
-        let (out, index, time, f) = (&mut self.out, self.events, self.events * 1_000, request.name());
+    fn event(&mut self, process: u64, kind: &str, request: &Request, answer: &Answer) -> io::Result<()> {
+        let Request { f, key, argument } = request;
+        let out = &mut self.out;
+        let index = self.events;
+        let time = index * 1_000;
         self.events += 1;
         write!(out, r#"{{"index":{index},"time":{time},"process":{process},"type":"{kind}","f":"{f}","#)?;
-        if let Some(key) = request.key() {
+        if let Some(key) = key {
             write!(out, r#""key":"k{key}","#)?;
         }
         match answer {
-            Answer::Done => writeln!(out, r#""value":{request}}}"#),
+            Answer::Done => writeln!(out, r#""value":{argument}}}"#),
             Answer::Value(value) => writeln!(out, r#""value":{value}}}"#),
-            Answer::Failed(error) => writeln!(out, r#""value":{request},"error":"{error}"}}"#),
+            Answer::Failed(error) => writeln!(out, r#""value":{argument},"error":"{error}"}}"#),
         }
     }
 }
@@ -148,7 +162,7 @@ mod tests {
 
     #[test]
     fn the_stale_value_is_written_once_and_read_much_later() {
-        let (kind, values) = (Kind::Register, Some(5));
+        let (kind, values) = (Kind::CasRegister, Some(5));
         let shape = Shape { kind, operations: 2_000, clients: 20, crashed: 10, values, stale: true, seed: 3 };
         let mut out = Vec::new();
         run(&shape, &mut out).unwrap();

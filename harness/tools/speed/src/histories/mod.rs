@@ -12,28 +12,59 @@ use anyhow::{Context, bail};
 use clap::{Args, ValueEnum};
 use transactions::Format;
 
-/// The object that the clients share.
+/// The object that the clients share. Its name is that of its model in `ordalia check --model`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
-    /// One register: read, write and cas
+    /// One register: read and write
     Register,
-    /// Ten keys with strings: get, put and append
+    /// One register: read, write and cas
+    CasRegister,
+    /// One register with versions: read, write, and cas by version
+    VersionedRegister,
+    /// The same, but it begins with the version 0, and has no blind writes
+    VersionedKv,
+    /// The same as versioned-register, but the versions have gaps
+    RevisionRegister,
+    /// Ten keys: get, put, cas and delete
     Kv,
+    /// Ten keys with strings: get, put and append
+    KvAppend,
+    /// Five registers: transactions of two reads or writes
+    MultiRegister,
     /// One FIFO queue: enqueue and dequeue
-    Queue,
+    FifoQueue,
+    /// One unordered queue: enqueue and dequeue
+    UnorderedQueue,
+    /// One stack: enqueue and dequeue
+    Stack,
     /// One set: add, remove, contains, and read of all elements
     Set,
+    /// One counter: add and read
+    Counter,
+    /// One lock without owners: acquire and release
+    Mutex,
+    /// One lock with fencing tokens: acquire and release
+    FencedLock,
+    /// One lease: acquire, renew and release
+    Lease,
+    /// The leaders of terms: elect and leader
+    Leader,
 }
 
 impl Kind {
-    /// The name of the model for `ordalia check --model`.
-    pub fn model(self) -> &'static str {
-        match self {
-            Self::Register => "cas-register",
-            Self::Kv => "kv-append",
-            Self::Queue => "fifo-queue",
-            Self::Set => "set",
-        }
+    /// The name of the model.
+    pub fn model(self) -> String {
+        self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
+    }
+
+    /// Whether the clients choose values, so that these can be few or unique.
+    pub fn has_values(self) -> bool {
+        !matches!(self, Self::Mutex | Self::FencedLock | Self::Lease | Self::Leader)
+    }
+
+    /// Whether a single result can make a history illegal for certain. A crashed release explains any result of a mutex.
+    pub fn has_stale_read(self) -> bool {
+        self != Self::Mutex
     }
 }
 
@@ -67,6 +98,9 @@ pub struct Shape {
 /// # Errors
 /// Fails if the file cannot be written.
 pub fn objects(shape: &Shape, path: &Path) -> anyhow::Result<()> {
+    if shape.stale && !shape.kind.has_stale_read() {
+        bail!("--stale: a history of the model {} cannot have a stale read", shape.kind.model());
+    }
     write(path, |out| clients::run(shape, out))
 }
 

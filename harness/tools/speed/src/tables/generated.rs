@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use clap::ValueEnum;
+
 use super::table::Table;
 use crate::histories::{self, Kind, Shape};
 use crate::programs::{Property, Verdict};
@@ -12,20 +14,31 @@ const OPERATIONS: u64 = 5_000;
 
 /// Measures every combination of model, clients, crashes and values, without and with a stale read.
 pub(super) fn grid(mut table: Table, seed: u64, directory: &Path) -> anyhow::Result<Table> {
-    for kind in [Kind::Register, Kind::Kv, Kind::Queue, Kind::Set] {
-        for values in [Some(5), None] {
-            for clients in [5, 20, 100] {
-                for crashed in [0, 2, 10] {
-                    for stale in [false, true] {
-                        let shape =
-                            Shape { kind, operations: OPERATIONS, clients, crashed, values, stale, seed };
-                        objects(&mut table, "", &shape, directory)?;
-                    }
+    for &kind in Kind::value_variants() {
+        for shape in shapes(kind, seed) {
+            objects(&mut table, "", &shape, directory)?;
+        }
+    }
+    Ok(table)
+}
+
+/// The histories of one model in the grid.
+fn shapes(kind: Kind, seed: u64) -> Vec<Shape> {
+    let all_values: &[Option<u64>] = if kind.has_values() { &[Some(5), None] } else { &[None] };
+    let mut shapes = Vec::new();
+    for &values in all_values {
+        for clients in [5, 20, 100] {
+            for crashed in [0, 2, 10] {
+                let valid =
+                    Shape { kind, operations: OPERATIONS, clients, crashed, values, stale: false, seed };
+                shapes.push(valid);
+                if kind.has_stale_read() {
+                    shapes.push(Shape { stale: true, ..valid });
                 }
             }
         }
     }
-    Ok(table)
+    shapes
 }
 
 /// Measures histories with millions of operations.
@@ -34,7 +47,7 @@ pub(super) fn large(mut table: Table, seed: u64, directory: &Path) -> anyhow::Re
         [("1M", 1_000_000, Some(5)), ("1M", 1_000_000, None), ("10M", 10_000_000, Some(5))]
     {
         let shape =
-            Shape { kind: Kind::Register, operations, clients: 5, crashed: 0, values, stale: false, seed };
+            Shape { kind: Kind::CasRegister, operations, clients: 5, crashed: 0, values, stale: false, seed };
         objects(&mut table, &format!("{size} operations, "), &shape, directory)?;
     }
     for (name, file, level) in [
@@ -52,13 +65,14 @@ pub(super) fn large(mut table: Table, seed: u64, directory: &Path) -> anyhow::Re
 }
 
 fn objects(table: &mut Table, size: &str, shape: &Shape, directory: &Path) -> anyhow::Result<()> {
-    let (file, model) = (directory.join("history.jsonl"), shape.kind.model());
+    let file = directory.join("history.jsonl");
+    let model = shape.kind.model();
     histories::objects(shape, &file)?;
     let values = shape.values.map_or("unique".to_owned(), |values| values.to_string());
     let name =
         format!("{size}{model}, {values} values, {} clients, {} % crashed", shape.clients, shape.crashed);
     let expected = if shape.stale { Verdict::Invalid } else { Verdict::Valid };
-    let row = table.measure(Property::Model(model), &file, expected)?;
+    let row = table.measure(Property::Model(&model), &file, expected)?;
     table.add(&name, vec![row]);
     Ok(())
 }

@@ -13,16 +13,13 @@ use table::Table;
 
 use crate::programs::Program;
 
-/// The CPU time that Ordalia gets for a row in which the peers get less, in seconds.
-const OWN_SECONDS: u64 = 10;
-
 /// The CPU time that each program gets for a large history, in seconds.
 const LARGE_SECONDS: u64 = 120;
 
 /// The name of a table.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Name {
-    /// Generated histories of four models, beside Porcupine
+    /// Generated histories of each model, beside Porcupine
     Grid,
     /// Recorded histories from the directory that ORDALIA_CORPUS names, beside Porcupine and the baseline
     Corpus,
@@ -42,6 +39,9 @@ pub struct Args {
     /// The page with the tables
     #[arg(long, value_name = "FILE", default_value = "harness/docs/checking.md")]
     page: PathBuf,
+    /// CPU time for each check by Ordalia, except in the table `large`
+    #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
+    limit: u64,
     /// CPU time for each check by a peer, except in the table `large`
     #[arg(long, value_name = "SECONDS", default_value_t = 10, value_parser = clap::value_parser!(u64).range(1..))]
     peer_limit: u64,
@@ -74,7 +74,7 @@ pub fn write(args: &Args) -> anyhow::Result<bool> {
 fn measure(name: Name, args: &Args) -> anyhow::Result<Option<Table>> {
     let directory = tempfile::tempdir()?;
     let table = |peers, own, others| Table::new((Program::ordalia(&args.ordalia), own), peers, others);
-    let short = |peers| table(peers, OWN_SECONDS.max(args.peer_limit), args.peer_limit);
+    let short = |peers| table(peers, args.limit.max(args.peer_limit), args.peer_limit);
     Ok(Some(match (name, std::env::var_os("ORDALIA_CORPUS")) {
         (Name::Grid, _) => generated::grid(short(vec![Program::porcupine()]), args.seed, directory.path())?,
         (Name::Corpus, Some(corpus)) => {
