@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use ordalia_history::verdict::{Checker, CheckerInfo};
 use ordalia_history::{EventType, OpError, Value};
-use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal};
+use ordalia_node::{Body, ErrorCode, NodeInfo, Refusal, Status};
 use serde::de::DeserializeOwned;
 
 use crate::{Generator, LoadShape, Op, generators};
@@ -205,6 +205,11 @@ pub trait Workload: Send + Sync {
 
     /// Why the workload cannot go on, if its program has failed. A real run then ends without a verdict.
     fn failure(&self) -> Option<String> {
+        None
+    }
+
+    /// The state of the system in a few words, from what its nodes say of themselves. The live view leads with it.
+    fn headline(&self, _statuses: &[&Status]) -> Option<String> {
         None
     }
 

@@ -1,28 +1,30 @@
-//! Sensors at a barrier. The clients only change the configuration from time to time, and read the counter at the end.
-//! The sensors themselves are under test, and their node events are in the history.
+//! Sensors at a barrier. The sensors themselves are under test, and their node events are in the history. Concurrent clients
+//! change the configuration from time to time, and read it and the counter of the passes. That must be linearizable.
 //!
 //! Most sampling periods are short. Some are longer than the session timeout, so that a sensor that sends no heartbeats
 //! while it samples loses its session. Some values are malformed, and no sensor may use them.
 
 pub mod checkers;
+mod headline;
+mod load;
 mod plan;
 mod polling;
 pub(crate) mod rounds;
 
 use std::time::Duration;
 
+use load::Load;
 use ordalia_checker::{Checker, Stats};
 use ordalia_generator::{Completion, Generator, Op, Reply, Workload, WorkloadSettings, generators};
 use ordalia_history::nanos;
-use ordalia_node::{Body, ErrorCode};
+use ordalia_node::{Body, ErrorCode, Status};
 use ordalia_vocabulary::coordination::{CoordinationAnswer, CoordinationRequest};
-use plan::Plan;
 use polling::UntilCounterGrows;
 
 use crate::shared::settings::{key_text, retried, with_general};
 
-/// The minimum mean time between operations, whatever the rate: the sensors need time to apply the configuration.
-const LEAST_GAP_NS: u64 = 1_000_000_000;
+/// The operations per second, unless the test asks for a rate. Each round has several reads, and they do not slow it down.
+const DEFAULT_RATE: f64 = 20.0;
 
 /// How long the sensors run in the final phase before the counter is first read. With the reads and [`ARRIVAL`], this gives
 /// `sessions-kept` the three session timeouts without a fault that it needs for a verdict.
@@ -38,30 +40,22 @@ const ROUND: Duration = Duration::from_secs(10);
 /// The minimum number of rounds for a verdict. It is low because frequent faults leave time for few rounds.
 const LEAST_ROUNDS: usize = 3;
 
-/// Separates the random numbers of the pace from those of the operations.
-const PACE_SEED: u64 = 0x7061_6365;
-
 /// The generators and checkers of the workload `sensors`.
 #[derive(Clone, Copy, Debug)]
 pub struct Sensors(pub WorkloadSettings);
 
-impl Sensors {
-    fn gap_ns(&self) -> u64 {
-        let wanted = self.0.rate.filter(|rate| *rate > 0.0).map_or(0, |rate| (1e9 / rate) as u64);
-        wanted.max(LEAST_GAP_NS)
-    }
-}
-
 impl Workload for Sensors {
-    /// Only one thread configures, so it knows the address for all later operations.
+    fn usual_rate(&self) -> Option<f64> {
+        Some(DEFAULT_RATE)
+    }
+
+    fn headline(&self, statuses: &[&Status]) -> Option<String> {
+        headline::headline(statuses)
+    }
+
     fn load(&self) -> Box<dyn Generator> {
-        if self.0.is_idle() {
-            return Box::new(generators::idle());
-        }
-        let seed = self.0.seed;
-        let client = generators::per_client(move |_| Plan::new(seed));
-        let client = generators::on_threads(|thread| thread == 0, client);
-        Box::new(generators::stagger(self.gap_ns(), seed ^ PACE_SEED, client))
+        let rate = self.0.rate.unwrap_or(DEFAULT_RATE);
+        self.0.paced(Load::new(self.0.seed, rate))
     }
 
     /// The phase lasts only as long as the checkers need: about seven seconds if the sensors work. If the sensors stop, it
@@ -119,6 +113,8 @@ impl Workload for Sensors {
                 Box::new(checkers::Means),
                 Box::new(checkers::PassesCounted::default()),
                 Box::new(checkers::Configuration { bound: ARRIVAL }),
+                Box::new(checkers::LinearizableCounter),
+                Box::new(checkers::LinearizableConfiguration),
                 Box::new(checkers::SessionsKept::default()),
                 Box::new(checkers::Progress { bound: ROUND, min_rounds: LEAST_ROUNDS }),
             ],

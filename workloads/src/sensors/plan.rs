@@ -1,7 +1,6 @@
 //! The sequence of configuration changes.
 
 use ordalia_generator::Op;
-use ordalia_generator::generators::ClientGenerator;
 use ordalia_history::{Event, EventType, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -22,8 +21,8 @@ const LONG: u32 = 20;
 
 /// The configuration changes of one test.
 ///
-/// The address must stay one that accepts means, and only the system knows it. So the plan first reads the address, and
-/// then configures the same address with different queries. Until the address is known, it configures periods instead.
+/// The address must stay one that accepts means, and only the system knows it. So the plan waits for a read of the address,
+/// and then configures the same address with different queries. Until the address is known, it configures periods instead.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     rng: ChaCha8Rng,
@@ -37,14 +36,17 @@ impl Plan {
         Self { rng: ChaCha8Rng::seed_from_u64(seed), base: None, configured: 0 }
     }
 
-    fn observe(&mut self, last: &Event) {
-        let read = last.f == "configuration_read" && last.kind == EventType::Ok;
-        let address = read.then(|| last.value.get(0).and_then(Value::as_str)).flatten();
-        self.base = address.map(|address| base(address).to_owned()).or(self.base.take());
+    /// Learns the address from the first read of it. Later reads may return a malformed one.
+    pub(super) fn observe(&mut self, event: &Event) {
+        let is_address = event.key.as_ref().is_some_and(|key| key == ADDRESS);
+        if self.base.is_none() && is_address && event.f == "configuration_read" && event.kind == EventType::Ok
+        {
+            self.base = event.value[0].as_str().map(|address| base(address).to_owned());
+        }
     }
 
     /// Chooses a change. It uses the same random numbers whether the address is known or not.
-    fn draw(&mut self) -> Op {
+    pub(super) fn sample(&mut self) -> Op {
         let [of_address, malformed, long] = [(); 3].map(|()| self.rng.random_range(0..100_u32));
         let any = self.rng.random_range(0..u64::from(u32::MAX));
         self.configured += 1;
@@ -58,20 +60,6 @@ impl Plan {
             None => json!(SHORT_MS[pick(SHORT_MS.len())]),
         };
         configure(if base.is_some() { ADDRESS } else { PERIOD }, value)
-    }
-}
-
-impl ClientGenerator for Plan {
-    fn next(&mut self, last: Option<&Event>) -> Option<Op> {
-        if let Some(last) = last {
-            self.observe(last);
-        }
-        let is_due = self.base.is_none() && self.configured.is_multiple_of(3);
-        let was_read = last.is_some_and(|last| last.f == "configuration_read");
-        if is_due && !was_read {
-            return Some(Op { f: "configuration_read", key: Some(json!(ADDRESS)), value: Value::Null });
-        }
-        Some(self.draw())
     }
 }
 

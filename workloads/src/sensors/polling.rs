@@ -1,7 +1,9 @@
 //! Waits for the sensors to pass the barrier, by polling their counter.
 
-use ordalia_generator::{Context, Generator, Next, Op};
-use ordalia_history::{Event, EventType, Value};
+use ordalia_generator::{Context, Generator, Next};
+use ordalia_history::{Event, EventType};
+
+use super::load::counter_read;
 
 /// The time between two reads. It is about the length of a round in the final phase.
 const INTERVAL_NS: u64 = 400_000_000;
@@ -41,8 +43,7 @@ impl Generator for UntilCounterGrows {
         }
         let Some(&thread) = context.free.first() else { return Next::Pending { until: None } };
         self.last_read_ns = Some(context.time);
-        let op = Op { f: "counter_read", key: None, value: Value::Null };
-        Next::Op { op, thread, intended: context.time }
+        Next::Op { op: counter_read(), thread, intended: context.time }
     }
 
     fn update(&mut self, context: &Context<'_>, event: &Event) {

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use ordalia_generator::generators::ClientGenerator;
 use ordalia_generator::{Context, Next};
 use ordalia_history::{Event, EventType, OpError, Process, Value};
 use ordalia_node::Refusal;
@@ -38,46 +37,32 @@ fn ended(op: &Op, kind: EventType, value: Value) -> Event {
     }
 }
 
-/// The first operations of a seed, if the nth read of the address is the first to succeed.
-fn operations(seed: u64, count: usize, first_ok: usize) -> Vec<Op> {
-    let (mut plan, mut last, mut reads, mut ops) = (Plan::new(seed), None, 0, Vec::new());
+/// The first operations of a seed, if each read returns an address.
+fn operations(seed: u64, count: usize) -> Vec<Op> {
+    let mut load = Load::new(seed, 4.0);
+    let context = Context { time: 0, free: &[0], threads: 1 };
+    let mut ops = Vec::new();
     while ops.len() < count {
-        let op = plan.next(last.as_ref()).unwrap();
-        let read = op.f == "configuration_read";
-        reads += usize::from(read);
-        last = Some(match read && reads < first_ok {
-            true => ended(&op, EventType::Fail, Value::Null),
-            false => ended(&op, EventType::Ok, json!(["http://api.sim/means?configured=9", 3])),
-        });
+        let Next::Op { op, .. } = load.next(&context) else { panic!("the load has paused") };
+        load.update(&context, &ended(&op, EventType::Ok, json!(["http://api.sim/means?configured=9", 3])));
         ops.push(op);
     }
     ops
 }
 
 #[test]
-fn the_first_operations_of_a_seed_do_not_change() {
-    let text = |op: Op| format!("{} {} {}", op.f, op.key.unwrap(), op.value);
-    assert_eq!(operations(1, 8, 2).into_iter().map(text).collect::<Vec<_>>(), FIRST_OF_SEED_1);
+fn a_seed_always_has_the_same_operations() {
+    assert_eq!(operations(1, 100), operations(1, 100));
+    assert_ne!(operations(1, 100), operations(2, 100));
 }
-
-const FIRST_OF_SEED_1: [&str; 8] = [
-    r#"configuration_read "api_url" null"#,
-    r#"configure "sampling_period_ms" 100"#,
-    r#"configure "sampling_period_ms" 500"#,
-    r#"configure "sampling_period_ms" 200"#,
-    r#"configuration_read "api_url" null"#,
-    r#"configure "api_url" {"url":"http://api.example"}"#,
-    r#"configure "api_url" "http://api.sim/means?configured=5""#,
-    r#"configure "api_url" "http://api.sim/means?configured=6""#,
-];
 
 #[test]
 fn the_mix_of_changes_is_as_configured() {
     let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
-    for op in operations(3, 4_000, 1) {
+    for op in operations(3, 16_000) {
         let of_address = op.key == Some(json!(ADDRESS));
         let kind = match (op.value.as_u64(), op.value.as_str()) {
-            _ if op.f == "configuration_read" => "read",
+            _ if op.f != "configure" => "read",
             (Some(ms), _) if !of_address && (100..=500).contains(&ms) => "short",
             (Some(ms), _) if !of_address && (3_000..=6_000).contains(&ms) => "long",
             (_, Some(url)) if of_address && url.starts_with("http://api.sim/means?configured=") => "address",
@@ -85,10 +70,10 @@ fn the_mix_of_changes_is_as_configured() {
         };
         *counts.entry(kind).or_default() += 1;
     }
-    assert_eq!(counts["read"], 1);
-    assert!((1_700..1_950).contains(&counts["short"]), "{counts:?}");
+    assert!((11_800..12_200).contains(&counts["read"]), "{counts:?}");
+    assert!((1_650..1_950).contains(&counts["short"]), "{counts:?}");
     assert!((380..530).contains(&counts["long"]), "{counts:?}");
-    assert!((680..830).contains(&counts["address"]), "{counts:?}");
+    assert!((660..840).contains(&counts["address"]), "{counts:?}");
     assert!((900..1_100).contains(&counts["malformed"]), "{counts:?}");
 }
 

@@ -2,7 +2,7 @@
 //! reported as a violation, even if sensors crash, lose their sessions, join late and change their leader. Each
 //! injected violation must be found, and the message must name the sensor.
 
-use ordalia_checker::{Budget, Checker, History, Judgement, Verdict};
+use ordalia_checker::{Budget, Checker, History, Judgement, Measured, Verdict};
 use ordalia_history::{Event, EventType, Process};
 use ordalia_workloads::sensors::checkers::{Configuration, PassesCounted, Progress, SessionsKept};
 use proptest::prelude::*;
@@ -528,6 +528,47 @@ fn rounds_without_progress_are_found_with_the_waiting_sensors() {
         let read = events.iter_mut().rfind(|event| event.f == "counter_read").unwrap();
         read.time += 2 * u64::try_from(simulation::BOUND.as_nanos()).unwrap();
     });
+}
+
+#[test]
+fn a_sensor_that_never_passes_again_prevents_a_pass() {
+    let mut events = Simulation::run(0, 14, false);
+    let sensor = events[find(&events, "wait", EventType::Ok, 3, None)].value["sensor"].clone();
+    events.retain(|event| event.f != "wait" || event.value["sensor"] != sensor);
+    assert_eq!(judge("progress", &settle(events)).findings[0].kind, "absent");
+}
+
+#[test]
+fn rounds_that_stop_shortly_before_the_end_prevent_a_pass() {
+    let mut events = Simulation::run(0, 14, false);
+    let last_pass = events.iter().rfind(|event| event.f == "wait").unwrap().clone();
+    let time = last_pass.time + ordalia_history::nanos(simulation::BOUND) * 3 / 4;
+    for kind in [EventType::Invoke, EventType::Ok] {
+        let f = "counter_read".into();
+        events.push(Event {
+            time,
+            kind,
+            f,
+            process: Process::Client(99),
+            value: json!(0),
+            ..last_pass.clone()
+        });
+    }
+    assert_eq!(judge("progress", &settle(events)).findings[0].kind, "stopping");
+}
+
+#[test]
+fn the_metrics_count_the_rounds_and_the_waits_of_the_load() {
+    let events = Simulation::run(0, 12, false);
+    let load_ns = events[find(&events, "measure", EventType::Invoke, 5, None)].time;
+    let is_counted =
+        |event: &&Event| event.f == "wait" && event.kind == EventType::Invoke && event.time < load_ns;
+    let waits = Vec::from_iter(events.iter().filter(is_counted));
+    let rounds = std::collections::BTreeSet::from_iter(waits.iter().map(|wait| wait.value["round"].as_u64()));
+    let history = History::new(events.clone()).unwrap();
+    let metrics =
+        checker("progress").metrics(&Measured { history: &history, nodes: 7, load_ns, messages: None });
+    assert_eq!([metrics[0].value, metrics[1].value], [rounds.len() as f64, waits.len() as f64]);
 }
 
 #[test]

@@ -167,11 +167,15 @@ fn nodes(now: &Progress, width: usize) -> Table<'static> {
         };
         Row::new(node.cells().map(|cell| shorten(&cell, width - 35))).style(style)
     };
+    let mut title = many(now.nodes.len(), "node");
+    if let Some(headline) = &now.headline {
+        title += &format!(": {headline}");
+    }
     Table::new(now.nodes.iter().map(row), [Length(5), Length(6), Length(13), Length(5), Fill(1)])
         .header(Row::new(NodeState::HEADS).dim())
         .highlight_symbol("> ")
         .highlight_spacing(HighlightSpacing::Always)
-        .block(part(&many(now.nodes.len(), "node")))
+        .block(part(&title))
 }
 
 /// Removes what the terminal cannot show, or the user does not want.

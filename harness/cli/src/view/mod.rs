@@ -136,7 +136,8 @@ fn line(progress: &Progress) -> String {
     let (elapsed, total, leader) =
         (elapsed.min(total).as_secs_f64(), total.as_secs_f64(), board::leader(progress));
     let check = board::check(progress).map(|check| format!(" · {check}")).unwrap_or_default();
+    let headline = progress.headline.as_ref().map(|headline| format!(" · {headline}")).unwrap_or_default();
     format!(
-        "{elapsed:4.1}s of {total}s · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info}{check} · {leader} · {faults}"
+        "{elapsed:4.1}s of {total}s{headline} · {ops_per_s:5.0} ops/s · ok {ok} fail {fail} info {info}{check} · {leader} · {faults}"
     )
 }

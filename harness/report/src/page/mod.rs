@@ -51,13 +51,14 @@ pub(crate) fn render(
         (verdict::banner(loaded, finding.as_ref().map(|finding| crate::Story::of(finding, reporter))))
         @if let Some(plot) = find(VIOLATION_PLOT).filter(|_| !is_of_isolation) { (plot.figure()) }
         @if let Some(judgement) = isolation { (crate::isolation::section(judgement, loaded.names())) }
+        // What a workload draws itself says more about it than the latency of its clients.
+        @for section in sections { (section.markup()) }
         @if let Some(plot) = find(LATENCY_PLOT) { (plot.figure()) }
         @if loaded.info.as_ref().is_some_and(|info| info.unoptimised) {
             p.absent { "Latency and throughput were " (UNOPTIMISED_NOTE) "." }
         }
         @if let Some(finding) = &finding { (finding::page::details(finding, reporter)) }
         (violation::section(loaded))
-        @for section in sections { (section.markup()) }
         (verdict::section(loaded, finding.as_ref()))
         (metrics::section(loaded))
         (settings::section(loaded))
@@ -114,12 +115,12 @@ fn contents(loaded: &Loaded, has_finding: bool, sections: &[Shown]) -> Markup {
     html! {
         nav {
             a href="#verdict" { "Verdict" }
+            @for section in sections { (section.link()) }
             @if has_finding { a href="#next" { "Repeat" } }
             @if violated { a href="#violation" { "Violation" } }
             a href="#why" { "Checkers" }
             @if loaded.space_time { a href=(crate::spacetime::PAGE) { "Space–time diagram ↗" } }
             a href="#settings" { "Settings" }
-            @for section in sections { (section.link()) }
             a href="#plots" { "Plots" }
             a href="#leaders" { "Leaders" }
             a href="#nodes" { "Nodes" }

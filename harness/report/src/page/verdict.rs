@@ -92,6 +92,9 @@ fn first_reason(loaded: &Loaded) -> String {
     }
 }
 
+/// The most metrics of the workload that lead the key numbers. A table has all of them.
+const MAX_OWN_METRICS: usize = 4;
+
 /// The key numbers of the run, which are shown under the verdict.
 fn metrics(loaded: &Loaded) -> Markup {
     let counts = loaded.statistics.clients.counts;
@@ -99,7 +102,9 @@ fn metrics(loaded: &Loaded) -> Markup {
     let gap = longest_gap(loaded);
     let recoveries = loaded.verdict.as_ref().map(recoveries).unwrap_or_default();
     let slowest = recoveries.iter().filter_map(|recovery| recovery.recovery_ns).max();
+    let own_metrics = loaded.verdict.as_ref().map_or(&[][..], |verdict| &verdict.metrics);
     html! {
+        @for own in own_metrics.iter().take(MAX_OWN_METRICS) { (metric(&own.unit.text(own.value), &own.title)) }
         (metric(&format::count(counts.total()), if counts.total() == 1 { "operation" } else { "operations" }))
         @if let Some(fraction) = counts.ok_fraction() { (metric(&format::percent(fraction), "ok")) }
         @if let Some(latency) = latency {

@@ -16,6 +16,8 @@ pub struct Progress {
     pub elapsed: Duration,
     /// The length of the load.
     pub total: Duration,
+    /// The state of the system in the words of the workload, if it has any.
+    pub headline: Option<String>,
     /// Operations that ended `ok` so far.
     pub ok: u64,
     /// Operations that ended `fail` so far.

@@ -133,8 +133,11 @@ impl Test<'_> {
                 window.pop_front();
             }
             let (leader, statuses) = (lock(&view.electing).leader(), lock(&view.all).clone());
+            let nodes = NodeState::all(statuses, &injections);
+            let statuses = Vec::from_iter(nodes.iter().filter_map(|node| node.status.as_ref()));
             self.observer.progress(&Progress {
                 elapsed,
+                headline: self.workload.headline(&statuses),
                 total: self.settings.plan.time_limit(),
                 ok,
                 fail,
@@ -143,7 +146,7 @@ impl Test<'_> {
                 slowest: Duration::from_nanos(slowest_ns),
                 faults,
                 leader,
-                nodes: NodeState::all(statuses, &injections),
+                nodes,
                 injections,
                 check: self.live_check(),
             });

@@ -203,6 +203,9 @@ impl Sensor {
             ("session".to_owned(), session),
             ("leads".to_owned(), Value::from(self.leader.is_some())),
         ]);
+        if let Some(wait) = self.participant.last_wait {
+            fields.insert("last_wait_ms".to_owned(), Value::from(wait.as_millis() as u64));
+        }
         if let Some(leader) = &self.leader {
             fields.insert("epoch".to_owned(), Value::from(leader.epoch()));
         }

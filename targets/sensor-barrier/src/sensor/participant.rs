@@ -33,6 +33,7 @@ enum Step {
     Waiting {
         round: u64,
         barrier: Barrier,
+        since: Time,
     },
     Counting(Counting),
 }
@@ -48,6 +49,8 @@ pub(crate) struct Participant {
     missed: Option<u64>,
     /// The last round whose barrier it passed.
     passed: Option<u64>,
+    /// How long it has waited at that barrier.
+    pub last_wait: Option<Duration>,
     /// A round whose pass is not known to be counted.
     uncounted: Option<u64>,
     /// The round with which the sensor continues; only a planted defect uses it.
@@ -64,6 +67,7 @@ impl Participant {
             round: None,
             missed: None,
             passed: None,
+            last_wait: None,
             uncounted: None,
             assumed: None,
             step: Step::Idle,
@@ -119,7 +123,7 @@ impl Participant {
                     self.on_written(result, cx);
                 }
             }
-            Step::Waiting { round, barrier } => {
+            Step::Waiting { round, barrier, .. } => {
                 let outcome = barrier.on(event, cx.session);
                 let is_over = self.round.is_some_and(|current| current > *round);
                 match outcome {
@@ -220,7 +224,7 @@ impl Participant {
     fn wait(&mut self, round: u64, cx: &mut Cx<'_>) {
         cx.record(ROUND, NodeEventKind::Invoke, "wait", json!({"sensor": cx.name, "round": round}));
         let barrier = Barrier::wait(paths::released(round), Opens::WhenPresent, cx.session);
-        self.step = Step::Waiting { round, barrier };
+        self.step = Step::Waiting { round, barrier, since: cx.env.now() };
         if cx.has(Bug::BarrierTimeout) {
             cx.set_timer(Timer::BarrierTimeout, cx.settings.session_timeout);
         }
@@ -234,7 +238,8 @@ impl Participant {
     }
 
     fn pass(&mut self, cx: &mut Cx<'_>) {
-        let Step::Waiting { round, .. } = self.step else { return };
+        let Step::Waiting { round, since, .. } = self.step else { return };
+        self.last_wait = Some(cx.env.now().since(since));
         cx.record(ROUND, NodeEventKind::Ok, "wait", json!({"sensor": cx.name, "round": round}));
         if cx.has(Bug::BarrierTimeout) {
             cx.out.cancel_timer(crate::Timer::Sensor(Timer::BarrierTimeout));
@@ -251,7 +256,7 @@ impl Participant {
             // Unexpected: tries again.
             _ => {
                 let barrier = Barrier::wait(paths::released(round), Opens::WhenPresent, cx.session);
-                self.step = Step::Waiting { round, barrier };
+                self.step = Step::Waiting { round, barrier, since: cx.env.now() };
             }
         }
     }

@@ -5,6 +5,7 @@
 mod attendance;
 mod barrier_safety;
 mod configuration;
+mod linearizable;
 mod means;
 mod metrics;
 mod node_events;
@@ -15,6 +16,7 @@ mod sessions_kept;
 
 pub use barrier_safety::BarrierSafety;
 pub use configuration::Configuration;
+pub use linearizable::{LinearizableConfiguration, LinearizableCounter};
 pub use means::Means;
 pub use one_leader::OneLeader;
 use ordalia_checker::CheckerInfo;
@@ -48,6 +50,16 @@ pub(crate) static ALL: &[CheckerInfo] = &[
         name: "configuration",
         about: "a configured value is in force at all sensors within a time limit, and a malformed one never",
         make: |_| Box::new(Configuration::default()),
+    },
+    CheckerInfo {
+        name: "counter-linearizable",
+        about: "the increments of the sensors and the reads of their counter are linearizable",
+        make: |_| Box::new(LinearizableCounter),
+    },
+    CheckerInfo {
+        name: "configuration-linearizable",
+        about: "the changes and the reads of each setting of the sensors are linearizable",
+        make: |_| Box::new(LinearizableConfiguration),
     },
     CheckerInfo {
         name: "progress",

@@ -10,7 +10,7 @@
 //!
 //! The time limit must be longer than the longest round, including its sampling period and the session timeout after
 //! which a crashed sensor is dropped. The verdict is unknown if the time after the last heal is too short, if a fault
-//! was never healed, or if there are too few rounds.
+//! was never healed, or if there are too few rounds. It is also unknown if the rounds go on without one of the sensors.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -38,6 +38,9 @@ impl Default for Progress {
         Self { bound: Duration::from_secs(10), min_rounds: 5 }
     }
 }
+
+/// A sensor is missed only after so many rounds, because it cannot join one that has begun.
+const MIN_ROUNDS_TO_REJOIN: usize = 4;
 
 /// The time at which a round was reached, and the round.
 type Reached = (u64, u64);
@@ -76,6 +79,7 @@ impl Checker for Progress {
         } else {
             let node_events = NodeEvents::of(&seen.operations);
             self.check_gaps(&node_events, &reached, (healed, end_ns(&seen.operations)), &mut findings);
+            check_attendance(&node_events, &reached, healed, &mut findings);
         }
         findings.detail("rounds", reached.len());
         findings.conclude()
@@ -128,6 +132,7 @@ impl Progress {
             }
             (since, last) = (time.max(since), round.or(last));
         }
+        self.check_end(reached, (healed, end), findings);
         let moved = reached.iter().any(|(time, _)| *time > healed);
         if !moved && worst <= bound {
             let span = seconds(end.saturating_sub(healed));
@@ -136,6 +141,39 @@ impl Progress {
             });
         }
         findings.detail("longest_gap_ns", worst);
+    }
+
+    /// The test may have ended while the rounds had stopped, but before the time limit was over.
+    fn check_end(&self, reached: &[Reached], (healed, end): (u64, u64), findings: &mut Findings) {
+        let Some(&(last_ns, round)) = reached.last().filter(|(time, _)| *time > healed) else { return };
+        let silence = end.saturating_sub(last_ns);
+        let bound = nanos(self.bound);
+        // The period of a round may be long, so the silence is measured against the last round too.
+        let before_ns = reached.iter().rev().nth(1).map_or(healed, |(time, _)| *time);
+        let last_round = last_ns - before_ns.max(healed);
+        if silence > bound / 2 && silence > 2 * last_round && silence <= bound {
+            findings.unknown("stopping", || {
+                format!("no round followed round {round} in the last {} of the test", seconds(silence))
+            });
+        }
+    }
+}
+
+/// A barrier that has lost a sensor for good goes on with the others. That is no evidence that the sensor can come back.
+fn check_attendance(node_events: &NodeEvents<'_>, reached: &[Reached], healed: u64, findings: &mut Findings) {
+    let rounds = reached.iter().filter(|(time, _)| *time > healed).count();
+    if rounds < MIN_ROUNDS_TO_REJOIN {
+        return;
+    }
+    let mut has_passed: BTreeMap<&str, bool> = BTreeMap::new();
+    for step in &node_events.steps {
+        let is_late = step.operation.completed_ns.is_some_and(|time| time > healed);
+        *has_passed.entry(step.sensor).or_default() |= is_late && step.is("wait", Outcome::Ok);
+    }
+    for (sensor, _) in has_passed.iter().filter(|(_, has_passed)| !**has_passed) {
+        findings.unknown("absent", || {
+            format!("{sensor} has passed none of the {rounds} rounds after the last heal, so it may never come back")
+        });
     }
 }
 

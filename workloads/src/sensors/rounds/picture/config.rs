@@ -10,8 +10,17 @@ use super::Layout;
 use super::strips::strip_label;
 use crate::sensors::rounds::{Change, Rounds, Scene};
 
-/// The height of a row, in pixels.
-pub(super) const ROW: f64 = 18.0;
+/// The height of a row, in pixels: a line of ticks, and below it a line of labels.
+pub(super) const ROW: f64 = 30.0;
+
+/// The baseline of the labels within a row.
+const LABEL_Y: f64 = 25.5;
+
+/// The least distance between two labels.
+const LABEL_GAP: f64 = 14.0;
+
+/// The most characters of a value in a label. The tooltip has more.
+const MAX_VALUE_LENGTH: usize = 18;
 
 /// The most names drawn.
 const MOST_NAMES: usize = 6;
@@ -58,38 +67,40 @@ fn tick(frame: &Frame, rounds: &Rounds, change: &Change, y: f64) -> Markup {
     }
 }
 
-/// The labels of a row: name and value at the first tick and after each change, if there is room.
+/// The end of a value, which is where addresses differ.
+fn abbreviated(value: &str) -> String {
+    let excess = value.chars().count().saturating_sub(MAX_VALUE_LENGTH);
+    if excess == 0 {
+        return value.to_owned();
+    }
+    let end = String::from_iter(value.chars().skip(excess + 1));
+    format!("…{end}")
+}
+
+/// The labels of a row: the value below the first tick of each change, if there is room. The first label has the name too.
 fn labels(frame: &Frame, changes: &[&Change], y: f64) -> Markup {
     let mut placed: Vec<(f64, String, bool)> = Vec::new();
-    let (mut taken, mut last) = (f64::MIN, None);
-    for (at, change) in changes.iter().enumerate() {
-        if last == Some((&change.value, change.accepted)) {
-            continue;
+    let mut free_x = f64::MIN;
+    for same in changes.chunk_by(|one, next| one.value == next.value && one.accepted == next.accepted) {
+        let change = same[0];
+        let mut text = abbreviated(&change.value);
+        if placed.is_empty() {
+            text = format!("{} = {text}", change.name);
         }
-        // The label is after the last of the adjacent ticks with the same value.
-        let same = |next: &&&Change| (&next.value, next.accepted) == (&change.value, change.accepted);
-        let run = changes[at..].iter().take_while(same);
-        let near = run
-            .map(|next| frame.x(next.at_ns as f64))
-            .take_while(|x| *x < frame.x(change.at_ns as f64) + 24.0);
-        let x = near.fold(frame.x(change.at_ns as f64), f64::max) + 5.0;
-        let text = match (change.accepted, placed.is_empty()) {
-            (true, _) => format!("{} = {}", change.name, change.value),
-            (false, _) => format!("{} = {} refused", change.name, change.value),
-        };
+        if !change.accepted {
+            text += " refused";
+        }
         let width = text_width(&text, SMALL);
-        // A label gives way to the one before it, but stays near its mark.
-        let x = x.max(f64::min(taken, x + width / 2.0)).min(RIGHT - width);
-        if x >= taken {
-            taken = x + width + 10.0;
+        let x = frame.x(change.at_ns as f64).min(RIGHT - width);
+        if x >= free_x {
+            free_x = x + width + LABEL_GAP;
             placed.push((x, text, change.accepted));
-            last = Some((&change.value, change.accepted));
         }
     }
     html! {
         g font-size=(SMALL) pointer-events="none" {
             @for (x, text, accepted) in placed {
-                text x=(px(x)) y=(px(y + 12.5)) fill=(if accepted { palette::TEXT } else { palette::INFO }.hex()) { (text) }
+                text x=(px(x)) y=(px(y + LABEL_Y)) fill=(if accepted { palette::TEXT } else { palette::INFO }.hex()) { (text) }
             }
         }
     }
