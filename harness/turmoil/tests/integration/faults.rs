@@ -14,16 +14,6 @@ fn a_correct_store_survives_all_faults() {
     short::<Store<Correct>>("all").seeds(0..12).assert_valid();
 }
 
-struct Forgetful;
-impl Quirk for Forgetful {
-    const WRITES: bool = false;
-}
-
-#[test]
-fn a_store_that_stores_nothing_is_invalid() {
-    assert_fails(short::<Store<Forgetful>>("none"), &["is invalid"]);
-}
-
 struct Unsynced;
 impl Quirk for Unsynced {
     const SYNCS: bool = false;

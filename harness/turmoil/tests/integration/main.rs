@@ -5,6 +5,7 @@
 mod bad_input;
 mod determinism;
 mod faults;
+mod impostors;
 mod register;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};

@@ -33,6 +33,11 @@ pub trait Quirk: 'static {
     /// Runs in a task of each node, two seconds after its start.
     async fn in_node() {}
 
+    /// The primary's answer to a request, if it does not execute the request.
+    fn instead_of(_request: &Value) -> Option<Value> {
+        None
+    }
+
     /// Runs in a client for each answer.
     fn in_client(answer: Value) -> Result<Value> {
         Ok(answer)
@@ -133,6 +138,9 @@ impl<Q: Quirk> Store<Q> {
 
 /// Each key is a file with all its values, one on each line.
 fn execute<Q: Quirk>(request: &Value) -> Result<Value> {
+    if let Some(answer) = Q::instead_of(request) {
+        return Ok(answer);
+    }
     let path = format!("{DATA}/{}", request["key"].as_str().unwrap());
     let text = fs::read_to_string(&path).unwrap_or_default();
     let old: Option<Value> = text.lines().last().map(serde_json::from_str).transpose()?;

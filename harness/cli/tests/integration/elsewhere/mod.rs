@@ -5,6 +5,7 @@
 mod compose;
 mod containers;
 mod hosts;
+mod paths;
 mod running;
 
 use std::io::{BufRead, BufReader, Write};
